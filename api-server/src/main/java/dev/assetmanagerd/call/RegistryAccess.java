@@ -1,5 +1,6 @@
 package dev.assetmanagerd.call;
 
+import dev.assetmanagerd.access.RequestId;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.raft.Committed;
@@ -10,7 +11,6 @@ import io.grpc.Context;
 import io.grpc.Deadline;
 import java.time.Duration;
 import java.util.Optional;
-import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
@@ -83,6 +83,19 @@ public final class RegistryAccess {
         .thenApplyAsync(committed -> accepted(noted(scope, committed)), forThisCall());
   }
 
+  /**
+   * Like {@link #propose}, but completes on the registry's threads: do no more there than to
+   * answer.
+   */
+  public CompletableFuture<Outcome> proposeToAnswer(
+      CallScope scope, Command.Builder command, Deadline deadline) {
+    return registry
+        .propose(withRequestId(command), deadline)
+        .thenApplyAsync(
+            committed -> accepted(noted(scope, committed)),
+            CallTrace.lastingContext().fixedContextExecutor(Runnable::run));
+  }
+
   /** Proposes a command and waits for its outcome. Throws an error if it is rejected. */
   public Outcome proposeAndWait(CallScope scope, Command.Builder command, Deadline deadline) {
     return accepted(proposeRawAndWait(scope, command, deadline));
@@ -114,7 +127,7 @@ public final class RegistryAccess {
   }
 
   private static Command withRequestId(Command.Builder command) {
-    return command.setRequestId(UUID.randomUUID().toString()).build();
+    return command.setRequestId(RequestId.random()).build();
   }
 
   private static Outcome noted(CallScope scope, Committed committed) {

@@ -34,7 +34,7 @@ public final class ClusterFounding {
   private static final Logger log = LoggerFactory.getLogger(ClusterFounding.class);
 
   private static final Duration ASK_TIMEOUT = Duration.ofSeconds(2);
-  private static final Duration PAUSE = Duration.ofMillis(250);
+  private static final Duration PAUSE = Duration.ofMillis(150);
   private static final Duration SAY_INTERVAL = Duration.ofSeconds(10);
 
   private final String clusterId;

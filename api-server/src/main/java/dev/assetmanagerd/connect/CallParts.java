@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  * The parts of a call.
  *
  * @param codec encodes the response's messages
- * @param executor runs one task at a time; tasks may block
+ * @param executor runs the handler
  * @param context carries the deadline; cancelled when the call ends
  * @param authority the host that the caller addressed
  * @param requests decodes the request's messages

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.connect;
 
-import com.google.common.util.concurrent.MoreExecutors;
 import com.linecorp.armeria.common.HttpRequest;
 import com.linecorp.armeria.common.HttpResponse;
 import com.linecorp.armeria.common.QueryParams;
@@ -64,12 +63,15 @@ final class CallStarter {
   private final Memory ofClients;
   private final Memory ofNodes;
   private final ErrorJson errors;
+  private final HandlerThreads threads;
 
   /**
    * @param ofNodes memory for calls between nodes; separate, because other clients' calls depend on
    *     them
    */
-  CallStarter(Limits limits, Memory ofClients, Memory ofNodes, ErrorJson errors) {
+  CallStarter(
+      Limits limits, Memory ofClients, Memory ofNodes, ErrorJson errors, HandlerThreads threads) {
+    this.threads = threads;
     this.ofClients = ofClients;
     this.ofNodes = ofNodes;
     this.limits = limits;
@@ -103,7 +105,7 @@ final class CallStarter {
                 method,
                 form.codec(),
                 writer,
-                MoreExecutors.newSequentialExecutor(ctx.blockingTaskExecutor()),
+                threads.of(method.path(), ctx),
                 context(agreement.timeout(), ctx.eventLoop().withoutContext()),
                 attributes(ctx, form.format()),
                 request.authority(),
@@ -124,6 +126,7 @@ final class CallStarter {
     } else {
       reader.readAll(queryMessage);
     }
+    loop.execute(call::open); // after the rest of what the event loop has just read
     return writer.response();
   }
 

@@ -60,7 +60,7 @@ final class RequestReader implements Subscriber<HttpObject> {
   private int seen;
   private boolean waiting;
   private boolean inputEnded;
-  private boolean done;
+  private volatile boolean done;
   private long patienceNanos;
 
   /**
@@ -97,7 +97,9 @@ final class RequestReader implements Subscriber<HttpObject> {
 
   /** Stops reading, and releases all data. */
   void cancel() {
-    onLoop(this::stop);
+    if (!done) {
+      onLoop(this::stop);
+    }
   }
 
   /** Reads the message of a GET, which arrives with the headers. */

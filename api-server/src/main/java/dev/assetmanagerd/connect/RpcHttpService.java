@@ -25,9 +25,9 @@ import java.util.concurrent.ConcurrentHashMap;
  * Serves grpc-java services to Connect, gRPC and gRPC-Web clients over HTTP/1.1 and HTTP/2, on the
  * paths in {@link #paths()}. The content type of a request determines its protocol.
  *
- * <p>Handlers run on the server's blocking executor, with one callback at a time for each call.
- * Their {@link io.grpc.Context} has the caller's deadline and is cancelled when the call ends. The
- * server reads a request body only as fast as the handler asks for messages.
+ * <p>Handlers run on their {@link HandlerThreads}, with one callback at a time for each call. Their
+ * {@link io.grpc.Context} has the caller's deadline and is cancelled when the call ends. The server
+ * reads a request body only as fast as the handler asks for messages.
  *
  * <p>Thread-safe.
  */

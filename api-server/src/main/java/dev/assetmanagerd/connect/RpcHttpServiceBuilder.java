@@ -31,6 +31,7 @@ public final class RpcHttpServiceBuilder {
   private int minBytesPerSecond;
   private Consumer<FrontLimit> refusals = limit -> {};
   private @Nullable Duration maxTimeout;
+  private HandlerThreads threads = (path, request) -> request.blockingTaskExecutor();
 
   RpcHttpServiceBuilder() {}
 
@@ -157,6 +158,12 @@ public final class RpcHttpServiceBuilder {
     return this;
   }
 
+  /** Sets where handlers run. The default is the server's blocking executor. */
+  public RpcHttpServiceBuilder threads(HandlerThreads threads) {
+    this.threads = threads;
+    return this;
+  }
+
   /** Builds the service. */
   public RpcHttpService build() {
     TypeRegistry registry = types.build();
@@ -172,7 +179,8 @@ public final class RpcHttpServiceBuilder {
                 maxTimeout),
             memory(told),
             memory(told),
-            errors);
+            errors,
+            threads);
     return new RpcHttpService(
         Collections.unmodifiableMap(new LinkedHashMap<>(methods)),
         starter,

@@ -156,6 +156,12 @@ public final class RpcServer {
       return this;
     }
 
+    /** See {@link RpcHttpServiceBuilder#threads}. */
+    public Builder threads(HandlerThreads threads) {
+      http.threads(threads);
+      return this;
+    }
+
     /** See {@link RpcHttpServiceBuilder#maxTimeout}. */
     public Builder maxTimeout(Duration maxTimeout) {
       http.maxTimeout(maxTimeout);

@@ -11,7 +11,6 @@ import io.grpc.ServerCall;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -29,6 +28,7 @@ final class RpcServerCall extends ServerCall<Message, Message> implements Reques
   private static final Logger logger = LoggerFactory.getLogger(RpcServerCall.class);
 
   private final CallParts parts;
+  private final CallTasks tasks;
   private final AtomicBoolean closed = new AtomicBoolean();
   private final AtomicBoolean ended = new AtomicBoolean();
   private volatile boolean cancelled;
@@ -39,6 +39,10 @@ final class RpcServerCall extends ServerCall<Message, Message> implements Reques
 
   RpcServerCall(CallParts parts) {
     this.parts = parts;
+    this.tasks =
+        new CallTasks(
+            parts.executor(),
+            () -> fail(Status.UNAVAILABLE.withDescription("the server is stopping")));
   }
 
   /** Passes the call to its handler. The reader delivers the messages of this call. */
@@ -59,6 +63,14 @@ final class RpcServerCall extends ServerCall<Message, Message> implements Reques
           }
         });
     callListener(Listener::onReady);
+    if (parts.method().isUnary()) {
+      reader.request(1);
+    }
+  }
+
+  /** Lets the handler run. */
+  void open() {
+    tasks.open();
   }
 
   private void contextCancelled(Context context) {
@@ -77,24 +89,32 @@ final class RpcServerCall extends ServerCall<Message, Message> implements Reques
         () -> {
           try {
             Listener<Message> target = listener;
-            if (target != null && !cancelled) {
+            if (target != null && !closed.get()) {
               parts.requests().decode(envelope, target::onMessage);
             }
           } finally {
             taken.run();
           }
-        },
-        taken);
+        });
   }
 
   @Override
   public void halfClosed() {
-    callListener(Listener::onHalfClose);
+    callListener(
+        target -> {
+          if (!closed.get()) {
+            target.onHalfClose();
+          }
+        });
   }
 
   @Override
   public void failed(Status status) {
-    fail(status);
+    if (listener == null) {
+      execute(() -> fail(status)); // interceptors must see the call first, and may refuse it
+    } else {
+      fail(status);
+    }
   }
 
   // Methods for the handler.
@@ -102,7 +122,7 @@ final class RpcServerCall extends ServerCall<Message, Message> implements Reques
   @Override
   public void request(int numMessages) {
     RequestReader source = reader;
-    if (source != null) {
+    if (source != null && !parts.method().isUnary()) {
       source.request(numMessages);
     }
   }
@@ -229,7 +249,7 @@ final class RpcServerCall extends ServerCall<Message, Message> implements Reques
       // Not on the executor: a callback that runs there may be waiting for the cancellation.
       parts.context().cancel(cancelledBy);
     }
-    execute(
+    Task tell =
         () -> {
           Listener<Message> target = listener;
           if (target != null && cancelled) {
@@ -238,7 +258,12 @@ final class RpcServerCall extends ServerCall<Message, Message> implements Reques
             target.onComplete();
           }
           parts.context().cancel(null);
-        });
+        };
+    if (cancelled || !parts.method().isUnary()) {
+      execute(tell);
+    } else {
+      tasks.executeBrief(() -> run(tell));
+    }
   }
 
   private interface ListenerCall {
@@ -260,16 +285,7 @@ final class RpcServerCall extends ServerCall<Message, Message> implements Reques
   }
 
   private void execute(Task task) {
-    execute(task, () -> {});
-  }
-
-  private void execute(Task task, Runnable ifRejected) {
-    try {
-      parts.executor().execute(() -> run(task));
-    } catch (RejectedExecutionException stopping) {
-      ifRejected.run();
-      fail(Status.UNAVAILABLE.withDescription("the server is stopping"));
-    }
+    tasks.execute(() -> run(task));
   }
 
   // Every exception must end the call, or its caller would wait forever.

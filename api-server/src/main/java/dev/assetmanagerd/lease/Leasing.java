@@ -27,7 +27,7 @@ public final class Leasing {
         Command.newBuilder()
             .setAcquireAsset(LeaseRequests.acquire(request, scope.sessionId(), limits));
     return registry
-        .propose(scope, scope.keyed(command), registry.deadline())
+        .proposeToAnswer(scope, scope.keyed(command), registry.deadline())
         .thenApply(
             outcome ->
                 AcquireAssetResponse.newBuilder()
@@ -42,7 +42,7 @@ public final class Leasing {
     Command.Builder command =
         Command.newBuilder().setReleaseAsset(ReleaseAsset.newBuilder().setLeaseId(leaseId));
     return registry
-        .propose(scope, scope.keyed(command), registry.deadline())
+        .proposeToAnswer(scope, scope.keyed(command), registry.deadline())
         .thenApply(
             outcome -> {
               ReleaseAssetResponse.Builder response = ReleaseAssetResponse.newBuilder();

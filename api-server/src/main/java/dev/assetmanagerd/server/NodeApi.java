@@ -1,7 +1,6 @@
 package dev.assetmanagerd.server;
 
 import com.google.common.collect.Sets;
-import com.linecorp.armeria.common.util.BlockingTaskExecutor;
 import com.linecorp.armeria.server.ServerBuilder;
 import dev.assetmanagerd.access.ClientCalls;
 import dev.assetmanagerd.access.Refusals;
@@ -11,6 +10,7 @@ import dev.assetmanagerd.cluster.ClusterGrpcService;
 import dev.assetmanagerd.cluster.LeaderForwarding;
 import dev.assetmanagerd.config.HostPort;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.connect.HandlerThreads;
 import dev.assetmanagerd.connect.RpcServer;
 import dev.assetmanagerd.host.Closing;
 import dev.assetmanagerd.host.StartException;
@@ -46,7 +46,12 @@ final class NodeApi {
   private final RpcServer rpc;
   private final HealthPages pages;
 
-  NodeApi(NodeBase base, NodeMember member, AssetParts assets, ClusterParts cluster) {
+  NodeApi(
+      NodeBase base,
+      NodeMember member,
+      AssetParts assets,
+      ClusterParts cluster,
+      HandlerThreads threads) {
     this.base = base;
     this.member = member;
     base.metrics().refusals(refusals, member.raft()::writesRefused);
@@ -55,7 +60,7 @@ final class NodeApi {
         NodeParts.clientCalls(base.config().limits(), System::nanoTime, refusals);
     base.metrics().clientCalls(clientCalls);
     CallPath path = path(assets, clientCalls);
-    this.rpc = rpc(services(assets, cluster, path), path);
+    this.rpc = rpc(services(assets, cluster, path), path, threads);
     this.pages = new HealthPages(member.health(), () -> member.local().status(false));
   }
 
@@ -90,8 +95,10 @@ final class NodeApi {
         .toList();
   }
 
-  private RpcServer rpc(List<ServerServiceDefinition> services, CallPath path) {
+  private RpcServer rpc(
+      List<ServerServiceDefinition> services, CallPath path, HandlerThreads threads) {
     return path.toOwn(NodeParts.limit(RpcServer.builder(), base.config().limits(), refusals))
+        .threads(threads)
         .addServices(services)
         // Unknown fields in commands of a newer node must be refused here, not dropped.
         .keepUnknownFields(NodeServiceGrpc.SERVICE_NAME)
@@ -120,14 +127,12 @@ final class NodeApi {
   /**
    * Starts to listen for clients and other nodes.
    *
-   * @param calls the threads that serve calls
    * @throws StartException if the address cannot be used
    */
-  void start(BlockingTaskExecutor calls, Closing parts) throws StartException {
+  void start(Closing parts) throws StartException {
     NodeConfig config = base.config();
     ServerBuilder builder =
         HttpServers.secured(config.api(), base.security())
-            .blockingTaskExecutor(calls, false)
             .gracefulShutdownTimeout(QUIET_PERIOD, FLUSH_TIMEOUT);
     HttpServers.limit(builder, config.limits(), refusals);
     rpc.bindTo(builder);
@@ -145,12 +150,12 @@ final class NodeApi {
    *
    * @throws StartException if the address cannot be used
    */
-  void startMetrics(BlockingTaskExecutor calls, Closing parts) throws StartException {
+  void startMetrics(Closing parts) throws StartException {
     Optional<HostPort> address = base.config().metrics();
     if (address.isEmpty()) {
       return;
     }
-    ServerBuilder builder = HttpServers.plain(address.get()).blockingTaskExecutor(calls, false);
+    ServerBuilder builder = HttpServers.plain(address.get());
     builder.service("/metrics", base.metrics().page());
     pages.bindTo(builder);
     HttpServers.start(builder.build(), address.get(), "OTEL_PROMETHEUS_PORT", parts);

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.server;
 
-import com.linecorp.armeria.common.util.BlockingTaskExecutor;
 import dev.assetmanagerd.build.Builds;
 import dev.assetmanagerd.cluster.CallGate;
 import dev.assetmanagerd.config.NodeConfig;
@@ -94,15 +93,16 @@ final class NodeServer implements AutoCloseable {
     FirstStart first = parts.add(new FirstStart(config, base.security(), founding));
     NodeMember member = NodeMember.start(base, first.options(stop), parts);
     AssetParts assets = AssetParts.start(base, member, failPoints, parts);
-    NodeApi api = new NodeApi(base, member, assets, new ClusterParts(base, member));
+    NodeApi api =
+        new NodeApi(base, member, assets, new ClusterParts(base, member), NodeThreads.calls(parts));
     NodeMonitor monitor =
         parts.add(
             new NodeMonitor(
                 member.health(), api.rpc(), assets.assets().services(), member::lookAtApplying));
-    BlockingTaskExecutor calls = NodeThreads.calls(parts);
-    api.startMetrics(calls, parts);
+
+    api.startMetrics(parts);
     first.close(); // it has used the address of the API
-    api.start(calls, parts);
+    api.start(parts);
     monitor.start();
     NodeParts.clusterJoin(base, member).ifPresent(join -> parts.add(join).start());
     return new NodeServer(

@@ -1,12 +1,9 @@
 package dev.assetmanagerd.server;
 
-import com.google.common.util.concurrent.ThreadFactoryBuilder;
-import com.linecorp.armeria.common.util.BlockingTaskExecutor;
+import dev.assetmanagerd.connect.HandlerThreads;
 import dev.assetmanagerd.host.Closing;
+import dev.assetmanagerd.node.v1.NodeServiceGrpc;
 import java.util.concurrent.Executor;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 
 /** The threads of a node for work that may block. */
 final class NodeThreads {
@@ -19,26 +16,18 @@ final class NodeThreads {
 
   private NodeThreads() {}
 
-  /** For calls of clients. */
-  static BlockingTaskExecutor calls(Closing parts) {
-    BlockingTaskExecutor executor =
-        BlockingTaskExecutor.builder().threadNamePrefix("call").numThreads(CALL_THREADS).build();
-    parts.add(() -> executor.unwrap().shutdown());
-    return executor;
+  /** Every read at a follower waits for this call, whose handler never blocks. */
+  private static final String READ_INDEX =
+      "/" + NodeServiceGrpc.getReadIndexMethod().getFullMethodName();
+
+  /** For calls. */
+  static HandlerThreads calls(Closing parts) {
+    Executor threads = parts.add(new WarmThreads("call", CALL_THREADS));
+    return (path, request) -> path.equals(READ_INDEX) ? Runnable::run : threads;
   }
 
   /** For files and the store. The queue has no limit, but the number of calls in flight has one. */
   static Executor io(Closing parts) {
-    ThreadPoolExecutor executor =
-        new ThreadPoolExecutor(
-            IO_THREADS,
-            IO_THREADS,
-            60,
-            TimeUnit.SECONDS,
-            new LinkedBlockingQueue<>(),
-            new ThreadFactoryBuilder().setNameFormat("io-%d").setDaemon(true).build());
-    executor.allowCoreThreadTimeOut(true);
-    parts.add(executor::shutdown);
-    return executor;
+    return parts.add(new WarmThreads("io", IO_THREADS));
   }
 }

@@ -2,6 +2,8 @@ package dev.assetmanagerd.clustertests;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.google.common.io.MoreFiles;
+import com.google.common.io.RecursiveDeleteOption;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -16,10 +18,17 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * An archive of the program's loaded classes (class-data sharing). With it, a node starts in half
- * the time. One node runs once to create it; all nodes that run the same jars use it.
+ * the time. A rehearsal creates it; all nodes that run the same jars use it.
  */
 final class ClassArchive {
-  private static final String MAKE = "-XX:ArchiveClassesAtExit=";
+  private static final boolean AHEAD_OF_TIME = Runtime.version().feature() >= 25;
+  private static final String USE = AHEAD_OF_TIME ? "-XX:AOTCache=" : "-XX:SharedArchiveFile=";
+  private static final String REHEARSAL = "dev.assetmanagerd.server.NodeRehearsal";
+
+  /** Tests need the classes alone. Benchmarks rehearse as long as the launcher does. */
+  private static final String ROUNDS =
+      AHEAD_OF_TIME ? System.getProperty("rehearsal.rounds", "12") : "12";
+
   private static final String SHARE = "-Xshare:";
 
   private ClassArchive() {}
@@ -32,13 +41,10 @@ final class ClassArchive {
    *     jars or because creating it failed, or if {@code jvm} already configures class-data sharing
    */
   static List<String> jvmArguments(List<String> jvm) {
-    if (jvm.stream()
-        .anyMatch(argument -> argument.startsWith(MAKE) || argument.startsWith(SHARE))) {
+    if (jvm.stream().anyMatch(argument -> argument.startsWith(SHARE))) {
       return List.of();
     }
-    return Made.FILE == null
-        ? List.of()
-        : List.of("-XX:SharedArchiveFile=" + Made.FILE, "-Xshare:auto", "-Xlog:cds=off");
+    return Made.FILE == null ? List.of() : List.of(USE + Made.FILE, "-Xlog:cds=off");
   }
 
   /** Creates the archive when it is first needed. */
@@ -69,21 +75,58 @@ final class ClassArchive {
     }
 
     private static void make(Path directory, Path file) throws IOException {
-      Path made = directory.resolve("new.jsa");
-      // Always a new directory: if an earlier run was killed here, its data refers to other ports.
-      ClusterOptions options = ClusterOptions.of(1, Files.createTempDirectory(directory, "node"));
-      List<String> jvm = new ArrayList<>(options.jvmArguments());
-      jvm.addAll(List.of(MAKE + made, "-Xlog:cds=off", "-Xlog:cds+dynamic=off"));
-      try (TestCluster cluster = TestCluster.start(options.withJvm(jvm))) {
-        cluster.stop(cluster.nodes().get(0));
-        cluster.discardData();
+      Path work = Files.createTempDirectory(directory, "rehearsal");
+      Path list = work.resolve("list");
+      Path made = work.resolve("new");
+      if (AHEAD_OF_TIME) {
+        java(
+            work,
+            "-XX:+UseSerialGC",
+            "-XX:AOTMode=record",
+            "-XX:AOTConfiguration=" + list,
+            REHEARSAL,
+            work.toString(),
+            ROUNDS);
+        java(
+            work,
+            "-XX:+UseSerialGC",
+            "-XX:AOTMode=create",
+            "-XX:AOTConfiguration=" + list,
+            USE + made);
+      } else {
+        java(
+            work,
+            "-XX:TieredStopAtLevel=1",
+            "-XX:DumpLoadedClassList=" + list,
+            REHEARSAL,
+            work.toString(),
+            ROUNDS);
+        java(work, "-XX:+UseG1GC", "-Xshare:dump", "-XX:SharedClassListFile=" + list, USE + made);
       }
       Files.move(made, file, StandardCopyOption.ATOMIC_MOVE);
+      MoreFiles.deleteRecursively(work, RecursiveDeleteOption.ALLOW_INSECURE);
+    }
+
+    private static void java(Path work, String... arguments) throws IOException {
+      List<String> command =
+          new ArrayList<>(
+              List.of(ProductProgram.java(), "-Xmx512m", "-cp", ProductProgram.ownClassPath()));
+      command.addAll(ProductProgram.jvmArguments());
+      command.addAll(List.of(arguments));
+      Path log = work.resolve("log");
+      Process process =
+          new ProcessBuilder(command)
+              .redirectErrorStream(true)
+              .redirectOutput(log.toFile())
+              .start();
+      if (process.onExit().join().exitValue() != 0) {
+        throw new IOException("see " + log);
+      }
     }
 
     /** Each build has its own archive, because the JVM rejects an archive of other jars. */
     private static String name(List<Path> jars) throws IOException {
-      StringBuilder all = new StringBuilder(Runtime.version().toString());
+      StringBuilder all = new StringBuilder(Runtime.version() + ROUNDS);
       for (Path jar : jars) {
         all.append(jar).append(Files.size(jar)).append(Files.getLastModifiedTime(jar));
       }

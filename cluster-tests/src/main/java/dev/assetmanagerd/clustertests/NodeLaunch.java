@@ -58,9 +58,8 @@ final class NodeLaunch {
     command.add(ProductProgram.java());
     command.addAll(ProductProgram.jvmArguments());
     command.addAll(jvm);
-    if (options.planted().isEmpty() && options.fakeTime().isEmpty()) {
-      command.addAll(
-          ClassArchive.jvmArguments(jvm)); // not with other classes, nor other file times
+    if (options.planted().isEmpty()) {
+      command.addAll(ClassArchive.jvmArguments(jvm)); // not with other classes
     }
     String planted = options.planted().map(classes -> classes + File.pathSeparator).orElse("");
     command.addAll(List.of("-cp", planted + ProductProgram.ownClassPath(), ProductProgram.MAIN));
@@ -90,6 +89,7 @@ final class NodeLaunch {
     settings.put("BUILDERD_ENABLED", "false");
     settings.putAll(options.settings());
     Map<String, String> environment = new TreeMap<>();
+    environment.put("MALLOC_ARENA_MAX", "2"); // as the launcher does
     settings.forEach((name, value) -> environment.put(PREFIX + name, value));
     options
         .fakeTime()

@@ -20,6 +20,8 @@ final class AppliedIndex {
   private boolean closed;
   private volatile long index;
 
+  private volatile Runnable onAwaited = () -> {};
+
   AppliedIndex(Executor executor, long index) {
     this.executor = executor;
     this.index = index;
@@ -27,6 +29,16 @@ final class AppliedIndex {
 
   long get() {
     return index;
+  }
+
+  /** Whether a caller waits for an index. */
+  synchronized boolean isAwaited() {
+    return !waiters.isEmpty();
+  }
+
+  /** Sets what runs when a caller begins to wait. */
+  void onAwaited(Runnable task) {
+    onAwaited = task;
   }
 
   /** Raises the index and completes the waits for it. Smaller values are ignored. */
@@ -66,6 +78,7 @@ final class AppliedIndex {
       }
       waiters.add(waiter);
     }
+    onAwaited.run();
     var unused =
         waiter
             .future()

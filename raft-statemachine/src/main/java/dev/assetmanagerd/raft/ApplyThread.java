@@ -47,6 +47,12 @@ final class ApplyThread {
   private static final long BATCH_BYTES_MAX = 8L << 20;
   private static final long JOIN_SECONDS = 30;
 
+  /** How long entries that nobody here waits for may gather, so that they share a transaction. */
+  private static final long GATHER_MILLIS = 10;
+
+  private static final int GATHER_ENTRIES_MAX = 256;
+  private static final long GATHER_BYTES_MAX = 1 << 20;
+
   private enum State {
     PAUSED,
     RUNNING,
@@ -72,6 +78,7 @@ final class ApplyThread {
 
   private final ArrayDeque<CommittedEntry> queue = new ArrayDeque<>();
   private long queuedBytes;
+  private boolean hurried;
   private State state = State.PAUSED;
   private @Nullable Thread thread;
   private volatile LogPosition position = LogPosition.NONE;
@@ -85,6 +92,7 @@ final class ApplyThread {
     this.applied = applied;
     this.checks = checks;
     this.onFailure = onFailure;
+    applied.onAwaited(this::hurry);
   }
 
   /** Has every transaction from now on reported. */
@@ -134,7 +142,14 @@ final class ApplyThread {
         case RUNNING -> {
           queue.add(entry);
           queuedBytes += entry.bytes();
-          notifyAll();
+          if (entry.proposal() != null
+              || entry.entry() == null
+              || queue.size() >= GATHER_ENTRIES_MAX
+              || queuedBytes >= GATHER_BYTES_MAX) {
+            hurry();
+          } else if (queue.size() == 1) {
+            notifyAll();
+          }
           return;
         }
         case FAILED ->
@@ -224,6 +239,9 @@ final class ApplyThread {
     while (state == State.RUNNING && queue.isEmpty()) {
       wait();
     }
+    if (state == State.RUNNING && !hurried && !applied.isAwaited()) {
+      TimeUnit.MILLISECONDS.timedWait(this, GATHER_MILLIS);
+    }
     if (state != State.RUNNING) {
       return false;
     }
@@ -242,8 +260,16 @@ final class ApplyThread {
         break; // what is checked is the registry at this entry
       }
     }
+    hurried = !queue.isEmpty();
     notifyAll();
     return true;
+  }
+
+  private synchronized void hurry() {
+    if (!queue.isEmpty()) {
+      hurried = true;
+      notifyAll();
+    }
   }
 
   private void apply(RegistryWriter writer, List<CommittedEntry> batch) {

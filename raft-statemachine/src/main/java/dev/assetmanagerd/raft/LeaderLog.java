@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * commands, not by Ratis's retry cache, which is lost at a restart.
  */
 final class LeaderLog {
-  private static final long ANNOUNCE_MILLIS = 3;
+  private static final long ANNOUNCE_MILLIS = 8;
 
   private final RaftServer.Division division;
   private final RaftClientAsynchronousProtocol log;
@@ -114,11 +114,16 @@ final class LeaderLog {
    */
   private void announceSoon() {
     if (announcing.compareAndSet(false, true)) {
+      long proposed = callIds.get();
       timers.after(
           ANNOUNCE_MILLIS,
           () -> {
             announcing.set(false);
-            followers.announceCommit(division.getRaftLog().getLastCommittedIndex());
+            if (callIds.get() == proposed) {
+              followers.announceCommit(division.getRaftLog().getLastCommittedIndex());
+            } else {
+              announceSoon();
+            }
           });
     }
   }

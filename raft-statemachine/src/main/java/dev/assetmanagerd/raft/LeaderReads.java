@@ -1,5 +1,6 @@
 package dev.assetmanagerd.raft;
 
+import dev.assetmanagerd.raft.ratis.EarlyElection;
 import dev.assetmanagerd.raft.ratis.LeadershipEvidence;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -24,8 +25,8 @@ import java.util.concurrent.Executor;
  *       before.
  * </ul>
  *
- * <p>The lease is measured in monotonic time from the making of the message, so pauses of the
- * process and wrong wall clocks do no harm. A suspended machine whose monotonic clock stops would.
+ * <p>The lease is measured by the {@link LeaseClock} from the making of the message, so pauses,
+ * suspended machines and wrong wall clocks do no harm.
  *
  * <p>For Ratis's own linearizable reads, see {@link LeadershipEvidence}.
  *
@@ -35,8 +36,8 @@ final class LeaderReads {
   /** A request that the lease could not answer. */
   private record Waiter(long askedNanos, CompletableFuture<Long> index) {}
 
-  /** Length of the lease, as a part of timeout.min. */
-  private static final double LEASE_RATIO = 0.9;
+  /** Length of the lease, as a part of timeout.min. An {@link EarlyElection} has to wait it out. */
+  private static final double LEASE_RATIO = 0.36;
 
   /**
    * Voters use their own {@code timeout.min}, which the leader does not know. While a longer one is
@@ -79,7 +80,7 @@ final class LeaderReads {
    * {@link NotLeaderException} if this node does not lead, or stops leading.
    */
   CompletableFuture<Long> readIndex() {
-    long askedNanos = System.nanoTime();
+    long askedNanos = evidence.nanos();
     if (!raft.leading()) {
       return CompletableFuture.failedFuture(new NotLeaderException(raft.leaderId()));
     }
@@ -91,8 +92,15 @@ final class LeaderReads {
 
   /** Returns a read index proven by the lease; -1 if the followers have to be asked. */
   long readIndexByLease() {
-    long now = System.nanoTime();
+    long now = evidence.nanos();
     return leaseSuspended ? -1 : confirmed(now - leaseNanos, now - settleNanos);
+  }
+
+  /** Sends heartbeats, because those of Ratis are further apart than the lease is long. */
+  void renewLease() {
+    if (raft.leading()) {
+      evidence.triggerHeartbeats();
+    }
   }
 
   /** Turns the lease off while leadership is being transferred. */
@@ -131,7 +139,7 @@ final class LeaderReads {
 
   /** Whether a majority has accepted this leader within the lease. */
   boolean holdsLease() {
-    long now = System.nanoTime();
+    long now = evidence.nanos();
     return raft.leading()
         && evidence.majoritySince(raft.members(), raft.selfId(), now - leaseNanos);
   }

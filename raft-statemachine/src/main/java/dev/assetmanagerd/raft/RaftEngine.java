@@ -6,6 +6,7 @@ import dev.assetmanagerd.raft.data.DataDirectory;
 import dev.assetmanagerd.raft.data.RemovedException;
 import dev.assetmanagerd.raft.data.SnapshotFiles;
 import dev.assetmanagerd.raft.ratis.DurableVotes;
+import dev.assetmanagerd.raft.ratis.EarlyElection;
 import dev.assetmanagerd.raft.ratis.LeadershipEvidence;
 import dev.assetmanagerd.raft.ratis.StalledLines;
 import dev.assetmanagerd.registry.LogPosition;
@@ -73,6 +74,8 @@ final class RaftEngine {
 
   final LeaderLog log;
 
+  private final EarlyElection early = new EarlyElection();
+  private final Timers electionTimer = new Timers("raft-early-election");
   private final RaftServer server;
   private final Leadership leadership;
   private final LeaderTasks leaderTasks;
@@ -90,7 +93,11 @@ final class RaftEngine {
   private volatile boolean ended;
 
   private RaftEngine(
-      RaftNodeOptions options, DataDirectory directory, PeerLink link, LeadershipListener listener)
+      RaftNodeOptions options,
+      DataDirectory directory,
+      PeerLink link,
+      LeadershipListener listener,
+      LeaseClock clock)
       throws IOException {
     founding = directory.isFresh() && !directory.joined();
     lineage = directory.lineage();
@@ -98,14 +105,14 @@ final class RaftEngine {
     this.directory = directory;
     this.clusterId = options.clusterId();
     long leaseNanos = LeaderReads.leaseNanos(options.electionTimeoutMin());
-    var evidence = new LeadershipEvidence(leaseNanos, this::onEvidence);
+    var evidence = new LeadershipEvidence(leaseNanos, clock, this::onEvidence);
     registry = new LiveRegistry(directory.database());
     votes = new DurableVotes(directory::syncVotes, this::fail);
     replicaHashes = new ReplicaHashes(registry::snapshot, this::fail);
     applyThread = new ApplyThread(applied, replicaHashes, this::fail);
     var stateMachine = new RegistryStateMachine(registry, applyThread, new Events(), timers);
     snapshotFiles = stateMachine.snapshots();
-    Parameters parameters = votes.addTo(evidence.toParameters());
+    Parameters parameters = early.addTo(votes.addTo(evidence.toParameters()));
     options.tls().ifPresent(tls -> GrpcConfigKeys.TLS.setConf(parameters, tls.toRatis()));
     RaftGroupId groupId = directory.groupId();
     server =
@@ -179,6 +186,9 @@ final class RaftEngine {
       wired = true;
       server.start();
       stateMachine.markStarted();
+      electionTimer.every(EarlyElection.LOOK_MILLIS, whileTakingPart(() -> early.look(division)));
+      electionTimer.every(
+          Math.max(1, TimeUnit.NANOSECONDS.toMillis(leaseNanos) * 2 / 3), leaderReads::renewLease);
     } catch (IOException e) {
       server.close();
       throw e;
@@ -198,7 +208,8 @@ final class RaftEngine {
     return cause;
   }
 
-  static RaftEngine start(RaftNodeOptions options, PeerLink link, LeadershipListener listener)
+  static RaftEngine start(
+      RaftNodeOptions options, PeerLink link, LeadershipListener listener, LeaseClock clock)
       throws IOException {
     DataDirectory directory =
         DataDirectory.open(
@@ -211,7 +222,7 @@ final class RaftEngine {
     if (!alone(options, directory)) {
       outliveLease(options.electionTimeoutMin());
     }
-    var engine = new RaftEngine(options, directory, link, listener);
+    var engine = new RaftEngine(options, directory, link, listener, clock);
     directory.markBootstrapped();
     engine.known.tell();
     engine.schedule();
@@ -347,6 +358,7 @@ final class RaftEngine {
    */
   void stop(boolean gracefully) {
     stopping = true;
+    electionTimer.close();
     snapshotter.close();
     if (gracefully) {
       handover.beforeStop();

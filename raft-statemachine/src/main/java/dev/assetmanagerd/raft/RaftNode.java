@@ -66,7 +66,14 @@ public final class RaftNode implements ReplicatedRegistry, AutoCloseable {
    */
   public static RaftNode start(RaftNodeOptions options, PeerLink link, LeadershipListener listener)
       throws IOException {
-    var node = new RaftNode(options, RaftEngine.start(options, link, listener));
+    return start(
+        options, link, listener, new LeaseClock(System::nanoTime, System::currentTimeMillis));
+  }
+
+  static RaftNode start(
+      RaftNodeOptions options, PeerLink link, LeadershipListener listener, LeaseClock clock)
+      throws IOException {
+    var node = new RaftNode(options, RaftEngine.start(options, link, listener, clock));
     node.learnWhatIsCommitted();
     LOG.info(
         "node {} of cluster {} started at {}",

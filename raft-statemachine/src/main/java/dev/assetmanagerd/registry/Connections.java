@@ -28,7 +28,7 @@ final class Connections {
       sql.execute("PRAGMA synchronous = NORMAL");
       sql.execute("PRAGMA foreign_keys = ON");
       expect(sql, "foreign_keys", "PRAGMA foreign_keys", "1");
-      sql.execute("PRAGMA cache_size = -65536");
+      sql.execute("PRAGMA cache_size = -16384");
       sql.execute("PRAGMA wal_autocheckpoint = 4000");
       sql.execute("PRAGMA journal_size_limit = 67108864");
       Migrations.migrate(sql, file);

@@ -14,8 +14,10 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.sqlite.SQLiteConfig;
+import org.sqlite.SQLiteConnection;
 import org.sqlite.SQLiteOpenMode;
 
 /**
@@ -31,6 +33,9 @@ final class Sql implements AutoCloseable {
    */
   private static final int STATEMENTS_MAX = 128;
 
+  /** SQLite compiles a statement again at each use if its limit is a bare parameter. */
+  private static final Pattern BOUND_LIMIT = Pattern.compile("LIMIT \\?\\d*");
+
   private final Connection connection;
   private final Map<String, PreparedStatement> statements = new LinkedHashMap<>(64, 0.75f, true);
 
@@ -45,12 +50,18 @@ final class Sql implements AutoCloseable {
    */
   static Sql open(Path file, boolean create) {
     SQLiteConfig config = new SQLiteConfig();
+    config.setGetGeneratedKeys(false); // it would cost a query after each update
     config.resetOpenMode(SQLiteOpenMode.CREATE);
     if (create) {
       config.setOpenMode(SQLiteOpenMode.CREATE);
     }
     try {
-      return new Sql(config.createConnection("jdbc:sqlite:" + file.toAbsolutePath()));
+      var connection =
+          (SQLiteConnection) config.createConnection("jdbc:sqlite:" + file.toAbsolutePath());
+      // Otherwise the driver tries a BEGIN and a COMMIT of its own after each statement. SQLite
+      // itself still commits statements outside of transactions.
+      connection.getConnectionConfig().setAutoCommit(false);
+      return new Sql(connection);
     } catch (SQLException e) {
       throw new RegistryException("cannot open " + file, e);
     }
@@ -79,11 +90,11 @@ final class Sql implements AutoCloseable {
    * already.
    */
   void rollback() {
-    try (Statement statement = connection.createStatement()) {
-      statement.execute("ROLLBACK");
-    } catch (SQLException e) {
-      if (!String.valueOf(e.getMessage()).contains("no transaction is active")) {
-        throw failed("ROLLBACK", e);
+    try {
+      update("ROLLBACK");
+    } catch (RegistryException e) {
+      if (!String.valueOf(e.getCause()).contains("no transaction is active")) {
+        throw e;
       }
     }
   }
@@ -148,7 +159,7 @@ final class Sql implements AutoCloseable {
   private PreparedStatement prepare(String sql, @Nullable Object[] arguments) throws SQLException {
     PreparedStatement statement = statements.get(sql);
     if (statement == null) {
-      statement = connection.prepareStatement(sql);
+      statement = connection.prepareStatement(BOUND_LIMIT.matcher(sql).replaceAll("$0 + 0"));
       statements.put(sql, statement);
       if (statements.size() > STATEMENTS_MAX) {
         String oldest = statements.keySet().iterator().next();

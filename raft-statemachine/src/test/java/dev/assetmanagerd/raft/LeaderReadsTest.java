@@ -12,12 +12,12 @@ final class LeaderReadsTest {
   @ValueSource(longs = {1_000, 1_001, 5_000, 3_600_000})
   void leaseIsShorterThanTheDefaultTimeout(long ownMillis) {
     assertThat(LeaderReads.leaseNanos(Duration.ofMillis(ownMillis)))
-        .isEqualTo(Duration.ofMillis(900).toNanos());
+        .isEqualTo(Duration.ofMillis(360).toNanos());
   }
 
   @Test
   void leaseIsShorterThanAShortTimeout() {
     assertThat(LeaderReads.leaseNanos(Duration.ofMillis(150)))
-        .isEqualTo(Duration.ofMillis(135).toNanos());
+        .isEqualTo(Duration.ofMillis(54).toNanos());
   }
 }

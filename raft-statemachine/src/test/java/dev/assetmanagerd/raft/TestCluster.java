@@ -59,6 +59,7 @@ public final class TestCluster implements AutoCloseable {
   private final Map<String, RaftNode> running = new ConcurrentHashMap<>();
   private final Map<String, RecordedLeadership> leadership = new ConcurrentHashMap<>();
   private final Set<String> isolated = ConcurrentHashMap.newKeySet();
+  private final Map<String, Long> frozen = new ConcurrentHashMap<>();
   private Duration electionMin = Duration.ofMillis(600);
   private Duration electionMax = Duration.ofMillis(1200);
 
@@ -98,6 +99,13 @@ public final class TestCluster implements AutoCloseable {
     return this;
   }
 
+  /** Nodes that start from now on wait longer for a leader than a test takes. */
+  TestCluster withoutTimeouts() {
+    electionMin = Duration.ofSeconds(1);
+    electionMax = Duration.ofDays(10);
+    return this;
+  }
+
   public TestCluster startAll() throws IOException {
     for (String id : ids()) {
       start(id);
@@ -107,7 +115,13 @@ public final class TestCluster implements AutoCloseable {
 
   public RaftNode start(String id) throws IOException {
     var recorded = leadership.computeIfAbsent(id, key -> new RecordedLeadership());
-    RaftNode node = RaftNode.start(options(id), new Link(id), recorded);
+    RaftNode node =
+        RaftNode.start(
+            options(id),
+            new Link(id),
+            recorded,
+            new LeaseClock(
+                () -> frozen.getOrDefault(id, System.nanoTime()), System::currentTimeMillis));
     running.put(id, node);
     return node;
   }
@@ -208,6 +222,11 @@ public final class TestCluster implements AutoCloseable {
   /** Blocks Raft's messages from and to a node, and its links to the others. */
   void isolate(String id) {
     isolated.add(id);
+  }
+
+  /** Stops the monotonic clock by which a node counts its lease, as in a suspended machine. */
+  void freezeClock(String id) {
+    frozen.put(id, System.nanoTime());
   }
 
   void heal() {

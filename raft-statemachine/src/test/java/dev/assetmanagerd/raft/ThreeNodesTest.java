@@ -342,4 +342,54 @@ class ThreeNodesTest {
       return Optional.ofNullable((ClusterUnavailableException) e.getCause());
     }
   }
+
+  @Test
+  void leaderThatWasSuspendedAnswersNoReadsFromThePast() throws Exception {
+    try (var cluster = new TestCluster(root, 3).startAll()) {
+      String old = cluster.awaitLeader();
+      RaftNode node = cluster.node(old);
+      await("reads by the lease")
+          .atMost(TestCluster.PATIENCE)
+          .until(() -> node.awaitLinearizable(millis(1000)).isDone());
+      var letGo = new CountDownLatch(1);
+      cluster.freezeClock(old);
+      cluster.isolate(old);
+      CompletableFuture<Void> suspended = holdRole(node, letGo);
+      try {
+        cluster.propose(cluster.awaitLeader(), TestCommands.register("new"));
+
+        assertThat(read(node, "new")).isEqualTo("unavailable");
+        assertThat(node.isLeader()).as("it still believes").isTrue();
+      } finally {
+        letGo.countDown();
+      }
+      suspended.get(10, TimeUnit.SECONDS);
+    }
+  }
+
+  @Test
+  void followersReplaceALeaderBeforeTheTimeoutOnlyIfItsProcessIsGone() throws Exception {
+    try (var cluster = new TestCluster(root, 3)) {
+      cluster.start("n1");
+      cluster.withoutTimeouts().start("n2");
+      cluster.start("n3");
+      cluster.propose("n2", TestCommands.register("a"));
+      assertThat(cluster.readsLinearizably("n3", "a")).isTrue();
+
+      cluster.isolate("n1");
+      await()
+          .during(Duration.ofMillis(700))
+          .until(() -> cluster.node("n2").leaderId().equals(Optional.of("n1")));
+      cluster.heal();
+      await()
+          .atMost(TestCluster.PATIENCE)
+          .ignoreExceptions()
+          .until(() -> cluster.propose("n1", TestCommands.register("b")) != null);
+      assertThat(cluster.readsLinearizably("n2", "b")).isTrue();
+      assertThat(cluster.readsLinearizably("n3", "b")).isTrue();
+      cluster.crash("n1");
+
+      assertThat(cluster.readsLinearizably(cluster.awaitLeader(), "b")).isTrue();
+    }
+  }
 }

@@ -22,7 +22,7 @@ final class CallBench {
   private static final int CALLERS_MAX = 512;
 
   /** The approximate size of one lease in the log. */
-  private static final int ETCD_VALUE_BYTES = 110;
+  static final int ETCD_VALUE_BYTES = 110;
 
   private final BenchOptions options;
   private final Report report;

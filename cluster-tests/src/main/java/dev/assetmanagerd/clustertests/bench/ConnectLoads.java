@@ -85,7 +85,7 @@ final class ConnectLoads implements AutoCloseable {
   }
 
   /** Cheaper than a parser: the load shares its cores with the nodes that it measures. */
-  private static String leaseId(String json) {
+  static String leaseId(String json) {
     int name = json.indexOf(LEASE_ID);
     int open = json.indexOf('"', name + LEASE_ID.length());
     return json.substring(open + 1, json.indexOf('"', open + 1));

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.clustertests.bench;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.Message;
 import dev.assetmanagerd.api.v1.AcquireAssetRequest;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.GetAssetRequest;
@@ -8,14 +9,11 @@ import dev.assetmanagerd.api.v1.ReleaseAssetRequest;
 import dev.assetmanagerd.clustertests.etcd.KVGrpc;
 import dev.assetmanagerd.clustertests.etcd.PutRequest;
 import dev.assetmanagerd.clustertests.etcd.RangeRequest;
-import io.grpc.CallOptions;
-import io.grpc.ManagedChannel;
 import io.grpc.MethodDescriptor;
-import io.grpc.netty.NettyChannelBuilder;
-import io.grpc.stub.ClientCalls;
-import io.grpc.stub.StreamObserver;
+import java.io.InputStream;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReferenceArray;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -24,14 +22,13 @@ import org.jspecify.annotations.Nullable;
 final class GrpcLoads implements AutoCloseable {
   private static final int CONNECTIONS_PER_ADDRESS = 4;
 
-  private final List<ManagedChannel> channels = new ArrayList<>();
+  private final List<LightGrpc> channels = new ArrayList<>();
 
   /** Connects to each address ({@code host:port}), and spreads the callers over them. */
   GrpcLoads(List<String> addresses) {
     for (int i = 0; i < CONNECTIONS_PER_ADDRESS; i++) {
       for (String address : addresses) {
-        channels.add(
-            NettyChannelBuilder.forTarget(address).usePlaintext().directExecutor().build());
+        channels.add(new LightGrpc(address));
       }
     }
   }
@@ -101,31 +98,26 @@ final class GrpcLoads implements AutoCloseable {
     return ByteString.copyFromUtf8("bench/" + caller);
   }
 
-  private <Q, R> void call(
+  private <Q extends Message, R> void call(
       int slot, MethodDescriptor<Q, R> method, Q request, Consumer<R> answer, Load.Done done) {
-    ClientCalls.asyncUnaryCall(
-        channels.get(slot % channels.size()).newCall(method, CallOptions.DEFAULT),
-        request,
-        new StreamObserver<R>() {
-          @Override
-          public void onNext(R response) {
-            answer.accept(response);
-          }
-
-          @Override
-          public void onError(Throwable why) {
-            done.failed(why);
-          }
-
-          @Override
-          public void onCompleted() {
-            done.succeeded();
-          }
-        });
+    CompletableFuture<InputStream> body = new CompletableFuture<>();
+    var unused =
+        body.whenComplete(
+            (bytes, why) -> {
+              if (why == null) {
+                answer.accept(method.parseResponse(bytes));
+                done.succeeded();
+              } else {
+                done.failed(why);
+              }
+            });
+    channels
+        .get(slot % channels.size())
+        .call(method.getFullMethodName(), request.toByteArray(), body);
   }
 
   @Override
   public void close() {
-    channels.forEach(ManagedChannel::shutdownNow);
+    channels.forEach(LightGrpc::close);
   }
 }

@@ -9,12 +9,14 @@ import java.util.List;
 public final class Main {
   private static final List<String> ALL =
       List.of(
+          "cold",
           "a",
           "b",
           "keepalive",
           "upload",
           "list",
           "failover",
+          "pauses",
           "overload",
           "observe",
           "membership",
@@ -58,6 +60,7 @@ public final class Main {
 
   private static void run(String name, BenchOptions options, Report report) throws Exception {
     switch (name) {
+      case "cold" -> new ColdBench(options, report).run();
       case "a" -> new CallBench(options, report).run();
       case "b" -> new GarbageBench(options, report).run();
       case "keepalive" -> new KeepaliveBench(options, report).run();
@@ -72,6 +75,7 @@ public final class Main {
       case "observe" -> new ObserveBench(options, report).run();
       case "overload" -> new OverloadBench(options, report).run();
       case "footprint" -> new FootprintBench(options, report).run();
+      case "pauses" -> new PauseBench(options, report).run();
       case "failover" -> new FailoverBench(options, report).run();
       default -> throw new IllegalArgumentException(name);
     }

@@ -36,12 +36,20 @@ public final class SnapshotFiles extends SimpleStateMachineStorage {
   private final AtomicReference<@Nullable Prepared> prepared = new AtomicReference<>();
   private volatile @Nullable Path receiving;
   private volatile @Nullable StoredMembers members;
+  private volatile boolean none;
 
   @Override
   public void init(RaftStorage storage) throws IOException {
     receiving = storage.getStorageDir().getTmpDir().toPath();
     members = new StoredMembers(storage.getStorageDir().getCurrentDir().toPath());
     super.init(storage);
+    none = super.getLatestSnapshot() == null;
+  }
+
+  /** Without a snapshot, Ratis would list the directory before each message to a follower. */
+  @Override
+  public @Nullable SingleFileSnapshotInfo getLatestSnapshot() {
+    return none ? null : super.getLatestSnapshot();
   }
 
   /**
@@ -66,6 +74,7 @@ public final class SnapshotFiles extends SimpleStateMachineStorage {
    * SnapshotInstallTest} tests it.
    */
   public void syncReceived() throws IOException {
+    none = false;
     Path directory = receiving;
     if (directory == null || !Files.isDirectory(directory)) {
       return;
@@ -130,6 +139,7 @@ public final class SnapshotFiles extends SimpleStateMachineStorage {
         new SingleFileSnapshotInfo(
             new FileInfo(target.toPath(), snapshot.md5()),
             TermIndex.valueOf(position.term(), position.index())));
+    none = false;
     return position.index();
   }
 }

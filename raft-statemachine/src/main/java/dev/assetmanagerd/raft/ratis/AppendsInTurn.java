@@ -59,7 +59,7 @@ final class AppendsInTurn {
   }
 
   /** Wraps a server. */
-  static RaftServer of(RaftServer server) {
+  static RaftServer of(RaftServer server, EarlyElection early) {
     var appends = new AppendsInTurn(server);
     return (RaftServer)
         Proxy.newProxyInstance(
@@ -68,7 +68,7 @@ final class AppendsInTurn {
             (proxy, method, arguments) ->
                 switch (method.getName()) {
                   case "appendEntriesAsync" ->
-                      appends.append((AppendEntriesRequestProto) arguments[0]);
+                      early.watch((AppendEntriesRequestProto) arguments[0], appends::append);
                   case "installSnapshot" ->
                       appends.install((InstallSnapshotRequestProto) arguments[0]);
                   default -> call(server, method, arguments);

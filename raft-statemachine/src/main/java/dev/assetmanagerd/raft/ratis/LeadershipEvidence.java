@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
 import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.grpc.GrpcFactory;
@@ -55,15 +56,23 @@ public final class LeadershipEvidence {
   private final CaughtUpMark caughtUp = new CaughtUpMark();
   private final long lapseNanos;
   private final Runnable onAccepted;
+  private final LongSupplier clock;
 
   /**
-   * @param lapseNanos contact counts as broken if two accepted messages are further apart
+   * @param lapseNanos the length of the lease; contact counts as broken if two accepted messages
+   *     are further apart
    * @param onAccepted called after each accepted message, on a thread of the transport; must be
    *     quick
    */
-  public LeadershipEvidence(long lapseNanos, Runnable onAccepted) {
+  public LeadershipEvidence(long lapseNanos, LongSupplier clock, Runnable onAccepted) {
     this.lapseNanos = lapseNanos;
+    this.clock = clock;
     this.onAccepted = onAccepted;
+  }
+
+  /** The time by which messages are dated. */
+  public long nanos() {
+    return clock.getAsLong();
   }
 
   public Parameters toParameters() {
@@ -257,7 +266,7 @@ public final class LeadershipEvidence {
       return new GrpcFactory(parameters) {
         @Override
         public GrpcServices newRaftServerRpc(RaftServer server) {
-          return super.newRaftServerRpc(AppendsInTurn.of(server));
+          return super.newRaftServerRpc(AppendsInTurn.of(server, EarlyElection.in(parameters)));
         }
 
         @Override
@@ -266,10 +275,7 @@ public final class LeadershipEvidence {
           Follower follower = evidence.newFollower(info.getId());
           LogAppender appender =
               new SnapshotSender(
-                  division,
-                  new ObservedLeader(
-                      state, follower, evidence.onAccepted, evidence.caughtUp, division),
-                  info);
+                  division, new ObservedLeader(state, follower, evidence, division), info);
           follower.appender = appender;
           return appender;
         }
@@ -281,15 +287,16 @@ public final class LeadershipEvidence {
   private record ObservedLeader(
       LeaderState leader,
       Follower observed,
-      Runnable onAccepted,
-      CaughtUpMark caughtUp,
+      LeadershipEvidence evidence,
       RaftServer.Division division)
       implements LeaderState {
     @Override
     public AppendEntriesRequestProto newAppendEntriesRequestProto(
         FollowerInfo follower, List<LogEntryProto> entries, TermIndex previous, long callId) {
-      observed.made(callId, System.nanoTime());
-      return leader.newAppendEntriesRequestProto(follower, entries, previous, callId);
+      observed.made(callId, evidence.nanos());
+      return EarlyElection.withLease(
+          leader.newAppendEntriesRequestProto(follower, entries, previous, callId),
+          evidence.lapseNanos);
     }
 
     @Override
@@ -302,7 +309,7 @@ public final class LeadershipEvidence {
       }
       leader.onAppendEntriesReply(appender, reply);
       if (accepted) {
-        onAccepted.run();
+        evidence.onAccepted.run();
       }
     }
 
@@ -311,7 +318,7 @@ public final class LeadershipEvidence {
               .getRaftConf()
               .getPeer(follower.getId(), RaftPeerRole.FOLLOWER, RaftPeerRole.LISTENER)
           != null) {
-        caughtUp.set(follower);
+        evidence.caughtUp.set(follower);
       }
     }
 

@@ -41,7 +41,7 @@ public record RatisConfig(
   private static final TimeDuration STAGING_TIMEOUT = TimeDuration.valueOf(30, TimeUnit.SECONDS);
 
   private static final long SEGMENT_BYTES_MIN = 64 << 10;
-  private static final long SEGMENT_BYTES_MAX = 32 << 20;
+  private static final long SEGMENT_BYTES_MAX = 4 << 20;
   private static final String RPC_TYPE = "raft.rpc.type";
 
   /** The settings in Ratis's form. */
@@ -111,6 +111,7 @@ public record RatisConfig(
     // too early.
     RaftServerConfigKeys.Log.setLogMetadataEnabled(properties, false);
     // Only whole segments are purged, so there must be several between two snapshots.
+    // Ratis keeps the open segment in the heap, at several times its size.
     RaftServerConfigKeys.Log.setSegmentSizeMax(
         properties,
         SizeInBytes.valueOf(
@@ -126,8 +127,10 @@ public record RatisConfig(
     RaftServerConfigKeys.Log.Appender.setBufferByteLimit(
         properties, SizeInBytes.valueOf(ENTRY_BYTES_MAX));
     RaftServerConfigKeys.Log.setWriteBufferSize(
-        properties, SizeInBytes.valueOf(2L * ENTRY_BYTES_MAX));
+        properties, SizeInBytes.valueOf(ENTRY_BYTES_MAX + 1024L));
     RaftServerConfigKeys.Log.setQueueElementLimit(properties, 4096);
+    // By default, a leader sleeps up to a millisecond between two messages to a follower.
+    RaftServerConfigKeys.Log.Appender.setWaitTimeMin(properties, TimeDuration.ZERO);
   }
 
   private void setSnapshots(RaftProperties properties) {

@@ -8,7 +8,6 @@ import java.nio.channels.FileChannel.MapMode;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Iterator;
-import org.apache.ratis.grpc.server.GrpcLogAppender;
 import org.apache.ratis.proto.RaftProtos.FileChunkProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.server.RaftServer;
@@ -27,7 +26,7 @@ import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
  * <p>Not reported; {@code RatisFaultsTest} reproduces it. Delete this class when Ratis cancels the
  * timers of answered chunks.
  */
-final class SnapshotSender extends GrpcLogAppender {
+final class SnapshotSender extends PromptAppender {
   SnapshotSender(RaftServer.Division division, LeaderState leader, FollowerInfo follower) {
     super(division, leader, follower);
   }

@@ -81,7 +81,7 @@ class AcknowledgedEntriesTest {
             .setProperties(properties)
             .setStateMachine(new Recorder())
             .build();
-    receiver = AppendsInTurn.of(follower);
+    receiver = AppendsInTurn.of(follower, new EarlyElection());
     follower.start();
   }
 

@@ -53,7 +53,7 @@ class AppendsInTurnTest {
       Map.of(5L, new CompletableFuture<>(), 6L, new CompletableFuture<>());
   private final Map<Long, CompletableFuture<AppendEntriesReplyProto>> written =
       Map.of(5L, new CompletableFuture<>(), 6L, new CompletableFuture<>());
-  private final RaftServer server = AppendsInTurn.of(slowServer());
+  private final RaftServer server = AppendsInTurn.of(slowServer(), new EarlyElection());
 
   @Test
   void entriesOfANewLeaderWaitButHeartbeatsDoNot() throws Exception {

@@ -14,7 +14,8 @@ class LeadershipEvidenceTest {
   private static final long LAPSE = 100;
   private static final RaftPeerId SELF = RaftPeerId.valueOf("n1");
 
-  private final LeadershipEvidence evidence = new LeadershipEvidence(LAPSE, () -> {});
+  private final LeadershipEvidence evidence =
+      new LeadershipEvidence(LAPSE, System::nanoTime, () -> {});
   private final LeadershipEvidence.Follower second = evidence.newFollower(RaftPeerId.valueOf("n2"));
   private final LeadershipEvidence.Follower third = evidence.newFollower(RaftPeerId.valueOf("n3"));
   private final RaftConfiguration three = new Members(List.of("n1", "n2", "n3"), List.of());

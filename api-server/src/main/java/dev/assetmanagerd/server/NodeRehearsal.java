@@ -1,0 +1,196 @@
+package dev.assetmanagerd.server;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.common.collect.ObjectArrays;
+import com.google.common.io.Closer;
+import com.google.protobuf.Message;
+import com.google.protobuf.util.JsonFormat;
+import dev.assetmanagerd.api.v1.AcquireAssetRequest;
+import dev.assetmanagerd.api.v1.AcquireAssetResponse;
+import dev.assetmanagerd.api.v1.GetAssetRequest;
+import dev.assetmanagerd.api.v1.GetAssetResponse;
+import dev.assetmanagerd.api.v1.QueryAssetsRequest;
+import dev.assetmanagerd.api.v1.QueryAssetsResponse;
+import dev.assetmanagerd.api.v1.ReleaseAssetRequest;
+import dev.assetmanagerd.api.v1.ReleaseAssetResponse;
+import dev.assetmanagerd.config.ConfigText;
+import dev.assetmanagerd.config.ConfigurationException;
+import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.process.Logging;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.InetAddress;
+import java.net.Proxy;
+import java.net.ServerSocket;
+import java.net.URI;
+import java.net.URLConnection;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+
+/**
+ * Runs three nodes in this process and makes the usual calls. The launcher archives the classes
+ * that this loads and, from Java 25 on, what the JVM has learned about their methods.
+ */
+public final class NodeRehearsal {
+  private static final int NODES = 3;
+  private static final Duration PATIENCE = Duration.ofMinutes(2);
+  private static final String SERVICE = "/deploy.assetmanagerd.v1.AssetManagerService/";
+
+  private NodeRehearsal() {}
+
+  /** Takes an empty directory, and how often to repeat the frequent calls. */
+  public static void main(String[] arguments) {
+    try {
+      rehearse(Path.of(arguments[0]).toAbsolutePath(), Integer.parseInt(arguments[1]));
+    } catch (Exception e) {
+      System.err.println("assetmanagerd: the rehearsal has failed: " + e);
+      System.exit(Main.EXIT_FAILED);
+    }
+    System.exit(0);
+  }
+
+  private static void rehearse(Path directory, int rounds) throws Exception {
+    Logging.configure("INFO");
+    Logging.writeJson();
+    var unused = Main.commandLine();
+    List<Integer> ports = freePorts();
+    List<Callable<NodeServer>> starts = new ArrayList<>();
+    for (int node = 0; node < NODES; node++) {
+      NodeConfig config = config(directory, node, ports);
+      starts.add(() -> NodeServer.start(config));
+    }
+    for (Future<NodeServer> node :
+        Executors.newCachedThreadPool().invokeAll(starts, PATIENCE.toSeconds(), TimeUnit.SECONDS)) {
+      node.get().firstReady().get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+    }
+    Path image = Files.writeString(directory.resolve("image"), "an image");
+    command(ports, "asset", "upload", image.toString(), "--id=a", "--type=rootfs", "--label=a=b");
+    command(ports, "asset", "prepare", "a", "--target=" + directory.resolve("jails0/vm"));
+    command(ports, "cluster", "status");
+    command(ports, "gc", "--dry-run");
+    for (int round = 0; round < rounds; round++) {
+      frequentCalls(ports.get(round % NODES), round % 4 == 0);
+    }
+    for (String page : List.of("/readyz", "/metrics")) {
+      read(open(ports.get(2 * NODES), page));
+    }
+  }
+
+  private static void frequentCalls(int port, boolean json) throws IOException {
+    AcquireAssetResponse.Builder lease = AcquireAssetResponse.newBuilder();
+    call(
+        port,
+        json,
+        "AcquireAsset",
+        AcquireAssetRequest.newBuilder().setAssetId("a").setAcquiredBy("vm").setTtlSeconds(60),
+        lease);
+    call(
+        port,
+        json,
+        "ReleaseAsset",
+        ReleaseAssetRequest.newBuilder().setLeaseId(lease.getLeaseId()),
+        ReleaseAssetResponse.newBuilder());
+    call(
+        port,
+        json,
+        "GetAsset",
+        GetAssetRequest.newBuilder().setId("a"),
+        GetAssetResponse.newBuilder());
+    call(
+        port,
+        json,
+        "QueryAssets",
+        QueryAssetsRequest.newBuilder().putLabelSelector("a", "b"),
+        QueryAssetsResponse.newBuilder());
+  }
+
+  private static void call(
+      int port, boolean json, String method, Message.Builder request, Message.Builder response)
+      throws IOException {
+    URLConnection call = open(port, SERVICE + method);
+    call.setRequestProperty("content-type", json ? "application/json" : "application/proto");
+    call.setDoOutput(true);
+    if (json) {
+      call.getOutputStream().write(JsonFormat.printer().print(request).getBytes(UTF_8));
+      JsonFormat.parser().merge(new String(read(call), UTF_8), response);
+    } else {
+      request.build().writeTo(call.getOutputStream());
+      response.mergeFrom(read(call));
+    }
+  }
+
+  private static URLConnection open(int port, String path) throws IOException {
+    URLConnection call =
+        URI.create("http://127.0.0.1:" + port + path).toURL().openConnection(Proxy.NO_PROXY);
+    call.setReadTimeout((int) PATIENCE.toMillis());
+    return call;
+  }
+
+  private static byte[] read(URLConnection call) throws IOException {
+    try (InputStream body = call.getInputStream()) {
+      return body.readAllBytes();
+    }
+  }
+
+  private static void command(List<Integer> ports, String... words) throws IOException {
+    String[] arguments = ObjectArrays.concat(words, "--endpoint=127.0.0.1:" + ports.get(0));
+    if (Main.commandLineFor(arguments).execute(arguments) != 0) {
+      throw new IOException(String.join(" ", words) + " has failed");
+    }
+  }
+
+  /** The API ports of all nodes, then their Raft ports, then those for metrics. */
+  private static List<Integer> freePorts() throws IOException {
+    List<Integer> ports = new ArrayList<>();
+    try (Closer all = Closer.create()) {
+      while (ports.size() < 3 * NODES) {
+        ports.add(
+            all.register(new ServerSocket(0, 1, InetAddress.getLoopbackAddress())).getLocalPort());
+      }
+    }
+    return ports;
+  }
+
+  private static NodeConfig config(Path directory, int node, List<Integer> ports)
+      throws ConfigurationException, IOException {
+    Map<String, Object> settings = new TreeMap<>();
+    settings.put("NODE_ID", "n" + node);
+    settings.put(
+        "CLUSTER_PEERS",
+        IntStream.range(0, NODES)
+            .mapToObj(
+                i ->
+                    "n%d=127.0.0.1:%d/127.0.0.1:%d"
+                        .formatted(i, ports.get(NODES + i), ports.get(i)))
+            .collect(Collectors.joining(",")));
+    settings.put("ADDRESS", "127.0.0.1");
+    settings.put("RAFT_ADDRESS", "127.0.0.1");
+    settings.put("OTEL_PROMETHEUS_INTERFACE", "127.0.0.1");
+    settings.put("PORT", ports.get(node));
+    settings.put("OTEL_PROMETHEUS_PORT", ports.get(2 * NODES + node));
+    settings.put("DATA_DIR", directory.resolve("data" + node));
+    settings.put("DATABASE_PATH", directory.resolve("assets.db"));
+    settings.put("CACHE_DIR", directory.resolve("cache" + node));
+    settings.put("LOCAL_STORAGE_PATH", directory.resolve("blobs"));
+    settings.put("PREPARE_ROOTS", Files.createDirectories(directory.resolve("jails" + node)));
+    settings.put("TLS_MODE", "disabled");
+    settings.put("OTEL_ENABLED", false);
+    settings.put("BUILDERD_ENABLED", false);
+    settings.put("DEFAULT_KERNEL", "none");
+    Map<String, String> environment = new TreeMap<>();
+    settings.forEach((name, value) -> environment.put(ConfigText.variable(name), value.toString()));
+    return NodeConfig.read(environment);
+  }
+}

@@ -1,0 +1,46 @@
+package dev.assetmanagerd.raft;
+
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+
+/**
+ * The clock of a leader's lease, in nanoseconds. Thread-safe.
+ *
+ * <p>The monotonic clock stands still while a machine is suspended, and a leader would wake up with
+ * its lease intact. The wall clock runs on. So this clock follows the monotonic one, and also takes
+ * each forward jump of the wall clock. A wall clock that is set can only shorten a lease.
+ */
+final class LeaseClock implements LongSupplier {
+  /** Smaller differences come from rounding. The lease has a larger margin. */
+  private static final long JUMP_NANOS_MIN = TimeUnit.MILLISECONDS.toNanos(2);
+
+  /** Longer than any lease, and too short to overflow. */
+  private static final long JUMP_MILLIS_MAX = TimeUnit.HOURS.toMillis(1);
+
+  private final LongSupplier monotonicNanos;
+  private final LongSupplier wallMillis;
+  private long lastNanos;
+  private long lastMillis;
+  private long jumpedNanos;
+
+  LeaseClock(LongSupplier monotonicNanos, LongSupplier wallMillis) {
+    this.monotonicNanos = monotonicNanos;
+    this.wallMillis = wallMillis;
+    lastNanos = monotonicNanos.getAsLong();
+    lastMillis = wallMillis.getAsLong();
+  }
+
+  @Override
+  public synchronized long getAsLong() {
+    long nanos = monotonicNanos.getAsLong();
+    long millis = wallMillis.getAsLong();
+    long passed = Math.max(0, Math.min(millis - lastMillis, JUMP_MILLIS_MAX));
+    long jump = TimeUnit.MILLISECONDS.toNanos(passed) - (nanos - lastNanos);
+    if (jump > JUMP_NANOS_MIN) {
+      jumpedNanos += jump;
+    }
+    lastNanos = nanos;
+    lastMillis = millis;
+    return nanos + jumpedNanos;
+  }
+}

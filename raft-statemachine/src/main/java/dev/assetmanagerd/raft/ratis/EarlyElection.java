@@ -1,0 +1,168 @@
+package dev.assetmanagerd.raft.ratis;
+
+import java.io.IOException;
+import java.lang.reflect.Method;
+import java.net.ConnectException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.apache.ratis.conf.Parameters;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.protocol.RaftPeer;
+import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.server.DivisionInfo;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
+import org.apache.ratis.util.function.CheckedFunction;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Stands for election before the timeout if the leader's process is gone: it is silent, and its
+ * host refuses connections to its port. A leader that only pauses still accepts them.
+ *
+ * <p>A firewall may refuse connections to a leader that lives. So a follower first waits until the
+ * lease has ended, whose length the leader states in each message. It begins with a pre-vote, which
+ * members refuse while they hear the leader. Leaders that state no lease get the whole timeout.
+ *
+ * <p>Ratis's method is not public. If it is missing, the node does not start. Thread-safe.
+ */
+public final class EarlyElection {
+  /** How often to call {@link #look}. */
+  public static final long LOOK_MILLIS = 40;
+
+  private static final Logger LOG = LoggerFactory.getLogger(EarlyElection.class);
+  private static final String KEY = "assetmanagerd.early.election";
+  private static final int CONNECT_MILLIS = 200;
+
+  /** Time for a candidate to win and to be heard. */
+  private static final long VOTING_NANOS = TimeUnit.MILLISECONDS.toNanos(300);
+
+  /** After a silence of this many leases, Ratis's own timer takes over. */
+  private static final int LEASES_MAX = 12;
+
+  private record Heard(ByteString leader, long term, long leaseNanos, long nanos) {}
+
+  private final Method changeToCandidate;
+  private final AtomicInteger unanswered = new AtomicInteger();
+  private volatile @Nullable Heard latest;
+
+  // Only the thread that looks uses these two.
+  private long term;
+  private long termBeganNanos;
+
+  public EarlyElection() {
+    try {
+      changeToCandidate =
+          Class.forName("org.apache.ratis.server.impl.RaftServerImpl")
+              .getDeclaredMethod("changeToCandidate", boolean.class);
+      changeToCandidate.setAccessible(true);
+    } catch (ReflectiveOperationException e) {
+      throw new IllegalStateException("this program does not support this version of Ratis", e);
+    }
+  }
+
+  /** Passes this instance to the transport. */
+  public Parameters addTo(Parameters parameters) {
+    parameters.put(KEY, this, EarlyElection.class);
+    return parameters;
+  }
+
+  static EarlyElection in(Parameters parameters) {
+    return parameters.getNonNull(KEY, EarlyElection.class);
+  }
+
+  /** States the leader's lease, in a field that Ratis reads only in the requests of clients. */
+  static AppendEntriesRequestProto withLease(AppendEntriesRequestProto request, long leaseNanos) {
+    return request.toBuilder()
+        .setServerRequest(
+            request.getServerRequest().toBuilder()
+                .setTimeoutMs(TimeUnit.NANOSECONDS.toMillis(leaseNanos) + 1))
+        .build();
+  }
+
+  /** Notes a message of a leader, and passes it on. */
+  <T> CompletableFuture<T> watch(
+      AppendEntriesRequestProto request,
+      CheckedFunction<AppendEntriesRequestProto, CompletableFuture<T>, IOException> next)
+      throws IOException {
+    unanswered.incrementAndGet();
+    note(request);
+    try {
+      return next.apply(request).whenComplete((reply, failure) -> unanswered.decrementAndGet());
+    } catch (IOException | RuntimeException e) {
+      unanswered.decrementAndGet();
+      throw e;
+    }
+  }
+
+  private synchronized void note(AppendEntriesRequestProto request) {
+    Heard before = latest;
+    if (before == null || request.getLeaderTerm() >= before.term()) {
+      latest =
+          new Heard(
+              request.getServerRequest().getRequestorId(),
+              request.getLeaderTerm(),
+              TimeUnit.MILLISECONDS.toNanos(request.getServerRequest().getTimeoutMs()),
+              System.nanoTime());
+    }
+  }
+
+  /** Call this on one thread, which may wait for the network. */
+  public void look(RaftServer.Division division) {
+    long current = division.getInfo().getCurrentTerm();
+    if (current != term) {
+      term = current;
+      termBeganNanos = System.nanoTime();
+    }
+    Heard heard = latest;
+    // Chance keeps the followers from standing at the same time.
+    if (heard == null || !isDue(heard, division) || ThreadLocalRandom.current().nextBoolean()) {
+      return;
+    }
+    RaftPeer leader = division.getRaftConf().getPeer(RaftPeerId.valueOf(heard.leader()));
+    if (leader == null || !refuses(leader.getAddress())) {
+      return;
+    }
+    synchronized (division) {
+      if (isDue(heard, division) && heard.equals(latest)) {
+        LOG.info("leader {} refuses connections; standing for election", leader.getId());
+        try {
+          changeToCandidate.invoke(division, false);
+        } catch (ReflectiveOperationException e) {
+          throw new IllegalStateException("this node cannot stand for election", e);
+        }
+      }
+    }
+  }
+
+  private boolean isDue(Heard heard, RaftServer.Division division) {
+    long now = System.nanoTime();
+    long silence = now - heard.nanos();
+    DivisionInfo info = division.getInfo();
+    return silence > heard.leaseNanos() * 10 / 9
+        && silence < heard.leaseNanos() * LEASES_MAX
+        && unanswered.get() == 0
+        && info.isFollower()
+        && info.getLifeCycleState().isRunning()
+        && info.getCurrentTerm() == term
+        && (term == heard.term() || now - termBeganNanos > VOTING_NANOS);
+  }
+
+  private static boolean refuses(String address) {
+    int colon = address.lastIndexOf(':');
+    try (Socket socket = new Socket()) {
+      socket.connect(
+          new InetSocketAddress(
+              address.substring(0, colon), Integer.parseInt(address.substring(colon + 1))),
+          CONNECT_MILLIS);
+      return false;
+    } catch (IOException e) {
+      return e instanceof ConnectException;
+    }
+  }
+}
