@@ -2,7 +2,6 @@ package dev.assetmanagerd.access;
 
 import io.grpc.Metadata;
 import java.util.UUID;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -25,17 +24,9 @@ public final class RequestId {
     if (given != null && SYNTAX.matcher(given).matches()) {
       return given;
     }
-    String made = random();
+    String made = UUID.randomUUID().toString();
     headers.discardAll(HEADER);
     headers.put(HEADER, made);
     return made;
-  }
-
-  /** A new id, a UUID of version 4. Ids are no secrets, and secure random numbers are slow. */
-  public static String random() {
-    ThreadLocalRandom random = ThreadLocalRandom.current();
-    return new UUID(
-            (random.nextLong() & ~0xf000L) | 0x4000L, (random.nextLong() >>> 2) | Long.MIN_VALUE)
-        .toString();
   }
 }

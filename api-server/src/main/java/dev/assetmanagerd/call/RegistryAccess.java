@@ -1,6 +1,5 @@
 package dev.assetmanagerd.call;
 
-import dev.assetmanagerd.access.RequestId;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.raft.Committed;
@@ -11,6 +10,7 @@ import io.grpc.Context;
 import io.grpc.Deadline;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
@@ -127,7 +127,7 @@ public final class RegistryAccess {
   }
 
   private static Command withRequestId(Command.Builder command) {
-    return command.setRequestId(RequestId.random()).build();
+    return command.setRequestId(UUID.randomUUID().toString()).build();
   }
 
   private static Outcome noted(CallScope scope, Committed committed) {

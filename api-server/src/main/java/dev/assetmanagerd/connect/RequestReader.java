@@ -40,6 +40,9 @@ final class RequestReader implements Subscriber<HttpObject> {
     void failed(Status status);
   }
 
+  /** The caller is not known yet, so reading ahead stops after the piece that exceeds this. */
+  private static final int AHEAD_BYTES_MAX = 4096;
+
   private final EventLoop loop;
   private final WireFormat format;
   private final MessageReader messages;
@@ -59,6 +62,7 @@ final class RequestReader implements Subscriber<HttpObject> {
   private int demand;
   private int seen;
   private boolean waiting;
+  private boolean ahead;
   private boolean inputEnded;
   private volatile boolean done;
   private long patienceNanos;
@@ -88,11 +92,19 @@ final class RequestReader implements Subscriber<HttpObject> {
 
   /** Asks for more messages. */
   void request(int count) {
+    if (done) {
+      return;
+    }
     onLoop(
         () -> {
           demand = (int) Math.min(Integer.MAX_VALUE, (long) demand + count);
           pump();
         });
+  }
+
+  /** Reads a small unary request before it is asked for. Call this on the event loop. */
+  void readAhead() {
+    ahead = true;
   }
 
   /** Stops reading, and releases all data. */
@@ -193,7 +205,7 @@ final class RequestReader implements Subscriber<HttpObject> {
 
   /** Whether to read on: for the next message, or for the end of a unary request. */
   private boolean isWanted() {
-    return demand > 0 || only != null;
+    return demand > 0 || only != null || (ahead && heldBytes <= AHEAD_BYTES_MAX);
   }
 
   private void receive(Envelope envelope) throws StatusException {

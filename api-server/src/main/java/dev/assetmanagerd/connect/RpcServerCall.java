@@ -64,7 +64,7 @@ final class RpcServerCall extends ServerCall<Message, Message> implements Reques
         });
     callListener(Listener::onReady);
     if (parts.method().isUnary()) {
-      reader.request(1);
+      reader.readAhead();
     }
   }
 
@@ -122,7 +122,7 @@ final class RpcServerCall extends ServerCall<Message, Message> implements Reques
   @Override
   public void request(int numMessages) {
     RequestReader source = reader;
-    if (source != null && !parts.method().isUnary()) {
+    if (source != null) {
       source.request(numMessages);
     }
   }

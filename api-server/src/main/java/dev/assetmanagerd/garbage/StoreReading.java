@@ -22,8 +22,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Verifies blobs in the store. If the store has computed the digest of a blob, the blob is not
- * read. For one thread.
+ * Verifies blobs in the store. It reads them, because a store goes on reporting the old digest of
+ * damaged bytes. For one thread.
  */
 final class StoreReading {
   private static final Logger log = LoggerFactory.getLogger(StoreReading.class);
@@ -117,7 +117,7 @@ final class StoreReading {
     if (expected.stream().noneMatch(content -> content.sizeBytes() == stat.sizeBytes())) {
       return false;
     }
-    Sha256 found = stat.digest().isPresent() ? stat.digest().get() : read(stat, check);
+    Sha256 found = read(stat, check);
     return expected.contains(new Hashing.Content(stat.sizeBytes(), found));
   }
 

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.server;
 
 import dev.assetmanagerd.storage.blob.BlobReader;
+import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.blob.Sha256;
 import java.io.IOException;
 import java.time.Duration;
@@ -85,7 +86,11 @@ final class BlobStoreProbe implements AutoCloseable {
     try {
       var unused = blobs.stat(LOCATION);
     } catch (IOException | RuntimeException e) {
-      problem = Optional.of(e.toString());
+      problem =
+          Optional.of(
+              e instanceof BlobStoreUnavailableException
+                  ? String.valueOf(e.getMessage())
+                  : "looking up a blob fails: " + e.getMessage());
     }
     return new Result(nanoClock.getAsLong(), problem);
   }

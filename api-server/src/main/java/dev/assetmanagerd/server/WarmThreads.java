@@ -49,7 +49,15 @@ final class WarmThreads implements Executor, AutoCloseable {
       waking = true;
       working++;
     }
-    threads.execute(this::work);
+    try {
+      threads.execute(this::work);
+    } catch (OutOfMemoryError noThread) {
+      // The tasks wait for a thread that works, or for the next attempt.
+      synchronized (this) {
+        waking = false;
+        working--;
+      }
+    }
   }
 
   private void work() {

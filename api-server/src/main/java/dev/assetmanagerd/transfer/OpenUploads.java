@@ -29,7 +29,6 @@ import dev.assetmanagerd.transfer.v1.SignedRequest;
 import dev.assetmanagerd.transfer.v1.Upload;
 import io.grpc.Deadline;
 import java.io.IOException;
-import java.time.Clock;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -49,19 +48,13 @@ final class OpenUploads {
   private final AssetSettings assets;
   private final TransferSettings settings;
   private final QuotaRooms quotas;
-  private final Clock clock;
 
   OpenUploads(
-      RegistryAccess registry,
-      AssetSettings assets,
-      TransferSettings settings,
-      QuotaRooms quotas,
-      Clock clock) {
+      RegistryAccess registry, AssetSettings assets, TransferSettings settings, QuotaRooms quotas) {
     this.registry = registry;
     this.assets = assets;
     this.settings = settings;
     this.quotas = quotas;
-    this.clock = clock;
   }
 
   /** The state of an upload at one moment. */
@@ -116,7 +109,7 @@ final class OpenUploads {
                 () ->
                     ApiErrors.failedPrecondition(
                         "direct: the store of this cluster does not take bytes from clients"));
-    if (sizeBytes == 0) {
+    if (sizeBytes == 0 && !checksum.equals(RunningDigest.begin().hex())) {
       throw ApiErrors.invalid("metadata.size_bytes", "must be given for a direct upload");
     }
     if (checksum.isEmpty()) {
@@ -131,14 +124,14 @@ final class OpenUploads {
       throws IOException {
     Duration validity =
         SIGNED_FOR.compareTo(settings.uploadTtl()) < 0 ? SIGNED_FOR : settings.uploadTtl();
-    long expiresAt = clock.instant().plus(validity).getEpochSecond();
+
     DirectUploads.SignedRequest request =
         direct.sign(uploadId, new Sha256(checksum), metadata.getSizeBytes(), validity);
     return SignedRequest.newBuilder()
         .setMethod(request.method())
         .setUrl(request.url().toString())
         .putAllHeaders(request.headers())
-        .setExpiresAt(expiresAt)
+        .setExpiresAt(request.expiresAt().getEpochSecond())
         .build();
   }
 

@@ -64,7 +64,7 @@ public final class TransferModule implements AutoCloseable {
     QuotaRooms quotas = new QuotaRooms(registry, timer, new Ulids(new SecureRandom()), clock);
     this.uploads =
         new Uploads(assets, limits, nodeId, blobs, publisher, quotas, spoolWriters, timer);
-    OpenUploads openUploads = new OpenUploads(registry, assets, settings, quotas, clock);
+    OpenUploads openUploads = new OpenUploads(registry, assets, settings, quotas);
     UploadCompletion.Spools spools = limit -> Spool.open(blobs, nodeId, limit, spoolWriters);
     this.writes =
         new UploadWrites(

@@ -15,6 +15,7 @@ import dev.assetmanagerd.garbage.v1.SweepOrphansRequest;
 import dev.assetmanagerd.garbage.v1.SweepOrphansResponse;
 import dev.assetmanagerd.s3server.Fault;
 import dev.assetmanagerd.s3server.FaultProxy;
+import dev.assetmanagerd.s3server.RealServer;
 import dev.assetmanagerd.s3server.S3Server;
 import dev.assetmanagerd.server.ObjectStoreFixture;
 import dev.assetmanagerd.storage.s3.S3Checksums;
@@ -22,8 +23,6 @@ import dev.assetmanagerd.storage.s3.S3Options;
 import dev.assetmanagerd.storage.scrub.ScrubCounters;
 import dev.assetmanagerd.storage.scrub.ScrubPlace;
 import java.io.IOException;
-import java.io.OutputStream;
-import java.net.HttpURLConnection;
 import java.nio.channels.Channels;
 import java.nio.file.Path;
 import java.time.Clock;
@@ -39,6 +38,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * Repairs blobs in a store that ignores the condition of a deletion, so that damaged bytes stay in
@@ -121,6 +122,29 @@ class RepairInObjectStoreTest {
     assertThat(status(asset)).isEqualTo(AssetStatus.ASSET_STATUS_AVAILABLE);
   }
 
+  @ParameterizedTest(allowZeroInvocations = true)
+  @MethodSource("dev.assetmanagerd.s3server.RealServer#chosen")
+  void scrubbingRepairsBytesWhateverDigestARealServerReports(RealServer kind, @TempDir Path other)
+      throws IOException {
+    bucket = kind.shared().newBucket();
+    ObjectStoreFixture mocked = node;
+    node =
+        new ObjectStoreFixture(other, S3Checksums.WHEN_SUPPORTED, bucket, kind.shared().endpoint());
+    mocked.close();
+    Asset asset = node.service.upload(kernel("k").setId("a"), bytes(1000, 1));
+    var unused =
+        node.service
+            .stub()
+            .getAsset(GetAssetRequest.newBuilder().setId("a").setEnsureLocal(true).build());
+    kind.shared().damage(bucket, asset.getLocation(), bytes(1000, 2));
+
+    try (Scrub scrub = scrub(new LocalCopies(Optional.of(node.cache), Map.of(), of -> List.of()))) {
+      scrub.roundOfStore(TERM);
+    }
+
+    assertThat(stored(asset)).isEqualTo(bytes(1000, 1));
+  }
+
   @Test
   void uploadReplacesUnnoticedDamage() throws IOException {
     Asset asset = upload("a");
@@ -178,20 +202,7 @@ class RepairInObjectStoreTest {
 
   /** Writes other bytes of the same size directly to S3. */
   private void damage(Asset asset) throws IOException {
-    HttpURLConnection request =
-        (HttpURLConnection)
-            S3Server.shared()
-                .endpoint()
-                .resolve("/" + bucket + "/" + asset.getLocation())
-                .toURL()
-                .openConnection();
-    request.setRequestMethod("PUT");
-    request.setRequestProperty("Content-Type", "application/octet-stream");
-    request.setDoOutput(true);
-    try (OutputStream body = request.getOutputStream()) {
-      body.write(bytes((int) asset.getSizeBytes(), 99));
-    }
-    assertThat(request.getResponseCode()).isEqualTo(HttpURLConnection.HTTP_OK);
+    S3Server.shared().damage(bucket, asset.getLocation(), bytes((int) asset.getSizeBytes(), 99));
   }
 
   private byte[] stored(Asset asset) throws IOException {

@@ -74,7 +74,7 @@ public final class ObjectStoreFixture implements AutoCloseable {
                 Optional.of(endpoint),
                 true,
                 "",
-                new S3Credentials.Key("key", "secret"),
+                new S3Credentials.Key(S3Server.KEY, S3Server.SECRET),
                 checksums,
                 true,
                 S3Options.MIN_PART_BYTES,

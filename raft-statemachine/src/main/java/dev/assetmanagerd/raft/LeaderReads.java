@@ -180,6 +180,7 @@ final class LeaderReads {
         } else {
           long index = confirmed(waiter.askedNanos(), Long.MAX_VALUE);
           if (index < 0) {
+            evidence.triggerHeartbeatsBefore(waiter.askedNanos());
             break; // the others asked later
           }
           all.remove();

@@ -186,7 +186,9 @@ final class RaftEngine {
       wired = true;
       server.start();
       stateMachine.markStarted();
-      electionTimer.every(EarlyElection.LOOK_MILLIS, whileTakingPart(() -> early.look(division)));
+      var chance = new SecureRandom();
+      electionTimer.every(
+          EarlyElection.LOOK_MILLIS, whileTakingPart(() -> early.look(division, chance)));
       electionTimer.every(
           Math.max(1, TimeUnit.NANOSECONDS.toMillis(leaseNanos) * 2 / 3), leaderReads::renewLease);
     } catch (IOException e) {

@@ -2,6 +2,7 @@ package dev.assetmanagerd.clustertests.bench;
 
 import dev.assetmanagerd.clustertests.ProcessMemory;
 import dev.assetmanagerd.clustertests.client.RandomContent;
+import dev.assetmanagerd.s3server.RealServer;
 import dev.assetmanagerd.s3server.S3Server;
 import dev.assetmanagerd.storage.blob.Hashing;
 import dev.assetmanagerd.storage.s3.S3BlobStore;
@@ -19,10 +20,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
-import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
-import software.amazon.awssdk.regions.Region;
-import software.amazon.awssdk.services.s3.S3AsyncClient;
 
 /**
  * Transfers one large object to and from an S3 server on this machine. Several clients take turns.
@@ -30,8 +27,6 @@ import software.amazon.awssdk.services.s3.S3AsyncClient;
 final class S3Bench {
   private static final double MIB = 1 << 20;
   private static final int RANGES = 4;
-  private static final StaticCredentialsProvider CREDENTIALS =
-      StaticCredentialsProvider.create(AwsBasicCredentials.create("key", "secret"));
 
   /** One contender's results, round by round. */
   private record Series(List<Double> up, List<Double> down, List<Double> peakMib) {
@@ -49,24 +44,25 @@ final class S3Bench {
   }
 
   void run() throws IOException {
-    report.heading("A blob of " + (options.uploadBytes() >> 20) + " MiB to and from S3");
+    report.heading("A blob of " + (options.uploadBytes() >> 20) + " MiB to and from MinIO");
+    if (!RealServer.MINIO.isInstalled()) {
+      report.line("Left out: MinIO is not installed; see storage/s3-server/install.");
+      return;
+    }
     Path directory = Files.createDirectories(options.directory().resolve("s3"));
     Path file = directory.resolve("content");
     try (InputStream bytes = new RandomContent(6, options.uploadBytes()).open()) {
       Files.copy(bytes, file, StandardCopyOption.REPLACE_EXISTING);
     }
     Hashing.Content content = Hashing.sha256(file);
-    try (S3Server server = S3Server.start(List.of("-Xmx1g"))) {
+    try {
+      S3Server server = RealServer.MINIO.shared();
       String bucket = server.newBucket();
       List<S3Contender> contenders = new ArrayList<>();
       contenders.add(
           new OurStore(S3BlobStore.open(storeOptions(server, bucket, directory)), content, RANGES));
-      contenders.add(new SdkTransfers("transfer manager, Netty", netty(server), bucket));
-      crt(server)
-          .ifPresent(c -> contenders.add(new SdkTransfers("transfer manager, CRT", c, bucket)));
-      contenders.add(
-          new CurlTransfers(
-              server.endpoint().resolve("/" + bucket + "/"), directory.resolve("curl.log")));
+      contenders.add(ProgramTransfers.rclone(server.endpoint(), bucket, directory));
+      contenders.add(ProgramTransfers.mc(server.endpoint(), bucket, directory));
       measure(contenders, file, content);
     } finally {
       Files.delete(file);
@@ -95,7 +91,7 @@ final class S3Bench {
                     new Spread(ours.up()).over(new Spread(series.up())).text("%.2f"),
                     new Spread(series.down()).text("%.0f"),
                     new Spread(ours.down()).over(new Spread(series.down())).text("%.2f"),
-                    name.equals("curl") ? "" : new Spread(series.peakMib()).text("%.0f"))));
+                    !series.equals(ours) ? "" : new Spread(series.peakMib()).text("%.0f"))));
     report.table(
         List.of(
             "by",
@@ -143,7 +139,7 @@ final class S3Bench {
         Optional.of(server.endpoint()),
         true,
         "",
-        new S3Credentials.Key("key", "secret"),
+        new S3Credentials.Key(S3Server.KEY, S3Server.SECRET),
         S3Checksums.WHEN_SUPPORTED,
         true,
         16L << 20,
@@ -152,33 +148,5 @@ final class S3Bench {
         1 << 20,
         directory.resolve("spool"),
         "bench");
-  }
-
-  private static S3AsyncClient netty(S3Server server) {
-    return S3AsyncClient.builder()
-        .endpointOverride(server.endpoint())
-        .forcePathStyle(true)
-        .region(Region.US_EAST_1)
-        .credentialsProvider(CREDENTIALS)
-        .multipartEnabled(true)
-        .multipartConfiguration(config -> config.minimumPartSizeInBytes(16L << 20))
-        .build();
-  }
-
-  /** Only if its native library is on the class path. The library is too large for a dependency. */
-  private static Optional<S3AsyncClient> crt(S3Server server) {
-    try {
-      Class.forName("software.amazon.awssdk.crt.CRT");
-    } catch (ClassNotFoundException e) {
-      return Optional.empty();
-    }
-    return Optional.of(
-        S3AsyncClient.crtBuilder()
-            .endpointOverride(server.endpoint())
-            .forcePathStyle(true)
-            .region(Region.US_EAST_1)
-            .credentialsProvider(CREDENTIALS)
-            .minimumPartSizeInBytes(16L << 20)
-            .build());
   }
 }

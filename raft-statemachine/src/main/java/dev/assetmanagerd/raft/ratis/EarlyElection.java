@@ -5,8 +5,8 @@ import java.lang.reflect.Method;
 import java.net.ConnectException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.util.Random;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.ratis.conf.Parameters;
@@ -39,7 +39,7 @@ public final class EarlyElection {
   private static final String KEY = "assetmanagerd.early.election";
   private static final int CONNECT_MILLIS = 200;
 
-  /** Time for a candidate to win and to be heard. */
+  /** Time for a candidate to win and to be heard. Only one split vote is repeated early. */
   private static final long VOTING_NANOS = TimeUnit.MILLISECONDS.toNanos(300);
 
   /** After a silence of this many leases, Ratis's own timer takes over. */
@@ -51,7 +51,9 @@ public final class EarlyElection {
   private final AtomicInteger unanswered = new AtomicInteger();
   private volatile @Nullable Heard latest;
 
-  // Only the thread that looks uses these two.
+  // Only the thread that looks uses these.
+  private int attempts;
+  private long attemptNanos;
   private long term;
   private long termBeganNanos;
 
@@ -113,7 +115,7 @@ public final class EarlyElection {
   }
 
   /** Call this on one thread, which may wait for the network. */
-  public void look(RaftServer.Division division) {
+  public void look(RaftServer.Division division, Random chance) {
     long current = division.getInfo().getCurrentTerm();
     if (current != term) {
       term = current;
@@ -121,15 +123,24 @@ public final class EarlyElection {
     }
     Heard heard = latest;
     // Chance keeps the followers from standing at the same time.
-    if (heard == null || !isDue(heard, division) || ThreadLocalRandom.current().nextBoolean()) {
+    if (heard == null || !isDue(heard, division) || chance.nextBoolean()) {
       return;
     }
     RaftPeer leader = division.getRaftConf().getPeer(RaftPeerId.valueOf(heard.leader()));
-    if (leader == null || !refuses(leader.getAddress())) {
+    if (heard.nanos() - attemptNanos > 0) {
+      attempts = 0;
+    }
+    boolean soon =
+        attempts > 0
+            && System.nanoTime() - attemptNanos
+                < TimeUnit.MILLISECONDS.toNanos(LOOK_MILLIS << attempts);
+    if (soon || leader == null || !refuses(leader.getAddress())) {
       return;
     }
     synchronized (division) {
       if (isDue(heard, division) && heard.equals(latest)) {
+        attempts++;
+        attemptNanos = System.nanoTime();
         LOG.info("leader {} refuses connections; standing for election", leader.getId());
         try {
           changeToCandidate.invoke(division, false);
@@ -150,7 +161,8 @@ public final class EarlyElection {
         && info.isFollower()
         && info.getLifeCycleState().isRunning()
         && info.getCurrentTerm() == term
-        && (term == heard.term() || now - termBeganNanos > VOTING_NANOS);
+        && (term == heard.term()
+            || (term == heard.term() + 1 && now - termBeganNanos > VOTING_NANOS));
   }
 
   private static boolean refuses(String address) {

@@ -98,6 +98,16 @@ public final class LeadershipEvidence {
         follower -> follower.acceptedSince(sinceNanos) && follower.unbrokenSince(unbrokenNanos));
   }
 
+  /**
+   * Sends a heartbeat to followers whose last message is older. Ratis drops a trigger that comes
+   * while it sends.
+   */
+  public void triggerHeartbeatsBefore(long nanos) {
+    followers.values().stream()
+        .filter(follower -> follower.lastMadeNanos - nanos < 0)
+        .forEach(Follower::triggerHeartbeat);
+  }
+
   /** Sends a heartbeat to every follower at once. */
   public void triggerHeartbeats() {
     followers.values().forEach(Follower::triggerHeartbeat);
@@ -177,10 +187,12 @@ public final class LeadershipEvidence {
     private long heardNanos;
     private long acceptedNanos;
     private long unbrokenNanos;
+    private volatile long lastMadeNanos;
     private volatile @Nullable LogAppender appender;
 
     synchronized void made(long callId, long nowNanos) {
       madeNanosByCallId.put(callId, nowNanos);
+      lastMadeNanos = nowNanos;
     }
 
     synchronized void replied(long callId, boolean accepted) {
@@ -188,8 +200,10 @@ public final class LeadershipEvidence {
       if (madeNanos == null || !accepted || (proven && madeNanos - acceptedNanos <= 0)) {
         return;
       }
-      if (!proven || madeNanos - acceptedNanos > lapseNanos) {
-        unbrokenNanos = madeNanos;
+      // Messages that were made in time may have arrived late.
+      long now = nanos();
+      if (!proven || now - acceptedNanos > lapseNanos) {
+        unbrokenNanos = now;
       }
       acceptedNanos = madeNanos;
       proven = true;

@@ -14,8 +14,8 @@ class LeadershipEvidenceTest {
   private static final long LAPSE = 100;
   private static final RaftPeerId SELF = RaftPeerId.valueOf("n1");
 
-  private final LeadershipEvidence evidence =
-      new LeadershipEvidence(LAPSE, System::nanoTime, () -> {});
+  private long now;
+  private final LeadershipEvidence evidence = new LeadershipEvidence(LAPSE, () -> now, () -> {});
   private final LeadershipEvidence.Follower second = evidence.newFollower(RaftPeerId.valueOf("n2"));
   private final LeadershipEvidence.Follower third = evidence.newFollower(RaftPeerId.valueOf("n3"));
   private final RaftConfiguration three = new Members(List.of("n1", "n2", "n3"), List.of());
@@ -69,6 +69,18 @@ class LeadershipEvidenceTest {
   }
 
   @Test
+  void messagesThatArriveLateBreakTheContact() {
+    prove(third, 1, 1_000);
+    third.made(2, 1_050);
+    third.made(3, 1_100);
+    now = 1_150;
+    third.replied(2, true);
+    third.replied(3, true);
+
+    assertThat(evidence.majorityUnbroken(three, SELF, 1_100, 1_000)).isFalse();
+  }
+
+  @Test
   void newTermStartsWithoutEvidence() {
     prove(second, 1, 1_000);
     evidence.newFollower(RaftPeerId.valueOf("n2"));
@@ -84,7 +96,8 @@ class LeadershipEvidenceTest {
     assertThat(evidence.majoritySince(changing, SELF, 500)).isTrue();
   }
 
-  private static void prove(LeadershipEvidence.Follower follower, long callId, long madeNanos) {
+  private void prove(LeadershipEvidence.Follower follower, long callId, long madeNanos) {
+    now = madeNanos;
     follower.made(callId, madeNanos);
     follower.replied(callId, true);
   }

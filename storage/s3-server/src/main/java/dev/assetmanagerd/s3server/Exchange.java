@@ -44,7 +44,11 @@ final class Exchange {
     try {
       Body body = Body.ofRequest(request, in);
       boolean expectsGoAhead = request.header("Expect").isPresent();
-      if (fault instanceof Fault.Status status) {
+      Fault refusal =
+          fault instanceof Fault.RefuseHeader refused && request.header(refused.name()).isPresent()
+              ? new Fault.Status(refused.code())
+              : fault;
+      if (refusal instanceof Fault.Status status) {
         if (!expectsGoAhead) {
           body.transferTo(OutputStream.nullOutputStream());
         }
@@ -58,6 +62,9 @@ final class Exchange {
         body.transferTo(OutputStream.nullOutputStream());
         await(Long.MAX_VALUE);
         return false;
+      }
+      if (fault instanceof Fault.Late late) {
+        await(late.by().toNanos());
       }
       return pass(request, what, body);
     } catch (ResetException e) {

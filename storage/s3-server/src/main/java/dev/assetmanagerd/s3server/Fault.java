@@ -1,5 +1,7 @@
 package dev.assetmanagerd.s3server;
 
+import java.time.Duration;
+
 /** What can go wrong between a client and the server. */
 public sealed interface Fault {
   /** The proxy answers with this status. The server does not get the request. */
@@ -28,6 +30,12 @@ public sealed interface Fault {
 
   /** The server does not get this header, as if it did not support it. */
   record WithoutHeader(String name) implements Fault {}
+
+  /** A request with this header is answered with this status. Others pass. */
+  record RefuseHeader(String name, int code) implements Fault {}
+
+  /** The server gets the request after this long a silence. */
+  record Late(Duration by) implements Fault {}
 
   /** Both bodies are sent at this rate. */
   record Slow(int bytesPerSecond) implements Fault {}

@@ -2,24 +2,31 @@ package dev.assetmanagerd.s3server;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.net.HttpURLConnection;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /**
- * A real S3 server, Adobe's S3Mock, on a loopback port. It uses no TLS, accepts any credentials,
- * and needs path-style addresses. Starting takes some seconds, so tests share one and use a bucket
- * each. Thread-safe.
+ * An S3 server on a loopback port: a {@link RealServer}, or Adobe's S3Mock, which accepts any
+ * credentials. It uses no TLS and needs path-style addresses. Starting takes some seconds, so tests
+ * share one and use a bucket each. Thread-safe.
  */
 public final class S3Server implements AutoCloseable {
+  /** The access key of all servers, in the form that Garage demands. */
+  public static final String KEY = "GK" + "0123".repeat(6);
+
+  /** Its secret. */
+  public static final String SECRET = "5ec4e7".repeat(10) + "0000";
+
+  private static final FreePorts PORTS = new FreePorts();
   private static final Duration START_LIMIT = Duration.ofMinutes(2);
   private static final Pattern STARTED = Pattern.compile("Tomcat started on ports? (\\d+) ");
-  private static final int IO_LIMIT_MILLIS = 60_000;
 
   private final ServerProcess process;
   private final URI endpoint;
@@ -31,11 +38,7 @@ public final class S3Server implements AutoCloseable {
 
   /** Starts a separate server, with settings for a quick start. */
   public static S3Server start() throws IOException {
-    return start(List.of("-Xmx384m", "-XX:TieredStopAtLevel=1"));
-  }
-
-  /** Starts a separate server with these arguments for its JVM. */
-  public static S3Server start(List<String> jvmArguments) throws IOException {
+    List<String> jvmArguments = List.of("-Xmx384m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC");
     Path directory = Files.createTempDirectory("s3-server");
     List<String> args =
         List.of(
@@ -56,6 +59,50 @@ public final class S3Server implements AutoCloseable {
             args);
     String port = process.awaitLine(STARTED, START_LIMIT);
     return new S3Server(process, URI.create("http://127.0.0.1:" + port));
+  }
+
+  static S3Server start(RealServer kind) throws IOException {
+    if (!kind.isInstalled()) {
+      throw new IOException(kind + " is not on the PATH; see storage/s3-server/install");
+    }
+    List<String> ports =
+        Stream.generate(() -> Integer.toString(PORTS.next())).limit(RealServer.PORTS).toList();
+    ServerProcess process =
+        ServerProcess.script(
+            Files.createTempDirectory("s3-server"),
+            "KEY=%s SECRET=%s; mkdir data; %s".formatted(KEY, SECRET, kind.script),
+            ports);
+    S3Server server = new S3Server(process, URI.create("http://127.0.0.1:" + ports.get(0)));
+    var unused = process.await(server::tryToStore, START_LIMIT);
+    return server;
+  }
+
+  private Optional<String> tryToStore() {
+    try {
+      String bucket = newBucket();
+      SignedCall.put(endpoint.resolve("/" + bucket + "/first"), new byte[1]);
+      return Optional.of(bucket);
+    } catch (IOException notYet) {
+      return Optional.empty();
+    }
+  }
+
+  /**
+   * Replaces the bytes of an object. If the server keeps it as a plain file, the server does not
+   * learn of that.
+   */
+  public void damage(String bucket, String key, byte[] bytes) throws IOException {
+    Path file = process.directory().resolve("data").resolve(bucket).resolve(key);
+    if (Files.isRegularFile(file)) {
+      Files.write(file, bytes);
+    } else {
+      SignedCall.put(endpoint.resolve("/" + bucket + "/" + key), bytes);
+    }
+  }
+
+  /** Returns the bytes of an object. */
+  public byte[] read(String bucket, String key) throws IOException {
+    return SignedCall.get(endpoint.resolve("/" + bucket + "/" + key));
   }
 
   /** Returns the server that all tests in this JVM share. It ends with the JVM; do not close it. */
@@ -81,14 +128,7 @@ public final class S3Server implements AutoCloseable {
    * @throws IOException if it exists, or the name is not valid
    */
   public void createBucket(String name) throws IOException {
-    HttpURLConnection request =
-        (HttpURLConnection) endpoint.resolve("/" + name).toURL().openConnection();
-    request.setRequestMethod("PUT");
-    request.setConnectTimeout(IO_LIMIT_MILLIS);
-    request.setReadTimeout(IO_LIMIT_MILLIS);
-    if (request.getResponseCode() != HttpURLConnection.HTTP_OK) {
-      throw new IOException("making bucket " + name + ": HTTP " + request.getResponseCode());
-    }
+    SignedCall.put(endpoint.resolve("/" + name), new byte[0]);
   }
 
   /** Kills the server and deletes its data. */

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.s3server;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
 import java.io.InputStream;
@@ -63,11 +64,41 @@ final class ServerProcess implements AutoCloseable {
     return new ServerProcess(process, directory);
   }
 
+  /** Runs a shell script. All that it starts is killed when this JVM ends, for any reason. */
+  static ServerProcess script(Path directory, String script, List<String> arguments)
+      throws IOException {
+    List<String> command =
+        new ArrayList<>(
+            List.of("setsid", "bash", "-c", "(" + script + "\n) & read; kill -9 0", "server"));
+    command.addAll(arguments);
+    return new ServerProcess(
+        new ProcessBuilder(command)
+            .directory(directory.toFile())
+            .redirectErrorStream(true)
+            .redirectOutput(log(directory).toFile())
+            .start(),
+        directory);
+  }
+
+  Path directory() {
+    return directory;
+  }
+
   /** Waits for a matching line in the log, and returns its group 1. */
   String awaitLine(Pattern line, Duration timeout) throws IOException {
+    return await(() -> find(line), timeout);
+  }
+
+  /** Looks for a sign that the server has started. */
+  interface Sign {
+    Optional<String> find() throws IOException;
+  }
+
+  /** Waits for a sign, and returns it. */
+  String await(Sign sign, Duration timeout) throws IOException {
     long end = System.nanoTime() + timeout.toNanos();
     while (true) {
-      Optional<String> found = find(line);
+      Optional<String> found = sign.find();
       if (found.isPresent()) {
         return found.get();
       }
@@ -81,8 +112,11 @@ final class ServerProcess implements AutoCloseable {
 
   @Override
   public void close() {
-    process.destroyForcibly();
     try {
+      process.getOutputStream().close(); // the process waits for this
+      if (!exited(STOP_LIMIT)) {
+        process.destroyForcibly();
+      }
       if (!exited(STOP_LIMIT)) {
         throw new IllegalStateException("process " + process.pid() + " cannot be killed");
       }

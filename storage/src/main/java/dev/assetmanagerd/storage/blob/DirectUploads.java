@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.net.URI;
 import java.nio.channels.ReadableByteChannel;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Map;
 import java.util.Optional;
 
@@ -19,8 +20,9 @@ public interface DirectUploads {
    * @param method HTTP method
    * @param url secret until it has expired
    * @param headers that the client must send unchanged
+   * @param expiresAt when the signature ends, or the temporary credentials behind it
    */
-  record SignedRequest(String method, URI url, Map<String, String> headers) {}
+  record SignedRequest(String method, URI url, Map<String, String> headers, Instant expiresAt) {}
 
   /** Returns how many bytes one request can upload. */
   long maxBytes();

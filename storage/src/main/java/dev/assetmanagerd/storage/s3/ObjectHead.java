@@ -16,11 +16,11 @@ import software.amazon.awssdk.services.s3.model.HeadObjectResponse;
  * @param sizeBytes its size
  * @param etag changes with the content; empty if the store has none
  * @param lastModified in whole seconds
- * @param sha256 checksum in base64; a composite one ends with the number of parts
- * @param ofParts whether the store says that the checksum is a composite one
+ * @param sha256 checksum in base64; of the object, or of the checksums of its parts
+ * @param ofWhole whether the store says that the checksum is of the whole object
  */
 record ObjectHead(
-    long sizeBytes, String etag, Instant lastModified, Optional<String> sha256, boolean ofParts) {
+    long sizeBytes, String etag, Instant lastModified, Optional<String> sha256, boolean ofWhole) {
   private static final int SHA256_BYTES = 32;
 
   static ObjectHead of(HeadObjectResponse head) {
@@ -30,7 +30,7 @@ record ObjectHead(
         orElse(head.eTag(), ""),
         orElse(head.lastModified(), Instant.EPOCH).truncatedTo(ChronoUnit.SECONDS),
         Optional.ofNullable(head.checksumSHA256()),
-        head.checksumType() == ChecksumType.COMPOSITE);
+        head.checksumType() == ChecksumType.FULL_OBJECT);
   }
 
   /**
@@ -43,12 +43,11 @@ record ObjectHead(
   }
 
   /**
-   * Returns the SHA-256 of the whole object, if the store reports it. Composite checksums do not
-   * count. Not all stores mark them, but they end with the number of parts, so they cannot be
-   * decoded.
+   * Returns the SHA-256 of the whole object, if the store says that it is. Some stores report the
+   * checksum of the parts in the same form.
    */
   Optional<Sha256> digest() {
-    return ofParts ? Optional.empty() : sha256.flatMap(ObjectHead::decode);
+    return ofWhole ? sha256.flatMap(ObjectHead::decode) : Optional.empty();
   }
 
   /** Returns whether the object can be this blob, as far as the store knows its size and digest. */
@@ -61,7 +60,7 @@ record ObjectHead(
       byte[] bytes = Base64.getDecoder().decode(base64);
       return bytes.length == SHA256_BYTES ? Optional.of(Sha256.of(bytes)) : Optional.empty();
     } catch (IllegalArgumentException e) {
-      return Optional.empty(); // not marked, but composite
+      return Optional.empty();
     }
   }
 

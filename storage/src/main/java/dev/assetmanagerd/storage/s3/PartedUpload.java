@@ -1,5 +1,6 @@
 package dev.assetmanagerd.storage.s3;
 
+import dev.assetmanagerd.storage.blob.Hashing;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.channels.FileChannel;
@@ -7,6 +8,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Base64;
 import java.util.Deque;
 import java.util.List;
 import java.util.Optional;
@@ -32,10 +34,14 @@ import software.amazon.awssdk.services.s3.model.UploadPartResponse;
 final class PartedUpload {
   private static final Logger log = LoggerFactory.getLogger(PartedUpload.class);
 
-  private static final int MAX_PARTS = 10_000;
-
-  /** A server copies at least this many times faster than bytes are uploaded. */
+  /**
+   * Some servers copy the parts together before they answer, at least this many times faster than
+   * bytes are uploaded.
+   */
   private static final int COPY_SPEED = 100;
+
+  /** The SDK changes threads for each read, and reads 16 KiB by default. */
+  private static final int READ_BYTES = 256 << 10;
 
   private record Part(
       int number, long sizeBytes, String checksum, CompletableFuture<UploadPartResponse> answer) {}
@@ -62,13 +68,31 @@ final class PartedUpload {
       PartDigests digests = new PartDigests(file, calls.options().checksums());
       List<CompletedPart> parts = putParts(key, uploadId, source, digests);
       S3Upload.requireSame(digests.whole(), source);
-      complete(key, uploadId, parts, ifAbsent);
+      complete(key, uploadId, parts, source.sizeBytes(), ifAbsent);
       completed = true;
       return sha256 ? Optional.of(digests.composite()) : Optional.empty();
     } finally {
       if (!completed) {
         abort(key, uploadId);
       }
+    }
+  }
+
+  /** Takes a few bytes through all steps of an upload. This needs no room on a disk. */
+  void putOnePart(String key, byte[] content, boolean ifAbsent)
+      throws IOException, ExecutionException, TimeoutException {
+    String checksum =
+        sha256
+            ? Base64.getEncoder().encodeToString(Hashing.newSha256().digest(content))
+            : PartDigests.md5(content);
+    String uploadId = create(key);
+    try {
+      Part part =
+          start(key, uploadId, AsyncRequestBody.fromBytes(content), 1, content.length, checksum);
+      complete(key, uploadId, List.of(finish(part)), content.length, ifAbsent);
+    } catch (IOException | ExecutionException | TimeoutException e) {
+      abort(key, uploadId);
+      throw e;
     }
   }
 
@@ -110,7 +134,7 @@ final class PartedUpload {
   private List<CompletedPart> putParts(
       String key, String uploadId, S3Upload.Source source, PartDigests digests)
       throws IOException, ExecutionException, TimeoutException {
-    long partSize = partSize(source.sizeBytes());
+    long partSize = PartLimits.S3.partBytes(source.sizeBytes(), calls.options().partSizeBytes());
     Deque<Part> inFlight = new ArrayDeque<>();
     List<CompletedPart> done = new ArrayList<>();
     try {
@@ -120,7 +144,8 @@ final class PartedUpload {
         }
         long size = Math.min(partSize, source.sizeBytes() - position);
         int number = done.size() + inFlight.size() + 1;
-        inFlight.add(start(key, uploadId, source, number, position, size, digests.next(size)));
+        inFlight.add(
+            start(key, uploadId, body(source, position, size), number, size, digests.next(size)));
       }
       while (!inFlight.isEmpty()) {
         done.add(finish(inFlight.remove()));
@@ -132,13 +157,7 @@ final class PartedUpload {
   }
 
   private Part start(
-      String key,
-      String uploadId,
-      S3Upload.Source source,
-      int number,
-      long position,
-      long size,
-      String checksum) {
+      String key, String uploadId, AsyncRequestBody body, int number, long size, String checksum) {
     UploadPartRequest.Builder request =
         UploadPartRequest.builder()
             .bucket(calls.options().bucket())
@@ -152,10 +171,18 @@ final class PartedUpload {
     } else {
       request.contentMD5(checksum);
     }
-    AsyncRequestBody body =
-        AsyncRequestBody.fromFile(
-            config -> config.path(source.file()).position(position).numBytesToRead(size));
+
     return new Part(number, size, checksum, calls.client().uploadPart(request.build(), body));
+  }
+
+  private static AsyncRequestBody body(S3Upload.Source source, long position, long size) {
+    return AsyncRequestBody.fromFile(
+        config ->
+            config
+                .path(source.file())
+                .position(position)
+                .numBytesToRead(size)
+                .chunkSizeInBytes(READ_BYTES));
   }
 
   private CompletedPart finish(Part part)
@@ -170,7 +197,8 @@ final class PartedUpload {
     return completed.build();
   }
 
-  private void complete(String key, String uploadId, List<CompletedPart> parts, boolean ifAbsent)
+  private void complete(
+      String key, String uploadId, List<CompletedPart> parts, long sizeBytes, boolean ifAbsent)
       throws InterruptedIOException, ExecutionException, TimeoutException {
     CompleteMultipartUploadRequest.Builder request =
         CompleteMultipartUploadRequest.builder()
@@ -178,27 +206,17 @@ final class PartedUpload {
             .key(key)
             .uploadId(uploadId)
             .multipartUpload(upload -> upload.parts(parts))
-            .overrideConfiguration(calls.within(completionBytes(parts.size())));
+            .overrideConfiguration(calls.within(sizeBytes / COPY_SPEED));
     if (ifAbsent) {
       request.ifNoneMatch("*");
     }
     calls.awaitRaw(
-        calls.limit(completionBytes(parts.size())),
+        calls.limit(sizeBytes / COPY_SPEED),
         calls.client().completeMultipartUpload(request.build()));
   }
 
   /** Parts in flight share the bandwidth. */
   private long partBytes(long size) {
     return size * calls.options().partsInFlight();
-  }
-
-  /** Some servers copy the parts together before they answer. */
-  private long completionBytes(int parts) {
-    return parts * calls.options().partSizeBytes() / COPY_SPEED;
-  }
-
-  private long partSize(long sizeBytes) {
-    long least = (sizeBytes + MAX_PARTS - 1) / MAX_PARTS;
-    return Math.max(calls.options().partSizeBytes(), least);
   }
 }

@@ -17,6 +17,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 import software.amazon.awssdk.services.s3.model.S3Object;
@@ -46,7 +47,7 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
   private final S3Keys keys;
   private final S3Upload uploads;
   private final StagingArea staging;
-  private final boolean conditional;
+  private final S3Probe.Findings findings;
   private final boolean attesting;
   private final S3Quarantine quarantine;
   private final S3BlobParts parts;
@@ -65,17 +66,15 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
     this.objects = objects;
     this.keys = keys;
     this.staging = staging;
-    this.conditional = findings.conditional();
+    this.findings = findings;
     this.quarantine =
         new S3Quarantine(calls, objects, keys, findings.deletingVersions(), maxCopiedBytes);
     // A store that only checks MD5 may keep any SHA-256 that a client claims.
     this.attesting =
         findings.checking() && calls.options().checksums() == S3Checksums.WHEN_SUPPORTED;
-    this.uploads = new S3Upload(calls, objects, conditional, this::isTrusted);
+    this.uploads = new S3Upload(calls, objects, findings.conditional());
     this.parts = new S3BlobParts(calls, objects, keys, uploads);
-    this.direct =
-        new S3DirectUploads(
-            calls, objects, keys, resources.presigner(), attesting, this::isTrusted);
+    this.direct = new S3DirectUploads(calls, objects, keys, resources, attesting);
   }
 
   /**
@@ -94,12 +93,16 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
     StagingArea staging = openSpool(options);
     S3Resources resources = S3Resources.open(options);
     try {
-      S3Calls calls = new S3Calls(resources.client(), options);
-      S3Objects objects = new S3Objects(calls);
       S3Keys keys = new S3Keys(options.bucket(), options.prefix());
-      S3Probe.Findings findings = new S3Probe(calls, objects, keys).run();
-      resources.retries().reset(); // the probe sends requests that must fail
-      return new S3BlobStore(resources, calls, objects, keys, staging, findings, maxCopiedBytes);
+      return new S3Calls(resources.client(), options)
+          .adapting(
+              calls -> {
+                S3Objects objects = new S3Objects(calls);
+                S3Probe.Findings findings = new S3Probe(calls, objects, keys).run();
+                resources.retries().reset(); // the probe sends requests that must fail
+                return new S3BlobStore(
+                    resources, calls, objects, keys, staging, findings, maxCopiedBytes);
+              });
     } catch (BlobStoreUnavailableException e) {
       resources.close();
       throw e;
@@ -124,7 +127,7 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
         new S3Objects(calls),
         new S3Keys(options.bucket(), options.prefix()),
         StagingArea.at(options.spoolDirectory(), options.nodeId()),
-        new S3Probe.Findings(false, false, false),
+        new S3Probe.Findings(false, false, false, List.of()),
         S3Quarantine.MAX_COPIED_BYTES);
   }
 
@@ -135,16 +138,12 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
 
   /** Returns whether the store can refuse to replace existing objects ({@code If-None-Match}). */
   public boolean isConditional() {
-    return conditional;
+    return findings.conditional();
   }
 
-  /**
-   * Returns whether an existing object can be taken for undamaged. If the store cannot set damaged
-   * objects aside, they stay until the right bytes are uploaded, so an upload must check what is
-   * there.
-   */
-  private boolean isTrusted(ObjectHead existing) {
-    return canSetAside(existing.sizeBytes(), false) || (attesting && existing.digest().isPresent());
+  /** Returns what the server lacks, for people. */
+  List<String> lacks() {
+    return findings.lacks();
   }
 
   /** Returns how many requests were repeated after a failure since the store was opened. */
@@ -232,7 +231,7 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
   /** Skips the store's own objects: their names begin with a dot, so they sort before all blobs. */
   @Override
   public Stream<BlobStat> list() throws IOException {
-    return S3Listing.of(calls, keys.key(""), keys.key("/"))
+    return S3Listing.of(calls, keys.key(""), keys.key("0"))
         .flatMap(object -> blob(object).stream());
   }
 

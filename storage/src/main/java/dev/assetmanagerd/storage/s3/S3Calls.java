@@ -1,5 +1,7 @@
 package dev.assetmanagerd.storage.s3;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.time.Duration;
@@ -8,6 +10,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
+import org.slf4j.LoggerFactory;
 import software.amazon.awssdk.awscore.AwsRequestOverrideConfiguration;
 import software.amazon.awssdk.services.s3.S3AsyncClient;
 
@@ -39,6 +42,31 @@ final class S3Calls {
 
   S3Options options() {
     return options;
+  }
+
+  /** Work with either kind of checksums. */
+  interface Work<T> {
+    T with(S3Calls calls) throws IOException;
+  }
+
+  /** Does some work. If the server refuses SHA-256 checksums, does it again with MD5. */
+  @CanIgnoreReturnValue
+  <T> T adapting(Work<T> work) throws IOException {
+    try {
+      return work.with(this);
+    } catch (IOException e) {
+      if (!S3Errors.isUnsupported(e) || e instanceof BlobStoreUnavailableException) {
+        throw e;
+      }
+      if (options.checksums() == S3Checksums.WHEN_REQUIRED) {
+        throw new IOException(e.getMessage() + "; " + S3Probe.SETTINGS, e);
+      }
+      LoggerFactory.getLogger(S3Calls.class)
+          .warn(
+              "{}; trying without SHA-256, as with UNKEY_ASSETMANAGERD_S3_CHECKSUMS=when_required",
+              e.getMessage());
+      return new S3Calls(client, options.withMd5()).adapting(work);
+    }
   }
 
   S3Errors errors() {

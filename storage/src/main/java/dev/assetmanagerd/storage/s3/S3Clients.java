@@ -55,7 +55,9 @@ final class S3Clients {
         .maxPendingConnectionAcquires(MAX_WAITING_FOR_CONNECTION)
         .connectionTimeout(options.timeout().dividedBy(3))
         .connectionAcquisitionTimeout(options.timeout().dividedBy(3))
-        .readTimeout(options.timeout())
+
+        // Each request has its own limit. A server is silent for as long as it copies.
+        .readTimeout(Duration.ZERO)
         .writeTimeout(options.timeout())
         .tcpKeepAlive(true)
         .build();

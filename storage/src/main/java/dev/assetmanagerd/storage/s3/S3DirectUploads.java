@@ -13,14 +13,12 @@ import java.util.Base64;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeoutException;
-import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import software.amazon.awssdk.auth.credentials.AwsCredentials;
+import software.amazon.awssdk.auth.credentials.AwsCredentialsProvider;
+import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
 import software.amazon.awssdk.core.exception.SdkException;
-import software.amazon.awssdk.services.s3.model.ChecksumAlgorithm;
-import software.amazon.awssdk.services.s3.model.CopyObjectRequest;
 import software.amazon.awssdk.services.s3.model.PutObjectRequest;
 import software.amazon.awssdk.services.s3.presigner.S3Presigner;
 import software.amazon.awssdk.services.s3.presigner.model.PresignedPutObjectRequest;
@@ -47,26 +45,19 @@ final class S3DirectUploads implements DirectUploads {
   private final S3Keys keys;
   private final S3Presigner presigner;
   private final boolean attesting;
-  private final Predicate<ObjectHead> trusted;
+  private final AwsCredentialsProvider credentials;
 
   /**
    * @param attesting whether the store checks and reports SHA-256 digests
-   * @param trusted whether an existing blob, as far as the store knows it, can be taken for
-   *     undamaged
    */
   S3DirectUploads(
-      S3Calls calls,
-      S3Objects objects,
-      S3Keys keys,
-      S3Presigner presigner,
-      boolean attesting,
-      Predicate<ObjectHead> trusted) {
+      S3Calls calls, S3Objects objects, S3Keys keys, S3Resources resources, boolean attesting) {
     this.attesting = attesting;
-    this.trusted = trusted;
+    this.credentials = resources.credentials();
     this.calls = calls;
     this.objects = objects;
     this.keys = keys;
-    this.presigner = presigner;
+    this.presigner = resources.presigner();
   }
 
   @Override
@@ -86,13 +77,20 @@ final class S3DirectUploads implements DirectUploads {
       put.checksumSHA256(Base64.getEncoder().encodeToString(digest.bytes()));
     }
     try {
+      AwsCredentials signer = credentials.resolveCredentials();
+      put.overrideConfiguration(
+          config -> config.credentialsProvider(StaticCredentialsProvider.create(signer)));
       PresignedPutObjectRequest signed =
           presigner.presignPutObject(
               request -> request.signatureDuration(validity).putObjectRequest(put.build()));
       Map<String, String> headers = new TreeMap<>();
       signed.signedHeaders().forEach((name, values) -> headers.put(name, String.join(",", values)));
       headers.keySet().removeIf("host"::equalsIgnoreCase); // clients set it themselves
-      return new SignedRequest("PUT", URI.create(signed.url().toString()), headers);
+      return new SignedRequest(
+          "PUT",
+          URI.create(signed.url().toString()),
+          headers,
+          signer.expirationTime().filter(signed.expiration()::isAfter).orElse(signed.expiration()));
     } catch (SdkException e) {
       throw calls.errors().map("signing an upload", e);
     }
@@ -169,7 +167,7 @@ final class S3DirectUploads implements DirectUploads {
       if (objects
           .headInBucket(target)
           .filter(existing -> existing.mayBe(digest, stat.sizeBytes()))
-          .filter(trusted)
+          .filter(existing -> objects.isUndamaged(target, existing, digest))
           .isPresent()) {
         return;
       }
@@ -213,27 +211,12 @@ final class S3DirectUploads implements DirectUploads {
 
   private void copy(String uploadId, String from, String etag, String to, long sizeBytes)
       throws IOException {
-    CopyObjectRequest.Builder request =
-        CopyObjectRequest.builder()
-            .sourceBucket(calls.options().bucket())
-            .sourceKey(from)
-            .copySourceIfMatch(etag)
-            .destinationBucket(calls.options().bucket())
-            .destinationKey(to)
-            .overrideConfiguration(calls.within(sizeBytes));
-    if (calls.options().checksums() == S3Checksums.WHEN_SUPPORTED) {
-      request.checksumAlgorithm(ChecksumAlgorithm.SHA256);
-    }
     try {
-      calls.awaitRaw(calls.limit(sizeBytes), calls.client().copyObject(request.build()));
-    } catch (ExecutionException e) {
-      Throwable cause = e.getCause();
-      if (cause != null && S3Errors.isStatus(cause, HTTP_PRECONDITION_FAILED)) {
-        throw new UploadChangedException(uploadId, e);
-      }
-      throw calls.errors().map("copying " + from, e);
-    } catch (TimeoutException e) {
-      throw calls.errors().map("copying " + from, e);
+      objects.copy(from, etag, to, sizeBytes);
+    } catch (IOException e) {
+      throw S3Errors.isStatus(e.getCause(), HTTP_PRECONDITION_FAILED)
+          ? new UploadChangedException(uploadId, e)
+          : e;
     }
   }
 }

@@ -2,13 +2,16 @@ package dev.assetmanagerd.storage.s3;
 
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import java.io.IOException;
+import java.net.HttpURLConnection;
+import java.net.UnknownHostException;
 import java.nio.file.NoSuchFileException;
+import java.security.cert.CertificateException;
+import java.util.Optional;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeoutException;
+import org.jspecify.annotations.Nullable;
 import software.amazon.awssdk.awscore.exception.AwsErrorDetails;
 import software.amazon.awssdk.awscore.exception.AwsServiceException;
-import software.amazon.awssdk.core.exception.SdkException;
 
 /**
  * Converts failures to the exceptions of {@link dev.assetmanagerd.storage.blob}. Messages have only
@@ -38,17 +41,36 @@ final class S3Errors {
     if (cause instanceof AwsServiceException answer) {
       return map(what, answer);
     }
-    if (cause instanceof SdkException || cause instanceof TimeoutException) {
-      return new BlobStoreUnavailableException(store, what + ": " + reason(cause), cause);
-    }
-    return new BlobStoreUnavailableException(store, what + ": " + cause, cause);
+    return new BlobStoreUnavailableException(store, what + ": " + reason(cause), cause);
   }
 
   BlobStoreUnavailableException noBucket(Throwable cause) {
     return new BlobStoreUnavailableException(store, "there is no such bucket", cause);
   }
 
-  static boolean isStatus(Throwable failure, int status) {
+  BlobStoreUnavailableException wrongRegion(String told, @Nullable Throwable cause) {
+    Optional<String> named =
+        cause instanceof AwsServiceException answer && answer.awsErrorDetails() != null
+            ? answer.awsErrorDetails().sdkHttpResponse().firstMatchingHeader("x-amz-bucket-region")
+            : Optional.empty();
+    return new BlobStoreUnavailableException(
+        store,
+        told
+            + " (is UNKEY_ASSETMANAGERD_S3_REGION right?"
+            + named.map(region -> " The bucket is in " + region).orElse("")
+            + ")",
+        cause);
+  }
+
+  /**
+   * Returns whether a failure from {@link #map} says that the server does not take such requests.
+   */
+  static boolean isUnsupported(IOException failure) {
+    return isStatus(failure.getCause(), HttpURLConnection.HTTP_BAD_REQUEST)
+        || isStatus(failure.getCause(), HttpURLConnection.HTTP_NOT_IMPLEMENTED);
+  }
+
+  static boolean isStatus(@Nullable Throwable failure, int status) {
     return failure instanceof AwsServiceException answer && answer.statusCode() == status;
   }
 
@@ -67,7 +89,8 @@ final class S3Errors {
 
   private static boolean isPassing(AwsServiceException answer) {
     return answer.statusCode() == HTTP_TOO_MANY_REQUESTS
-        || answer.statusCode() >= HTTP_SERVER_ERROR;
+        || (answer.statusCode() >= HTTP_SERVER_ERROR
+            && answer.statusCode() != HttpURLConnection.HTTP_NOT_IMPLEMENTED);
   }
 
   static String code(AwsServiceException answer) {
@@ -82,6 +105,9 @@ final class S3Errors {
     if (code.equals("NoSuchBucket")) {
       return noBucket(answer);
     }
+    if (code.equals("AuthorizationHeaderMalformed")) {
+      return wrongRegion(told, answer);
+    }
     return switch (answer.statusCode()) {
       case 404 -> {
         NoSuchFileException absent = new NoSuchFileException(what);
@@ -91,8 +117,7 @@ final class S3Errors {
       case 401, 403 ->
           new BlobStoreUnavailableException(
               store, told + " (are key, secret, region and the bucket's policy right?)", answer);
-      case 301, 307 ->
-          new BlobStoreUnavailableException(store, told + " (is the region right?)", answer);
+      case 301, 307 -> wrongRegion(told, answer);
       default ->
           isPassing(answer)
               ? new BlobStoreUnavailableException(store, told, answer)
@@ -101,7 +126,21 @@ final class S3Errors {
   }
 
   private static String reason(Throwable cause) {
-    String message = String.valueOf(cause.getMessage());
+    boolean ofTls = false;
+    Throwable root = cause;
+    for (Throwable next = cause; next != null; next = next.getCause()) {
+      ofTls |= next instanceof CertificateException;
+      root = next.getMessage() == null ? root : next;
+    }
+    if (ofTls) {
+      return "the server's certificate is not trusted: "
+          + root.getMessage()
+          + " (is the host of UNKEY_ASSETMANAGERD_S3_ENDPOINT right? For your own authority, set ASSETMANAGERD_JAVA_OPTS=-Djavax.net.ssl.trustStore=FILE)";
+    }
+    String message =
+        root instanceof UnknownHostException
+            ? "unknown host " + root.getMessage()
+            : String.valueOf(root.getMessage());
     return message.length() > MAX_REASON_CHARS
         ? message.substring(0, MAX_REASON_CHARS) + "…"
         : message;

@@ -55,8 +55,12 @@ public final class S3Files implements AutoCloseable {
    * @param name of letters, digits, dots, dashes and underscores
    */
   public void put(Path file, String name, Sha256 digest, long sizeBytes) throws IOException {
-    new S3Upload(calls, objects, false, existing -> true)
-        .put(key(name), new S3Upload.Source(file, digest, sizeBytes));
+    calls.adapting(
+        adapted -> {
+          new S3Upload(adapted, new S3Objects(adapted), false)
+              .put(key(name), new S3Upload.Source(file, digest, sizeBytes));
+          return name;
+        });
   }
 
   /**

@@ -21,8 +21,8 @@ import software.amazon.awssdk.services.s3.model.GetObjectResponse;
  * Reads an object, or a range of it. If the connection breaks, reading resumes after the last
  * received byte, unless the object has changed. For one thread; another one may close it.
  *
- * <p>If a server closes a connection early but in an orderly way, the SDK reports that only after
- * its own read timeout. So this reconnects after a third of the store's timeout without bytes.
+ * <p>If a server closes a connection early but in an orderly way, the SDK does not report that. So
+ * this reconnects after a third of the store's timeout without bytes.
  *
  * <p>Each read ends within the store's timeout. Reading may resume any number of times as long as
  * bytes arrive, but only a few times without any.

@@ -1,6 +1,10 @@
 package dev.assetmanagerd.storage.s3;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.storage.blob.Hashing;
+import dev.assetmanagerd.storage.blob.Sha256;
 import java.io.IOException;
+import java.nio.file.NoSuchFileException;
 import java.time.DateTimeException;
 import java.time.Instant;
 import java.time.format.DateTimeFormatter;
@@ -9,16 +13,27 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import software.amazon.awssdk.services.s3.model.ChecksumAlgorithm;
 import software.amazon.awssdk.services.s3.model.ChecksumMode;
+import software.amazon.awssdk.services.s3.model.CopyObjectRequest;
 import software.amazon.awssdk.services.s3.model.DeleteObjectRequest;
 import software.amazon.awssdk.services.s3.model.DeleteObjectResponse;
 import software.amazon.awssdk.services.s3.model.HeadBucketRequest;
 import software.amazon.awssdk.services.s3.model.HeadBucketResponse;
 import software.amazon.awssdk.services.s3.model.HeadObjectRequest;
 
-/** Small requests: look at an object, delete it, ask for the time. Thread-safe; blocks for I/O. */
+/**
+ * Requests without a body: look at an object, check, copy or delete it, ask for the time.
+ * Thread-safe; blocks for I/O.
+ */
 final class S3Objects {
+  private static final Logger log = LoggerFactory.getLogger(S3Objects.class);
+
   private static final int HTTP_NOT_FOUND = 404;
+  private static final int HTTP_PRECONDITION_FAILED = 412;
+  private static final int HTTP_BAD_REQUEST = 400;
 
   private final S3Calls calls;
 
@@ -78,10 +93,29 @@ final class S3Objects {
       if (e.getCause() != null && S3Errors.isStatus(e.getCause(), HTTP_NOT_FOUND)) {
         throw calls.errors().noBucket(e);
       }
+      if (S3Errors.isStatus(e.getCause(), HTTP_BAD_REQUEST)) {
+        throw calls.errors().wrongRegion("looking at the bucket: HTTP 400", e.getCause());
+      }
       throw calls.errors().map("looking at the bucket", e);
     } catch (TimeoutException e) {
       throw calls.errors().map("looking at the bucket", e);
     }
+  }
+
+  /** Copies one version of an object inside the store. Fails with status 412 if it has changed. */
+  void copy(String from, String etag, String to, long sizeBytes) throws IOException {
+    CopyObjectRequest.Builder request =
+        CopyObjectRequest.builder()
+            .sourceBucket(calls.options().bucket())
+            .sourceKey(from)
+            .copySourceIfMatch(etag)
+            .destinationBucket(calls.options().bucket())
+            .destinationKey(to)
+            .overrideConfiguration(calls.within(sizeBytes));
+    if (calls.options().checksums() == S3Checksums.WHEN_SUPPORTED) {
+      request.checksumAlgorithm(ChecksumAlgorithm.SHA256);
+    }
+    calls.await("copying " + from, sizeBytes, calls.client().copyObject(request.build()));
   }
 
   /** Deletes an object, if it exists. */
@@ -101,13 +135,51 @@ final class S3Objects {
   /**
    * Deletes an object unless it has changed. A store without conditional deletions, or without
    * ETags, deletes it in any case.
+   *
+   * @return false if it has changed; true if it is gone
    */
-  void deleteVersion(String key, String etag) throws IOException {
+  @CanIgnoreReturnValue
+  boolean deleteVersion(String key, String etag) throws IOException {
     DeleteObjectRequest.Builder request = deletion(key);
     if (!etag.isEmpty()) {
       request.ifMatch(etag);
     }
-    calls.await("deleting " + key, 0, calls.client().deleteObject(request.build()));
+    try {
+      calls.await("deleting " + key, 0, calls.client().deleteObject(request.build()));
+      return true;
+    } catch (NoSuchFileException e) {
+      return true; // for example by an attempt whose answer was lost
+    } catch (IOException e) {
+      if (S3Errors.isStatus(e.getCause(), HTTP_PRECONDITION_FAILED)) {
+        return headInBucket(key).isEmpty();
+      }
+      throw e;
+    }
+  }
+
+  /** Reads an object, and returns whether it has this digest. */
+  boolean hasBytes(String key, ObjectHead head, Sha256 digest) throws IOException {
+    try (S3ObjectChannel bytes = S3ObjectChannel.openVersion(calls, key, head.etag())) {
+      return Hashing.sha256(bytes).digest().equals(digest);
+    }
+  }
+
+  /**
+   * Returns whether an upload can keep an existing object. It is read, because a store goes on
+   * reporting the old digest of bytes that were damaged. That takes no longer than uploading it
+   * again, and does not disturb others who read it.
+   */
+  boolean isUndamaged(String key, ObjectHead head, Sha256 digest) {
+    try {
+      boolean right = hasBytes(key, head, digest);
+      if (!right) {
+        log.warn("{} is damaged; replacing it", key);
+      }
+      return right;
+    } catch (IOException e) {
+      log.warn("{} cannot be read; replacing it: {}", key, e.toString());
+      return false;
+    }
   }
 
   /** Returns the current time by the server's clock, in whole seconds. */

@@ -59,6 +59,15 @@ public record S3Options(
 
   /** Returns a copy with another spool directory, for a second process on the node's host. */
   public S3Options spoolingIn(Path directory) {
+    return with(checksums, directory);
+  }
+
+  /** Returns a copy for servers that refuse SHA-256 checksums. */
+  S3Options withMd5() {
+    return with(S3Checksums.WHEN_REQUIRED, spoolDirectory);
+  }
+
+  private S3Options with(S3Checksums checksums, Path directory) {
     return new S3Options(
         bucket,
         region,

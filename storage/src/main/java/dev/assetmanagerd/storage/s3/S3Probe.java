@@ -6,7 +6,9 @@ import dev.assetmanagerd.storage.blob.Sha256;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Base64;
+import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -19,8 +21,8 @@ import software.amazon.awssdk.services.s3.model.PutObjectRequest;
 import software.amazon.awssdk.services.s3.model.PutObjectResponse;
 
 /**
- * Tests a store with a real object when it is opened: whether it returns the right bytes, supports
- * conditional requests, and checks digests. Logs the results.
+ * Tests a store with a real object when it is opened: whether it returns the right bytes, takes
+ * parts, copies, supports conditional requests, and checks digests. Logs the results.
  */
 final class S3Probe {
   private static final Logger log = LoggerFactory.getLogger(S3Probe.class);
@@ -32,8 +34,8 @@ final class S3Probe {
   /** No object has this ETag, not even an empty one. */
   private static final String NO_ETAG = "\"00000000000000000000000000000000\"";
 
-  private static final String SETTINGS =
-      "see the settings for checksums and chunked encoding in the configuration";
+  static final String SETTINGS =
+      "try other checksums or no chunked encoding: UNKEY_ASSETMANAGERD_S3_CHECKSUMS=when_required, UNKEY_ASSETMANAGERD_S3_CHUNKED_ENCODING=false";
 
   /**
    * What the store supports.
@@ -41,12 +43,16 @@ final class S3Probe {
    * @param conditional it can refuse to replace existing objects
    * @param checking it refuses bytes that do not have the announced digest
    * @param deletingVersions it can refuse to delete objects that have changed
+   * @param lacks all that it does not support, for people
    */
-  record Findings(boolean conditional, boolean checking, boolean deletingVersions) {}
+  record Findings(
+      boolean conditional, boolean checking, boolean deletingVersions, List<String> lacks) {}
 
   private final S3Calls calls;
   private final S3Objects objects;
   private final String key;
+  private final String secondKey;
+  private final List<String> lacks = new ArrayList<>();
   private final byte[] content = new byte[CONTENT_BYTES];
 
   S3Probe(S3Calls calls, S3Objects objects, S3Keys keys) {
@@ -54,6 +60,7 @@ final class S3Probe {
     this.objects = objects;
     UUID unique = UUID.randomUUID();
     this.key = keys.key(S3Keys.PROBES + calls.options().nodeId() + "-" + unique);
+    this.secondKey = key + "-2";
     ByteBuffer.wrap(content).putLong(unique.getMostSignificantBits());
   }
 
@@ -66,16 +73,66 @@ final class S3Probe {
     objects.headBucket();
     try {
       calls.await("storing a probe", limit(), put(request(), content));
-      requireSameBytes();
-      Findings findings = new Findings(isConditional(), isChecking(), isDeletingVersions());
+      requireSameBytes(key);
+      if (calls.options().checksums() == S3Checksums.WHEN_REQUIRED) {
+        lacks.add("SHA-256");
+      } else if (objects.head(key).flatMap(ObjectHead::digest).isEmpty()) {
+        lacks.add("checksum type");
+      }
+      boolean conditional = has("If-None-Match", putInParts(isConditional()));
+      requireSameBytes(secondKey);
+      var unused = has("CopyObject", isCopying());
+      boolean checking = has("checks of digests", isChecking());
+      boolean deletingVersions = has("If-Match for DELETE", isDeletingVersions());
+      Findings findings = new Findings(conditional, checking, deletingVersions, List.copyOf(lacks));
       report(findings);
       return findings;
     } finally {
       objects.delete(key);
+      objects.delete(secondKey);
     }
   }
 
-  private void requireSameBytes() throws IOException {
+  private boolean has(String feature, boolean found) {
+    if (!found) {
+      lacks.add(feature);
+    }
+    return found;
+  }
+
+  /** Returns whether the upload was completed under a condition. */
+  private boolean putInParts(boolean ifAbsent) throws IOException {
+    try {
+      new PartedUpload(calls).putOnePart(secondKey, content, ifAbsent);
+      return ifAbsent;
+    } catch (ExecutionException | TimeoutException e) {
+      IOException failure = calls.errors().map("storing a probe in parts", e);
+      if (ifAbsent && S3Errors.isUnsupported(failure)) {
+        return putInParts(false);
+      }
+      throw failure;
+    }
+  }
+
+  /** Only direct uploads and the quarantine need copies, so a store without them can be used. */
+  private boolean isCopying() throws IOException {
+    try {
+      objects.copy(
+          key, objects.head(key).map(ObjectHead::etag).orElse(""), secondKey, CONTENT_BYTES);
+    } catch (IOException e) {
+      if (S3Errors.isSilence(e)
+          || (S3Errors.isUnsupported(e)
+              && calls.options().checksums() == S3Checksums.WHEN_SUPPORTED)) {
+        throw e;
+      }
+      log.warn("Direct uploads will fail: {}", e.getMessage());
+      return false;
+    }
+    requireSameBytes(secondKey);
+    return true;
+  }
+
+  private void requireSameBytes(String key) throws IOException {
     byte[] found = new byte[CONTENT_BYTES + 1];
     ByteBuffer buffer = ByteBuffer.wrap(found);
     try (S3ObjectChannel channel = S3ObjectChannel.open(calls, key, 0, -1)) {
@@ -141,12 +198,9 @@ final class S3Probe {
 
   private void report(Findings findings) {
     log.info(
-        "{} {}; checks the digests of uploads: {}",
+        "{} lacks: {}",
         calls.options().storeName(),
-        findings.conditional()
-            ? "can refuse to replace objects (If-None-Match)"
-            : "ignores If-None-Match, so uploads first look for existing objects",
-        findings.checking() ? "yes" : "no");
+        lacks.isEmpty() ? "nothing" : String.join(", ", lacks));
     if (!findings.checking()) {
       log.warn(
           "{} accepts bytes that do not have the announced {}, so only readers notice what the"

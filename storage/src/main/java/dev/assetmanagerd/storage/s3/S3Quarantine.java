@@ -5,6 +5,7 @@ import dev.assetmanagerd.storage.blob.BlobTooLargeException;
 import dev.assetmanagerd.storage.blob.SetAsideName;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.net.HttpURLConnection;
 import java.nio.file.NoSuchFileException;
 import java.util.List;
 import java.util.Optional;
@@ -80,7 +81,10 @@ final class S3Quarantine {
     if (kept && !copy(key, head.get(), aside)) {
       return false;
     }
-    objects.deleteVersion(key, head.get().etag());
+    if (!objects.deleteVersion(key, head.get().etag())) {
+      objects.delete(aside);
+      return false;
+    }
     log.warn(
         "Damaged blob {} is set aside{}",
         key,
@@ -112,6 +116,11 @@ final class S3Quarantine {
       return true;
     } catch (NoSuchFileException e) {
       return false; // deleted since
+    } catch (IOException e) {
+      if (S3Errors.isStatus(e.getCause(), HttpURLConnection.HTTP_PRECON_FAILED)) {
+        return false; // replaced since
+      }
+      throw e;
     }
   }
 

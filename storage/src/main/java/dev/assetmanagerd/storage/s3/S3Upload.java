@@ -1,7 +1,6 @@
 package dev.assetmanagerd.storage.s3;
 
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
-import dev.assetmanagerd.storage.blob.Hashing;
 import dev.assetmanagerd.storage.blob.Sha256;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -11,7 +10,6 @@ import java.util.Base64;
 import java.util.Optional;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
-import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import software.amazon.awssdk.awscore.exception.AwsServiceException;
@@ -57,28 +55,25 @@ final class S3Upload {
   private final S3Objects objects;
   private final PartedUpload multipart;
   private final boolean conditional;
-  private final Predicate<ObjectHead> trusted;
 
   /**
    * @param conditional whether the store supports {@code If-None-Match}
-   * @param trusted whether an existing object, as far as the store knows it, can be taken for
-   *     undamaged. Others are read
    */
-  S3Upload(S3Calls calls, S3Objects objects, boolean conditional, Predicate<ObjectHead> trusted) {
+  S3Upload(S3Calls calls, S3Objects objects, boolean conditional) {
     this.calls = calls;
-    this.trusted = trusted;
+
     this.objects = objects;
     this.multipart = new PartedUpload(calls);
     this.conditional = conditional;
   }
 
   /**
-   * Uploads the file. An existing object of the right size is left unchanged, unless the store
-   * reports another digest, or it is not trusted and reading it shows that it is damaged.
+   * Uploads the file. An existing object of the right size is left unchanged, unless it is damaged.
    */
   void put(String key, Source source) throws IOException {
     Optional<ObjectHead> existing = objects.headInBucket(key);
-    boolean wrong = isWhole(existing, source) && !isRight(key, existing.get(), source);
+    boolean wrong =
+        isWhole(existing, source) && !objects.isUndamaged(key, existing.get(), source.digest());
     for (int round = 1; wrong || !isWhole(existing, source); round++) {
       if (round > MAX_ROUNDS) {
         throw new BlobStoreUnavailableException(
@@ -97,32 +92,6 @@ final class S3Upload {
     }
   }
 
-  /**
-   * Reads an existing object to check it. That takes no longer than uploading it again, and does
-   * not disturb others who read it. An object that cannot be read counts as damaged.
-   */
-  private boolean isRight(String key, ObjectHead existing, Source source) {
-    if (trusted.test(existing)) {
-      return true;
-    }
-    try {
-      boolean right = hasBytes(key, existing, source);
-      if (!right) {
-        log.warn("{} is damaged; replacing it", key);
-      }
-      return right;
-    } catch (IOException e) {
-      log.warn("{} cannot be read; replacing it: {}", key, e.toString());
-      return false;
-    }
-  }
-
-  private boolean hasBytes(String key, ObjectHead head, Source source) throws IOException {
-    try (S3ObjectChannel bytes = S3ObjectChannel.openVersion(calls, key, head.etag())) {
-      return Hashing.sha256(bytes).digest().equals(source.digest());
-    }
-  }
-
   private Outcome tryToPut(String key, Source source, boolean ifAbsent) throws IOException {
     try {
       if (source.sizeBytes() <= calls.options().partSizeBytes()) {
@@ -132,7 +101,7 @@ final class S3Upload {
       return new Outcome(true, multipart.put(key, source, ifAbsent));
     } catch (ExecutionException e) {
       Throwable cause = e.getCause();
-      if (cause != null && isWorthALook(cause)) {
+      if (cause != null && (isWorthALook(cause) || (ifAbsent && wasCutOff(key, cause)))) {
         return new Outcome(false, Optional.empty());
       }
       throw calls.errors().map("putting " + key, e);
@@ -153,6 +122,11 @@ final class S3Upload {
           case HTTP_NOT_FOUND -> !S3Errors.code(answer).equals("NoSuchBucket");
           default -> false;
         };
+  }
+
+  /** Some servers close the connection as soon as they see that the object exists. */
+  private boolean wasCutOff(String key, Throwable failure) throws IOException {
+    return failure.getCause() instanceof IOException && objects.headInBucket(key).isPresent();
   }
 
   private void putInOne(String key, Source source, boolean ifAbsent)
@@ -187,12 +161,11 @@ final class S3Upload {
       found = head.sizeBytes() + " bytes";
     } else if (head.digest().isPresent() && !head.digest().get().equals(source.digest())) {
       found = "the SHA-256 " + head.digest().get();
-    } else if (composite.isPresent()
-        && head.digest().isEmpty()
-        && head.sha256().isPresent()
-        && !head.sha256().equals(composite)
-        && !hasBytes(key, head, source)) { // another node may have uploaded it in other parts
-      found = "parts of the SHA-256 " + head.sha256().get();
+    } else if (head.sha256().isPresent()
+        && !isExpected(head.sha256().get(), source, composite)
+        && !objects.hasBytes(
+            key, head, source.digest())) { // another node may have uploaded it in other parts
+      found = "the checksum " + head.sha256().get();
     }
     if (found == null) {
       return;
@@ -211,13 +184,15 @@ final class S3Upload {
             + source.digest());
   }
 
-  /**
-   * Returns whether the store knows of no difference. If it reports no digest, the size is enough,
-   * because bytes are always verified before they get to the key of a digest: uploads through a
-   * node while they are spooled, direct ones after they were {@linkplain S3DirectUploads taken}.
-   * Bytes that are damaged later are noticed by readers, who have the object set aside. If the
-   * store cannot do that, existing objects are not trusted, but read.
-   */
+  /** Some stores leave the number of parts out of a composite checksum. */
+  private static boolean isExpected(String reported, Source source, Optional<String> composite) {
+    return reported.equals(Base64.getEncoder().encodeToString(source.digest().bytes()))
+        || composite
+            .filter(sum -> sum.equals(reported) || sum.startsWith(reported + "-"))
+            .isPresent();
+  }
+
+  /** Returns whether the store knows of no difference. */
   private static boolean isWhole(Optional<ObjectHead> head, Source source) {
     return head.filter(found -> found.mayBe(source.digest(), source.sizeBytes())).isPresent();
   }

@@ -76,6 +76,7 @@ public abstract class BlobPartsContract {
 
   @Test
   void uploadsAreListedWithTheTimeOfTheNewestPart() throws IOException {
+    assumeListing();
     assertThat(uploads()).isEmpty();
     put(UPLOAD, PARTS.get(0), content(100, 3));
     put(UPLOAD, PARTS.get(1), content(100, 4));
@@ -92,6 +93,7 @@ public abstract class BlobPartsContract {
 
   @Test
   void deletingPartsOfOneUploadKeepsOthers() throws IOException {
+    assumeListing();
     put(UPLOAD, PARTS.get(0), content(100, 3));
     put(UPLOAD, PARTS.get(1), content(100, 4));
     put(OTHER_UPLOAD, PARTS.get(0), content(100, 5));
@@ -188,4 +190,7 @@ public abstract class BlobPartsContract {
       return uploads.toList();
     }
   }
+
+  /** Skips the test for a server that is documented not to list uploads. */
+  protected void assumeListing() {}
 }

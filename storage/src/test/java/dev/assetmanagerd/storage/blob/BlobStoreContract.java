@@ -79,6 +79,7 @@ public abstract class BlobStoreContract extends BlobReaderContract {
 
   @Test
   void blobThatWasSetAsideIsGoneAndCanBePutAgain() throws IOException {
+    assumeSettingAside();
     byte[] content = content(1000, 31);
     BlobStat wrong = put(content);
     BlobStat other = put(content(1000, 32));
@@ -95,6 +96,7 @@ public abstract class BlobStoreContract extends BlobReaderContract {
 
   @Test
   void blobThatHasChangedIsNotSetAside() throws IOException {
+    assumeSettingAside();
     byte[] content = content(1000, 33);
     BlobStat now = put(content);
     BlobStat before =
@@ -370,6 +372,7 @@ public abstract class BlobStoreContract extends BlobReaderContract {
 
   @Test
   void readersNeverSeePartOfABlob() throws Exception {
+    assumeAtomicWrites();
     byte[] content = content(LARGE, 12);
     String location = digest(content).location();
     AtomicBoolean over = new AtomicBoolean();
@@ -483,4 +486,10 @@ public abstract class BlobStoreContract extends BlobReaderContract {
       return files.toList();
     }
   }
+
+  /** Skips the test for a server that is documented not to support it. */
+  protected void assumeSettingAside() {}
+
+  /** Skips the test for a server that is documented to write objects in place. */
+  protected void assumeAtomicWrites() {}
 }

@@ -53,6 +53,11 @@ final class RawBucket {
     }
   }
 
+  /** Keeps the SDK's threads, so that closing a store does not wait for them. */
+  static void keepThreads() {
+    var unused = client(URI.create("http://127.0.0.1"));
+  }
+
   String name() {
     return name;
   }

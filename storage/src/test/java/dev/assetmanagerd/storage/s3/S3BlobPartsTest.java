@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -20,8 +21,7 @@ class S3BlobPartsTest extends BlobPartsContract {
   @Override
   protected BlobStore openStore() throws IOException {
     S3BlobStore store =
-        S3BlobStore.open(
-            S3TestOptions.of(S3Server.shared().endpoint(), RawBucket.create().name(), temp));
+        S3BlobStore.open(S3TestOptions.of(server().endpoint(), server().newBucket(), temp));
     opened.add(store);
     return store;
   }
@@ -29,6 +29,15 @@ class S3BlobPartsTest extends BlobPartsContract {
   @Override
   protected BlobParts parts(BlobStore store) {
     return ((S3BlobStore) store).parts();
+  }
+
+  S3Server server() throws IOException {
+    return S3Server.shared();
+  }
+
+  @BeforeAll
+  static void keepThreads() {
+    RawBucket.keepThreads();
   }
 
   @AfterEach

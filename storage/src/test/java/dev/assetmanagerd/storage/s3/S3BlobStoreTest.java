@@ -335,8 +335,8 @@ class S3BlobStoreTest extends BlobStoreContract {
         .satisfies(
             e ->
                 assertThat(e.getMessage())
-                    .doesNotContain("key-of-the-test")
-                    .doesNotContain("secret-of-the-test"));
+                    .doesNotContain(S3Server.KEY)
+                    .doesNotContain(S3Server.SECRET));
   }
 
   @Test

@@ -4,11 +4,16 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.sun.net.httpserver.HttpServer;
+import dev.assetmanagerd.storage.blob.Sha256;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.Map;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import org.junit.jupiter.api.AfterEach;
@@ -41,6 +46,8 @@ class S3CredentialsTest {
       """;
 
   @TempDir private Path temp;
+  private final Instant roleEnds =
+      Instant.now().plus(Duration.ofMinutes(20)).truncatedTo(ChronoUnit.SECONDS);
   private final ConcurrentLinkedQueue<String> requests = new ConcurrentLinkedQueue<>();
 
   @SuppressWarnings("NullAway.Init") // set before each test
@@ -53,7 +60,7 @@ class S3CredentialsTest {
         "/",
         exchange -> {
           requests.add(new String(exchange.getRequestBody().readAllBytes(), UTF_8));
-          byte[] answer = ROLE.getBytes(UTF_8);
+          byte[] answer = ROLE.replace("2100-01-01T00:00:00Z", roleEnds.toString()).getBytes(UTF_8);
           exchange.sendResponseHeaders(200, answer.length);
           exchange.getResponseBody().write(answer);
           exchange.close();
@@ -67,7 +74,7 @@ class S3CredentialsTest {
   }
 
   @Test
-  void roleIsAssumedByWebIdentityToken() throws IOException {
+  void roleIsAssumedByWebIdentityTokenAndItsEndLimitsSignedUploads() throws IOException {
     Path token = Files.writeString(temp.resolve("token"), "token-of-the-host");
     Map<String, String> settings =
         Map.of(
@@ -91,6 +98,21 @@ class S3CredentialsTest {
           .singleElement()
           .asString()
           .contains("Action=AssumeRoleWithWebIdentity", "token-of-the-host");
+      try (S3BlobStore store =
+          S3BlobStore.openForReading(
+              S3TestOptions.signed(
+                  URI.create("http://127.0.0.1"),
+                  "bucket",
+                  temp,
+                  "us-east-1",
+                  new S3Credentials.DefaultChain()))) {
+        String upload = "01ARZ3NDEKTSV4RRFFQ69G5FAV";
+        Sha256 digest = new Sha256("0".repeat(64));
+        assertThat(store.directUploads().sign(upload, digest, 1, Duration.ofHours(1)).expiresAt())
+            .isEqualTo(roleEnds);
+        assertThat(store.directUploads().sign(upload, digest, 1, Duration.ofMinutes(1)).expiresAt())
+            .isBefore(roleEnds);
+      }
     } finally {
       settings.keySet().forEach(System::clearProperty);
     }

@@ -103,7 +103,7 @@ class S3DirectUploadsTest {
     assertThat(signed.url().getQuery())
         .contains("x-amz-checksum-sha256")
         .contains("content-length")
-        .doesNotContain("secret-of-the-test");
+        .doesNotContain(S3Server.SECRET);
 
     assertThat(send(signed, content(2))).isBetween(400, 499);
 

@@ -121,6 +121,43 @@ class S3FaultsTest {
   }
 
   @Test
+  void copyMayBeSilentForAsLongAsItsSizeAllows() throws IOException {
+    bucket.put("from", "bytes");
+    S3Options options =
+        S3TestOptions.of(proxy.endpoint(), bucket.name(), temp, "n2", SHORT_TIMEOUT);
+    proxy.inject(S3FaultsTest::isPut, 1, new Fault.Late(SHORT_TIMEOUT.plusSeconds(1)));
+    try (S3Resources resources = S3Resources.open(options)) {
+      S3Objects objects = new S3Objects(new S3Calls(resources.client(), options));
+
+      objects.copy("from", objects.head("from").orElseThrow().etag(), "to", 1L << 30);
+    }
+
+    assertThat(proxy.count("PUT", "/to")).isEqualTo(1);
+    assertThat(bucket.keys()).contains("to");
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {404, 412})
+  void blobIsSetAsideAlthoughTheAnswerToItsDeletionIsLost(int repeated) throws IOException {
+    BlobStat blob = store.stat(put(content(SMALL, 30))).orElseThrow();
+    proxy.injectTimes(request -> request.method().equals("DELETE"), 1, new Fault.LostAnswer());
+    proxy.injectTimes(request -> request.method().equals("DELETE"), 1, new Fault.Status(repeated));
+
+    assertThat(store.setAside(blob, false)).isTrue();
+    assertThat(bucket.keys()).singleElement().asString().contains(".quarantine");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"PUT", "DELETE"})
+  void blobThatIsReplacedMeanwhileIsNotSetAside(String step) throws IOException {
+    BlobStat blob = store.stat(put(content(SMALL, 31))).orElseThrow();
+    proxy.injectTimes(request -> request.method().equals(step), 1, new Fault.Status(412));
+
+    assertThat(store.setAside(blob, false)).isFalse();
+    assertThat(bucket.keys()).containsExactly("some/prefix/" + blob.location());
+  }
+
+  @Test
   void uploadSucceedsAlthoughAnswersAreLost() throws IOException {
     assertThat(store.retries()).isZero();
     byte[] small = content(SMALL, 10);

@@ -4,6 +4,7 @@ import static dev.assetmanagerd.storage.blob.BlobReaderContract.content;
 import static dev.assetmanagerd.storage.blob.BlobReaderContract.digest;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.assetmanagerd.s3server.Fault;
 import dev.assetmanagerd.s3server.FaultProxy;
@@ -33,6 +34,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Servers with fewer features than S3. The proxy simulates them. */
 @Timeout(60)
@@ -172,6 +175,38 @@ class S3ProbeTest {
       assertThat(Channels.newInputStream(store.open(digest(content).location(), 0)))
           .hasBinaryContent(content);
     }
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "'', x-amz-checksum-sha256, 400, SHA-256",
+    "partNumber, x-amz-checksum-sha256, 501, SHA-256",
+    "uploads, x-amz-checksum-algorithm, 501, SHA-256",
+    "uploadId, If-None-Match, 501, If-None-Match",
+    "'', x-amz-copy-source, 501, CopyObject"
+  })
+  void storeDoesWithoutWhatTheServerRefuses(String query, String header, int status, String lacking)
+      throws IOException {
+    proxy.inject(
+        request -> request.query().contains(query), 1, new Fault.RefuseHeader(header, status));
+    byte[] content = content(IN_PARTS, 1);
+    try (S3BlobStore store = open();
+        S3Files backups = new S3Files(S3TestOptions.of(proxy.endpoint(), bucket.name(), temp))) {
+      put(store, content);
+      backups.put(
+          Files.write(temp.resolve("backup"), content), "backup", digest(content), content.length);
+
+      assertThat(store.lacks()).contains(lacking);
+    }
+    assertThat(bucket.keys()).hasSize(2);
+    assertThat(bucket.unfinishedUploads()).isEmpty();
+  }
+
+  @Test
+  void serverThatTakesNoPartsIsRefusedWithTheSettings() {
+    proxy.inject(request -> request.query().contains("partNumber"), 1, new Fault.Status(501));
+
+    assertThatThrownBy(this::open).hasMessageContainingAll("in parts", "501", "S3_CHECKSUMS");
   }
 
   /** Uploads the blob like a node with larger parts. */

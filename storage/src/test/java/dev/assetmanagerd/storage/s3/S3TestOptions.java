@@ -1,5 +1,6 @@
 package dev.assetmanagerd.storage.s3;
 
+import dev.assetmanagerd.s3server.S3Server;
 import java.net.URI;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -31,6 +32,25 @@ final class S3TestOptions {
     return of(endpoint, bucket, spool, nodeId, timeout, checksums, chunkedEncoding, PART_BYTES);
   }
 
+  static S3Options signed(
+      URI endpoint, String bucket, Path spool, String region, S3Credentials credentials) {
+    return new S3Options(
+        bucket,
+        region,
+        Optional.of(endpoint),
+        true,
+        "",
+        credentials,
+        S3Checksums.WHEN_SUPPORTED,
+        true,
+        PART_BYTES,
+        2,
+        TIMEOUT,
+        10_000_000,
+        spool,
+        "n1");
+  }
+
   static S3Options inPartsOf(long partBytes, URI endpoint, String bucket, Path spool) {
     return of(endpoint, bucket, spool, "n2", TIMEOUT, S3Checksums.WHEN_SUPPORTED, true, partBytes);
   }
@@ -50,7 +70,7 @@ final class S3TestOptions {
         Optional.of(endpoint),
         true,
         "some/prefix/",
-        new S3Credentials.Key("key-of-the-test", "secret-of-the-test"),
+        new S3Credentials.Key(S3Server.KEY, S3Server.SECRET),
         checksums,
         chunkedEncoding,
         partBytes,

@@ -1,0 +1,148 @@
+package dev.assetmanagerd.server;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.common.collect.ObjectArrays;
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import com.google.gson.JsonParser;
+import dev.assetmanagerd.config.ConfigText;
+import dev.assetmanagerd.config.ConfigurationException;
+import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.s3server.RealServer;
+import dev.assetmanagerd.s3server.S3Server;
+import dev.assetmanagerd.storage.blob.Sha256;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.PrintWriter;
+import java.io.StringWriter;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.TimeUnit;
+import java.util.zip.GZIPInputStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/** A whole node and its command line, on each real S3 server. */
+@Tag("slow")
+@Timeout(180)
+@ParameterizedClass(allowZeroInvocations = true)
+@MethodSource("dev.assetmanagerd.s3server.RealServer#chosen")
+class RealS3ServerTest {
+  private static final int IN_PARTS = (5 << 20) + 1000;
+
+  @TempDir private Path directory;
+  private final S3Server server;
+  private final String bucket;
+  private TestNode node;
+
+  RealS3ServerTest(RealServer kind) throws IOException {
+    server = kind.shared();
+    bucket = server.newBucket();
+  }
+
+  @Test
+  void everyWayOfUploadingStoresAndRepairsBytesAndBackupsAreKept() throws Exception {
+    node = new TestNode(directory);
+    try (NodeServer running = NodeServer.start(config(node, server.endpoint(), bucket))) {
+      running.firstReady().get(60, TimeUnit.SECONDS);
+      for (String way : List.of("--name=plain", "--resumable", "--direct")) {
+        var unused = uploadAndDownload(new byte[0], way);
+        for (int size : new int[] {1000, IN_PARTS}) {
+          byte[] content = ServiceFixture.bytes(size, way.length());
+          String location = uploadAndDownload(content, way);
+          server.damage(bucket, "blobs/" + location, new byte[size]);
+          assertThat(uploadAndDownload(content, way)).isEqualTo(location);
+          assertThat(
+                  node.call(
+                          "asset.v1.AssetManagerService/RegisterAsset",
+                          "{\"name\":\"again\",\"type\":1,\"location\":\"%s\"}".formatted(location))
+                      .body())
+              .contains("\"checksum\":\"" + ServiceFixture.sha256(content));
+        }
+      }
+      assertThat(node.call("assetmanagerd.backup.v1.BackupService/CreateBackup", "{}").body())
+          .contains("s3://" + bucket + "/backups/");
+      String backup =
+          JsonParser.parseString(run("backup", "list", "-o", "json"))
+              .getAsJsonObject()
+              .getAsJsonArray("backups")
+              .get(0)
+              .getAsJsonObject()
+              .get("location")
+              .getAsString();
+      try (InputStream in =
+          new GZIPInputStream(
+              new ByteArrayInputStream(
+                  server.read(bucket, URI.create(backup).getPath().substring(1))))) {
+        assertThat(in.readAllBytes()).asString(UTF_8).contains("SQLite format 3");
+      }
+    }
+  }
+
+  /** Returns the blob's location. */
+  private String uploadAndDownload(byte[] content, String way) throws Exception {
+    String id = UUID.randomUUID().toString();
+    Path file = Files.write(directory.resolve(id), content);
+    Path back = directory.resolve(id + ".back");
+    run("asset", "upload", file.toString(), "--type=rootfs", "--id=" + id, way);
+    run("asset", "download", id, back.toString());
+    assertThat(back).hasSameBinaryContentAs(file);
+    String location = new Sha256(ServiceFixture.sha256(content)).location();
+    assertThat(ServiceFixture.sha256(server.read(bucket, "blobs/" + location)))
+        .as("in the store, past the cache")
+        .isEqualTo(ServiceFixture.sha256(content));
+    return location;
+  }
+
+  @CanIgnoreReturnValue
+  private String run(String... words) {
+    String[] arguments = ObjectArrays.concat(words, "--endpoint=127.0.0.1:" + node.port);
+    StringWriter out = new StringWriter();
+    StringWriter err = new StringWriter();
+    int exitCode =
+        Main.commandLineFor(arguments)
+            .setOut(new PrintWriter(out))
+            .setErr(new PrintWriter(err))
+            .execute(arguments);
+    assertThat(exitCode).as("%s: %s", List.of(words), err).isZero();
+    return out.toString();
+  }
+
+  static NodeConfig config(TestNode node, URI endpoint, String bucket)
+      throws ConfigurationException {
+    Map<String, String> environment = node.environment();
+    Map.of(
+            "STORAGE_BACKEND",
+            "s3",
+            "S3_ENDPOINT",
+            endpoint.toString(),
+            "S3_BUCKET",
+            bucket,
+            "S3_PREFIX",
+            "blobs",
+            "S3_PART_SIZE",
+            "5MiB",
+            "S3_ACCESS_KEY_ID",
+            S3Server.KEY,
+            "S3_SECRET_ACCESS_KEY",
+            S3Server.SECRET,
+            "BACKUP_LOCATION",
+            "s3://" + bucket + "/backups",
+            "BUILDERD_ENABLED",
+            "false",
+            "DEFAULT_KERNEL",
+            "none")
+        .forEach((name, value) -> environment.put(ConfigText.variable(name), value));
+    return NodeConfig.read(environment);
+  }
+}

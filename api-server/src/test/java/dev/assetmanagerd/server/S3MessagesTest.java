@@ -1,0 +1,63 @@
+package dev.assetmanagerd.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.linecorp.armeria.common.HttpResponse;
+import com.linecorp.armeria.server.Server;
+import dev.assetmanagerd.s3server.FaultProxy;
+import dev.assetmanagerd.s3server.S3Server;
+import dev.assetmanagerd.storage.s3.S3Checksums;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.URI;
+import java.nio.file.Path;
+import java.util.Optional;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+@Tag("slow")
+class S3MessagesTest {
+  @TempDir private Path directory;
+
+  @Test
+  void unknownCertificateIsNamedWithTheSettingThatHelps() {
+    try (Server server =
+        Server.builder()
+            .https(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))
+            .tlsSelfSigned()
+            .serviceUnder("/", (context, request) -> HttpResponse.of(200))
+            .build()) {
+      server.start().join();
+      URI endpoint = URI.create("https://127.0.0.1:" + server.activeLocalPort());
+
+      assertThatThrownBy(
+              () ->
+                  NodeServer.start(
+                      RealS3ServerTest.config(new TestNode(directory), endpoint, "bucket")))
+          .hasMessageContainingAll("certificate is not trusted", "javax.net.ssl.trustStore")
+          .hasMessageNotContaining("Exception");
+    }
+  }
+
+  @Test
+  void readinessSaysInWordsThatTheServerIsGone() throws IOException {
+    FaultProxy proxy = FaultProxy.start(S3Server.shared().endpoint());
+    try (var node =
+        new ObjectStoreFixture(
+            directory,
+            S3Checksums.WHEN_SUPPORTED,
+            S3Server.shared().newBucket(),
+            proxy.endpoint())) {
+      proxy.close();
+
+      try (var probe = new BlobStoreProbe(node.store, Optional::empty, System::nanoTime)) {
+        assertThat(probe.problem().orElseThrow())
+            .contains("Connection refused")
+            .doesNotContain("Exception");
+      }
+    }
+  }
+}

@@ -1,0 +1,33 @@
+package dev.assetmanagerd.storage.s3;
+
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import dev.assetmanagerd.s3server.RealServer;
+import dev.assetmanagerd.s3server.S3Server;
+import java.io.IOException;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.provider.MethodSource;
+
+@Tag("slow")
+@Timeout(180)
+@ParameterizedClass(allowZeroInvocations = true)
+@MethodSource("dev.assetmanagerd.s3server.RealServer#chosen")
+class RealServerPartsTest extends S3BlobPartsTest {
+  private final RealServer kind;
+
+  RealServerPartsTest(RealServer kind) {
+    this.kind = kind;
+  }
+
+  @Override
+  S3Server server() throws IOException {
+    return kind.shared();
+  }
+
+  @Override
+  protected void assumeListing() {
+    assumeTrue(kind != RealServer.SEAWEEDFS);
+  }
+}
