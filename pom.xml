@@ -34,6 +34,7 @@
     <archunit.version>1.5.0</archunit.version>
     <armeria.version>1.40.0</armeria.version>
     <assertj.version>3.27.7</assertj.version>
+    <axe-core.version>4.11.1</axe-core.version>
     <aws-sdk.version>2.57.8</aws-sdk.version>
     <awaitility.version>4.3.0</awaitility.version>
     <bouncycastle.version>1.87</bouncycastle.version>
@@ -66,6 +67,7 @@
     <s3mock.version>5.2.0</s3mock.version>
     <s3mock.logback.version>1.5.38</s3mock.logback.version> <!-- what the S3 server for tests was built with -->
     <s3mock.slf4j.version>2.0.18</s3mock.slf4j.version> <!-- likewise; it does not start with newer ones -->
+    <selenium.version>4.53.0</selenium.version>
     <slf4j.version>2.0.20</slf4j.version>
     <sqlite-jdbc.version>3.54.1.0</sqlite-jdbc.version>
 

@@ -40,7 +40,7 @@ fi
 # standard output, which the suite reads.
 run_suite() {
   "$bin/connectconformance" --mode server --conf "$here/config.yaml" \
-    --max-servers "${CONFORMANCE_SERVERS:-2}" --parallel "${CONFORMANCE_PARALLEL:-4}" "$@" -- \
+    --max-servers "${CONFORMANCE_SERVERS:-2}" --parallel "${CONFORMANCE_PARALLEL:-16}" "$@" -- \
     "$java" "-Dlogback.configurationFile=$here/logback.xml" -Xlog:disable -Xlog:all=off -Xmx256m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC \
     -cp "$tests:${jars[0]}:$root/api-server/target/lib/*" \
     dev.assetmanagerd.conformance.ConformanceServer

@@ -46,6 +46,13 @@ final class MethodRules {
               reads("assetmanagerd.quota.v1.QuotaService", OPERATORS, "ListQuotas"),
               changes("assetmanagerd.quota.v1.QuotaService", OPERATORS, "SetQuota", "DeleteQuota"),
               reads("assetmanagerd.support.v1.SupportService", OPERATORS, "GetReport"),
+              reads("assetmanagerd.watch.v1.WatchService", ANYBODY, "WatchAssets"),
+              reads(
+                  "assetmanagerd.console.v1.ConsoleService",
+                  ANYBODY,
+                  "GetOverview",
+                  "SearchAssets",
+                  "GetUsage"),
               reads("assetmanagerd.build.v1.BuildService", ANYBODY, "ListBuilds"),
               reads("assetmanagerd.garbage.v1.GarbageService", ANYBODY, "ExplainAsset"),
               changes("assetmanagerd.garbage.v1.GarbageService", OPERATORS, "SweepOrphans"),

@@ -43,6 +43,7 @@ import picocli.CommandLine.Parameters;
       AssetCommands.RegisterCommand.class,
       AssetCommands.ListCommand.class,
       AssetCommands.GetCommand.class,
+      WatchCommand.class,
       AssetCommands.AcquireCommand.class,
       LeaseCommands.ReleaseCommand.class,
       PrepareCommand.class,

@@ -61,6 +61,10 @@ final class NodeClient implements AutoCloseable {
     this.security = security;
   }
 
+  int endpointCount() {
+    return endpoints.size();
+  }
+
   Deadline deadline() {
     return deadline;
   }

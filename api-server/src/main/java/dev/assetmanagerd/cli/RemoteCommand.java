@@ -1,5 +1,6 @@
 package dev.assetmanagerd.cli;
 
+import com.google.gson.JsonParser;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import com.google.protobuf.util.JsonFormat;
@@ -145,6 +146,16 @@ abstract class RemoteCommand implements Callable<Integer> {
 
   final void printJson(String json) {
     out().println(output == Output.yaml ? Yaml.of(json) : json);
+  }
+
+  /** Prints an item of a stream: a line of JSON, or a document of YAML. */
+  final void printOneOfMany(String json) {
+    out().println(output == Output.yaml ? "---\n" + Yaml.of(json) : JsonParser.parseString(json));
+  }
+
+  /** Flushes the output, and returns whether its reader has gone, as {@code head} does. */
+  final boolean outputIsClosed() {
+    return out().checkError() || System.out.checkError();
   }
 
   final void print(Table table, boolean withHeader) {

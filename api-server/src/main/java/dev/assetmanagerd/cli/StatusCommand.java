@@ -1,5 +1,6 @@
 package dev.assetmanagerd.cli;
 
+import com.google.common.util.concurrent.Uninterruptibles;
 import com.google.gson.Gson;
 import com.google.gson.GsonBuilder;
 import com.google.gson.JsonArray;
@@ -9,7 +10,9 @@ import dev.assetmanagerd.cluster.v1.GetClusterStatusRequest;
 import dev.assetmanagerd.cluster.v1.GetClusterStatusResponse;
 import dev.assetmanagerd.node.v1.NodeStatus;
 import io.grpc.Status;
+import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -30,8 +33,70 @@ final class StatusCommand extends RemoteCommand {
       description = "Makes the exit code 3 unless there is a leader and all members are ready.")
   private boolean check;
 
+  @Option(
+      names = "--watch",
+      description =
+          "Prints the status again whenever members, roles, terms or readiness change, until it is interrupted or --timeout has passed.")
+  private boolean watch;
+
+  @Override
+  Duration defaultTimeout() {
+    return watch ? WatchCommand.ENDLESS : super.defaultTimeout();
+  }
+
+  /** Asks every second, because no log entry tells of a member that is down. */
+  private int watch(NodeClient client) {
+    Object shown = null;
+    do {
+      try {
+        GetClusterStatusResponse status =
+            client.read(
+                channel ->
+                    ClusterServiceGrpc.newBlockingStub(channel)
+                        .withDeadlineAfter(10, TimeUnit.SECONDS)
+                        .getClusterStatus(GetClusterStatusRequest.getDefaultInstance()));
+        List<?> state =
+            status.getNodesList().stream()
+                .map(
+                    node ->
+                        List.of(
+                            node.getNodeId(),
+                            node.getRole(),
+                            node.getTerm(),
+                            node.getReady(),
+                            level(node)))
+                .toList();
+        if (!state.equals(shown)) {
+          if (structured()) {
+            printOneOfMany(toJson(status).toString());
+          } else {
+            printTable(status);
+          }
+        }
+        shown = state;
+      } catch (CallFailedException e) {
+        if (shown == null) {
+          throw e;
+        }
+        if (!e.code().equals(shown) && !client.deadline().isExpired()) {
+          err().println(e.line());
+        }
+        shown = e.code();
+        client.preferAnother();
+      }
+      Uninterruptibles.sleepUninterruptibly(Duration.ofSeconds(1));
+    } while (!outputIsClosed() && !client.deadline().isExpired());
+    return ExitCodes.OK;
+  }
+
   @Override
   int run(NodeClient client) {
+    if (watch && check) {
+      throw usage("--check cannot be used with --watch");
+    }
+    if (watch) {
+      return watch(client);
+    }
     GetClusterStatusRequest request =
         GetClusterStatusRequest.newBuilder()
             .setIncludeStateHash(!noHash && output() != Output.table)

@@ -6,6 +6,7 @@ import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.text.AmbiguousTextException;
 import dev.assetmanagerd.text.DurationText;
 import dev.assetmanagerd.text.SizeText;
+import dev.assetmanagerd.watch.v1.Change;
 import java.time.Clock;
 import java.time.DateTimeException;
 import java.time.Duration;
@@ -179,5 +180,11 @@ final class Values {
     return (name.startsWith(prefix) ? name.substring(prefix.length()) : name)
         .toLowerCase(Locale.ROOT)
         .replace('_', '-');
+  }
+
+  static final class Kinds extends Names<Change.Kind> {
+    Kinds() {
+      super(Change.Kind.class, "KIND_");
+    }
   }
 }

@@ -46,8 +46,21 @@ final class AccessOptions {
           "Origins of web pages whose scripts may call the API, such as"
               + " `https://console.example.com`, separated by commas. `none`: no page may.");
 
+  static final Option<Boolean> CONSOLE_ENABLED =
+      Option.of(
+          "CONSOLE_ENABLED",
+          OptionTypes.BOOL,
+          "true",
+          "Whether the node serves the web console at `/console/` on the port of the API.");
+
   static final List<Option<?>> ALL =
-      List.of(ACCESS_POLICY, ACCESS_POLICY_FILE, ACCESS_TOKENS_FILE, ALLOW_ANONYMOUS, CORS_ORIGINS);
+      List.of(
+          ACCESS_POLICY,
+          ACCESS_POLICY_FILE,
+          ACCESS_TOKENS_FILE,
+          ALLOW_ANONYMOUS,
+          CORS_ORIGINS,
+          CONSOLE_ENABLED);
 
   private AccessOptions() {}
 }

@@ -256,13 +256,15 @@ public record NodeConfig(
    * @param tokensFile file with the tokens of callers without a certificate; empty: no tokens
    * @param anonymous whether callers over TLS may have neither a certificate nor a token
    * @param corsOrigins origins of the web pages that may call the API
+   * @param console whether the node serves the web console
    */
   public record Access(
       AccessPolicy policy,
       Optional<Path> policyFile,
       Optional<Path> tokensFile,
       boolean anonymous,
-      List<String> corsOrigins) {
+      List<String> corsOrigins,
+      boolean console) {
     public Access {
       corsOrigins = List.copyOf(corsOrigins);
     }

@@ -204,7 +204,8 @@ final class NodeConfigReader {
             values.find(AccessOptions.ACCESS_POLICY_FILE),
             values.find(AccessOptions.ACCESS_TOKENS_FILE),
             values.get(AccessOptions.ALLOW_ANONYMOUS),
-            values.get(AccessOptions.CORS_ORIGINS)));
+            values.get(AccessOptions.CORS_ORIGINS),
+            values.get(AccessOptions.CONSOLE_ENABLED)));
   }
 
   private BuildSettings builderd() {

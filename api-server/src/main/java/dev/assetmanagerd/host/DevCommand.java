@@ -142,6 +142,7 @@ public final class DevCommand implements Callable<Integer> {
     out.printf(
         "  blobs in %s, VM directories allowed under %s%n",
         DevNode.blobs(first.cluster()), DevNode.jails(first.cluster()));
+    out.printf("  console at %s/console/%n", first.apiUrl());
     out.printf("ready after %.1f s; Ctrl-C stops all nodes. Try:%n%n", took.toMillis() / 1000.0);
     out.printf(
         "  curl -s %s/asset.v1.AssetManagerService/ListAssets -H 'Content-Type: application/json'"

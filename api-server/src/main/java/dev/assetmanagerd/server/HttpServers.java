@@ -8,7 +8,9 @@ import com.linecorp.armeria.common.MediaType;
 import com.linecorp.armeria.common.SessionProtocol;
 import com.linecorp.armeria.common.ShuttingDownException;
 import com.linecorp.armeria.common.stream.ClosedStreamException;
+import com.linecorp.armeria.common.util.EventLoopGroups;
 import com.linecorp.armeria.common.util.Exceptions;
+import com.linecorp.armeria.common.util.ThreadFactories;
 import com.linecorp.armeria.server.DecoratingHttpServiceFunction;
 import com.linecorp.armeria.server.HttpResponseException;
 import com.linecorp.armeria.server.HttpService;
@@ -30,6 +32,7 @@ import dev.assetmanagerd.host.Closing;
 import dev.assetmanagerd.host.NodeSecurity;
 import dev.assetmanagerd.host.StartException;
 import dev.assetmanagerd.tls.NodeTls;
+import io.netty.channel.EventLoopGroup;
 import io.netty.handler.ssl.ClientAuth;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -128,6 +131,7 @@ final class HttpServers {
   private static ServerBuilder on(HostPort address, SessionProtocol... protocols) {
     return Server.builder()
         .port(new ServerPort(new InetSocketAddress(address.host(), address.port()), protocols))
+        .bossGroupFactory(HttpServers::acceptor)
         .maxNumConnections(MAX_CONNECTIONS)
         .http2MaxStreamsPerConnection(MAX_STREAMS_PER_CONNECTION)
         .http2MaxResetFramesPerWindow(MAX_RESETS, RESET_WINDOW_SECONDS)
@@ -139,6 +143,15 @@ final class HttpServers {
         .unloggedExceptionsReportInterval(Duration.ZERO)
         .errorHandler(HttpServers::reportDefect)
         .disableServerHeader();
+  }
+
+  /** By default, stopping waits for this thread to be idle for two seconds. */
+  private static EventLoopGroup acceptor(String name) {
+    return EventLoopGroups.builder()
+        .numThreads(1)
+        .threadFactory(ThreadFactories.newEventLoopThreadFactory(name, false))
+        .gracefulShutdown(Duration.ZERO, Duration.ofSeconds(1))
+        .build();
   }
 
   /** Logs exceptions that no service has handled. The server's answer does not describe them. */

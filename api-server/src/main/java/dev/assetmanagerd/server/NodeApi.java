@@ -5,6 +5,8 @@ import com.linecorp.armeria.server.ServerBuilder;
 import dev.assetmanagerd.access.ClientCalls;
 import dev.assetmanagerd.access.Refusals;
 import dev.assetmanagerd.backup.BackupModule;
+import dev.assetmanagerd.call.Answers;
+import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.cluster.CallGate;
 import dev.assetmanagerd.cluster.ClusterGrpcService;
 import dev.assetmanagerd.cluster.LeaderForwarding;
@@ -12,13 +14,21 @@ import dev.assetmanagerd.config.HostPort;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.connect.HandlerThreads;
 import dev.assetmanagerd.connect.RpcServer;
+import dev.assetmanagerd.console.ConsolePages;
+import dev.assetmanagerd.console.ConsoleService;
+import dev.assetmanagerd.console.LastHour;
+import dev.assetmanagerd.console.v1.ConsoleServiceGrpc;
 import dev.assetmanagerd.host.Closing;
 import dev.assetmanagerd.host.StartException;
 import dev.assetmanagerd.node.v1.NodeServiceGrpc;
+import dev.assetmanagerd.watch.Watches;
+import dev.assetmanagerd.watch.v1.WatchServiceGrpc;
 import io.grpc.ServerServiceDefinition;
+import java.time.Clock;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -43,24 +53,25 @@ final class NodeApi {
   private final NodeMember member;
   private final Refusals refusals = new Refusals();
   private final CallGate gate = new CallGate();
+  private final Watches watches;
   private final RpcServer rpc;
   private final HealthPages pages;
 
   NodeApi(
-      NodeBase base,
-      NodeMember member,
-      AssetParts assets,
-      ClusterParts cluster,
-      HandlerThreads threads) {
+      NodeBase base, NodeMember member, AssetParts assets, ClusterParts cluster, Closing parts) {
     this.base = base;
     this.member = member;
+    this.watches = parts.add(new Watches(member.raft(), member.raft().history(), System::nanoTime));
+    base.metrics()
+        .meters()
+        .gauge("assetmanager_watchers", "Open streams of WatchAssets", watches::count);
     base.metrics().refusals(refusals, member.raft()::writesRefused);
     base.metrics().traces(base.observed().tracing()::lostSpans);
     ClientCalls clientCalls =
         NodeParts.clientCalls(base.config().limits(), System::nanoTime, refusals);
     base.metrics().clientCalls(clientCalls);
     CallPath path = path(assets, clientCalls);
-    this.rpc = rpc(services(assets, cluster, path), path, threads);
+    this.rpc = rpc(services(assets, cluster, path, parts), path, NodeThreads.calls(parts));
     this.pages = new HealthPages(member.health(), () -> member.local().status(false));
   }
 
@@ -77,11 +88,12 @@ final class NodeApi {
   }
 
   private List<ServerServiceDefinition> services(
-      AssetParts assets, ClusterParts cluster, CallPath path) {
+      AssetParts assets, ClusterParts cluster, CallPath path, Closing parts) {
     Stream<ServerServiceDefinition> others =
         Stream.concat(
             cluster.services(assets.cache().streams()).stream(),
             Stream.of(
+                WatchServiceGrpc.bindService(watches),
                 assets.backups().service(),
                 Support.service(
                     member.options().nodeId(),
@@ -91,8 +103,22 @@ final class NodeApi {
                     base.recentLog(),
                     base.io())));
     return Stream.concat(
-            assets.assets().services().stream().map(path::toAssets), others.map(path::toOthers))
+            assets.assets().services().stream().map(path::toAssets),
+            Stream.concat(others, console(parts)).map(path::toOthers))
         .toList();
+  }
+
+  private Stream<ServerServiceDefinition> console(Closing parts) {
+    if (!base.config().security().access().console()) {
+      return Stream.empty();
+    }
+    return Stream.of(
+        ConsoleServiceGrpc.bindService(
+            parts.add(
+                new ConsoleService(
+                    member.options(),
+                    new RegistryAccess(member.raft(), Answers.PATIENCE, base.io()),
+                    parts.add(new LastHour(member.raft(), base.metrics(), Clock.systemUTC()))))));
   }
 
   private RpcServer rpc(
@@ -115,9 +141,10 @@ final class NodeApi {
         .build();
   }
 
-  /** Counts the calls in flight, and refuses new ones once it is closed. */
-  CallGate gate() {
-    return gate;
+  /** Ends the watches and refuses new calls. Completes when those in flight have ended. */
+  CompletableFuture<Void> drain() {
+    watches.close();
+    return gate.close();
   }
 
   RpcServer rpc() {
@@ -136,6 +163,9 @@ final class NodeApi {
             .gracefulShutdownTimeout(QUIET_PERIOD, FLUSH_TIMEOUT);
     HttpServers.limit(builder, config.limits(), refusals);
     rpc.bindTo(builder);
+    if (config.security().access().console()) {
+      ConsolePages.bindTo(builder);
+    }
     pages.bindTo(builder);
     builder.decorator(HttpServers.closingConnections(member.health()::isStopping));
     HttpServers.start(builder.build(), config.api(), "PORT", parts);

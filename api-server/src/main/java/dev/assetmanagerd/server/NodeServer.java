@@ -1,7 +1,6 @@
 package dev.assetmanagerd.server;
 
 import dev.assetmanagerd.build.Builds;
-import dev.assetmanagerd.cluster.CallGate;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.host.Closing;
 import dev.assetmanagerd.host.StartException;
@@ -32,7 +31,7 @@ final class NodeServer implements AutoCloseable {
   private final Health health;
   private final NodeMonitor monitor;
   private final Builds builds;
-  private final CallGate gate;
+  private final NodeApi api;
   private final Duration shutdownTimeout;
   private final Closing parts;
 
@@ -41,14 +40,14 @@ final class NodeServer implements AutoCloseable {
       Health health,
       NodeMonitor monitor,
       Builds builds,
-      CallGate gate,
+      NodeApi api,
       Duration shutdownTimeout,
       Closing parts) {
     this.raft = raft;
     this.health = health;
     this.monitor = monitor;
     this.builds = builds;
-    this.gate = gate;
+    this.api = api;
     this.shutdownTimeout = shutdownTimeout;
     this.parts = parts;
   }
@@ -93,8 +92,7 @@ final class NodeServer implements AutoCloseable {
     FirstStart first = parts.add(new FirstStart(config, base.security(), founding));
     NodeMember member = NodeMember.start(base, first.options(stop), parts);
     AssetParts assets = AssetParts.start(base, member, failPoints, parts);
-    NodeApi api =
-        new NodeApi(base, member, assets, new ClusterParts(base, member), NodeThreads.calls(parts));
+    NodeApi api = new NodeApi(base, member, assets, new ClusterParts(base, member), parts);
     NodeMonitor monitor =
         parts.add(
             new NodeMonitor(
@@ -110,7 +108,7 @@ final class NodeServer implements AutoCloseable {
         member.health(),
         monitor,
         assets.builds().builds(),
-        api.gate(),
+        api,
         config.shutdownTimeout(),
         parts);
   }
@@ -153,7 +151,7 @@ final class NodeServer implements AutoCloseable {
 
   private void awaitCalls() {
     try {
-      var unused = gate.close().get(shutdownTimeout.toMillis(), TimeUnit.MILLISECONDS);
+      var unused = api.drain().get(shutdownTimeout.toMillis(), TimeUnit.MILLISECONDS);
     } catch (TimeoutException e) {
       log.warn("calls are still in flight after {} s; cutting them", shutdownTimeout.toSeconds());
     } catch (ExecutionException e) {

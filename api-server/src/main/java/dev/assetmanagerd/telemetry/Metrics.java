@@ -14,14 +14,19 @@ import dev.assetmanagerd.storage.scrub.ScrubCounters;
 import dev.assetmanagerd.storage.scrub.ScrubPlace;
 import dev.assetmanagerd.tls.TlsIdentity;
 import io.grpc.ServerInterceptor;
+import io.micrometer.core.instrument.FunctionCounter;
+import io.micrometer.core.instrument.Timer;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import java.nio.file.Path;
 import java.time.Clock;
 import java.util.ArrayDeque;
+import java.util.Collection;
 import java.util.Deque;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.function.ToLongFunction;
@@ -160,6 +165,27 @@ public final class Metrics implements AutoCloseable {
   /** The page, in Prometheus' text format. */
   public HttpService page() {
     return (context, request) -> HttpResponse.of(HttpStatus.OK, EXPOSITION, text());
+  }
+
+  /** How many calls have ended, and how long they took together. */
+  public record Calls(long count, double millis) {}
+
+  /** The calls since the start, without those of some methods. */
+  public Calls callsExcept(Set<String> methods) {
+    Collection<Timer> timers =
+        registry
+            .find("assetmanager_rpc_duration")
+            .tag("method", method -> !methods.contains(method))
+            .timers();
+    return new Calls(
+        timers.stream().mapToLong(Timer::count).sum(),
+        timers.stream().mapToDouble(timer -> timer.totalTime(TimeUnit.MILLISECONDS)).sum());
+  }
+
+  /** The value of a counter of {@link #meters}; 0 if there is none. */
+  public long count(String name) {
+    return (long)
+        registry.find(name).functionCounters().stream().mapToDouble(FunctionCounter::count).sum();
   }
 
   /** The text of the page. */

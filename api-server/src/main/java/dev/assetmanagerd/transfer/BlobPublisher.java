@@ -14,7 +14,6 @@ import dev.assetmanagerd.log.v1.Rejection;
 import dev.assetmanagerd.log.v1.ReserveBlob;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
-import dev.assetmanagerd.storage.blob.BlobQuarantine;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.BlobWriter;
@@ -49,7 +48,7 @@ final class BlobPublisher {
   private final RegistryAccess registry;
   private final BlobReader reader;
   private final BlobWriter writer;
-  private final BlobQuarantine quarantine;
+
   private final Duration reservation;
   private final FailPoints failPoints;
 
@@ -60,13 +59,12 @@ final class BlobPublisher {
       RegistryAccess registry,
       BlobReader reader,
       BlobWriter writer,
-      BlobQuarantine quarantine,
       Duration reservation,
       FailPoints failPoints) {
     this.registry = registry;
     this.reader = reader;
     this.writer = writer;
-    this.quarantine = quarantine;
+
     this.reservation = reservation;
     this.failPoints = failPoints;
   }
@@ -213,11 +211,8 @@ final class BlobPublisher {
       throws IOException {
     BlobReserved reserved = reserve(scope, asset, registry.deadlineAfterTransfer());
     failPoints.hit(FailPoint.UPLOAD_AFTER_RESERVE);
-    // Somebody may have removed the blob from the store without the registry's knowledge.
-    boolean reusable = reserved.getStored() && quarantine.canSetAside(bytes.sizeBytes(), false);
-    if (!reusable || !isThere(reserved.getLocation(), bytes.sizeBytes())) {
-      bytes.put(reserved.getLocation());
-    }
+    // Also if the registry knows the blob: it may be gone or damaged, which the store finds out.
+    bytes.put(reserved.getLocation());
     failPoints.hit(FailPoint.UPLOAD_AFTER_PUT);
     Command.Builder command =
         Command.newBuilder()

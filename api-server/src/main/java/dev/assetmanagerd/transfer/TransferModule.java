@@ -60,7 +60,7 @@ public final class TransferModule implements AutoCloseable {
     this.downloadThreads = CallThreads.upTo(MAX_DOWNLOADS, "asset-download-%d");
     this.completing = CallThreads.waiting(limits.maxRunning(), "asset-complete-%d");
     BlobPublisher publisher =
-        new BlobPublisher(registry, blobs, blobs, blobs, limits.reservation(), failPoints);
+        new BlobPublisher(registry, blobs, blobs, limits.reservation(), failPoints);
     QuotaRooms quotas = new QuotaRooms(registry, timer, new Ulids(new SecureRandom()), clock);
     this.uploads =
         new Uploads(assets, limits, nodeId, blobs, publisher, quotas, spoolWriters, timer);

@@ -205,7 +205,7 @@ final class UploadCompletion {
                 () ->
                     ApiErrors.failedPrecondition(
                         "upload_id: it is direct, and the store of this node cannot do that"));
-    long announced = upload.getMaxBytes();
+    long announced = OpenUploads.metadata(upload).getSizeBytes();
     Optional<BlobStat> stat = direct.stat(upload.getId());
     if (stat.isEmpty()) {
       throw ApiErrors.failedPrecondition(

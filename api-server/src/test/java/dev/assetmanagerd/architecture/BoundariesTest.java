@@ -41,6 +41,7 @@ class BoundariesTest {
           "cluster",
           "config",
           "connect",
+          "console",
           "garbage",
           "host",
           "importer",
@@ -52,7 +53,8 @@ class BoundariesTest {
           "telemetry",
           "text",
           "tls",
-          "transfer");
+          "transfer",
+          "watch");
 
   @Test
   void allPartsAreLookedAt() {

@@ -159,6 +159,7 @@ class NodeConfigTest {
     all.put("ACCESS_POLICY_FILE", "/t/policy");
     all.put("ACCESS_TOKENS_FILE", "/t/tokens");
     all.put("ALLOW_ANONYMOUS", "true");
+    all.put("CONSOLE_ENABLED", "false");
     all.put("CORS_ORIGINS", "https://a.test, http://b.test:8080");
     all.put("ALLOW_PLAIN_TEXT", "true");
     all.put("BUILDERD_ENABLED", "0");
@@ -291,7 +292,8 @@ class NodeConfigTest {
                         Optional.of(Path.of("/t/policy")),
                         Optional.of(Path.of("/t/tokens")),
                         true,
-                        List.of("https://a.test", "http://b.test:8080"))),
+                        List.of("https://a.test", "http://b.test:8080"),
+                        false)),
                 new BuildSettings(
                     false,
                     URI.create("http://b:1"),

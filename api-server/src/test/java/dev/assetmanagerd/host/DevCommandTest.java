@@ -65,19 +65,8 @@ class DevCommandTest {
   }
 
   @Test
-  void nodesEndWhenTheCommandIsKilled() throws Exception {
+  void deadNodeIsReportedAndTheOthersGoOnUntilTheCommandIsKilled() throws Exception {
     Process dev = startReady();
-
-    dev.destroyForcibly();
-
-    Awaitility.await()
-        .atMost(STOP)
-        .untilAsserted(() -> assertThat(nodes).noneMatch(ProcessHandle::isAlive));
-  }
-
-  @Test
-  void deadNodeIsReportedAndTheOthersGoOn() throws Exception {
-    startReady();
 
     nodes.get(0).destroyForcibly();
 
@@ -85,6 +74,12 @@ class DevCommandTest {
         .atMost(Duration.ofSeconds(20))
         .untilAsserted(() -> assertThat(output()).contains("has ended with exit code 137"));
     assertThat(nodes.stream().filter(ProcessHandle::isAlive)).hasSize(2);
+
+    dev.destroyForcibly();
+
+    Awaitility.await()
+        .atMost(STOP)
+        .untilAsserted(() -> assertThat(nodes).noneMatch(ProcessHandle::isAlive));
   }
 
   @Test
@@ -119,7 +114,8 @@ class DevCommandTest {
         new ProcessBuilder(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 "-Xmx128m",
-                "-Dassetmanagerd.node.jvm=-Xmx256m",
+                "-XX:TieredStopAtLevel=1",
+                "-Dassetmanagerd.node.jvm=-Xmx256m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC",
                 "-cp",
                 System.getProperty("java.class.path"),
                 "dev.assetmanagerd.server.Main",

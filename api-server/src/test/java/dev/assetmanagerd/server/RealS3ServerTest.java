@@ -3,8 +3,6 @@ package dev.assetmanagerd.server;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.google.common.collect.ObjectArrays;
-import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.gson.JsonParser;
 import dev.assetmanagerd.config.ConfigText;
 import dev.assetmanagerd.config.ConfigurationException;
@@ -15,8 +13,6 @@ import dev.assetmanagerd.storage.blob.Sha256;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.PrintWriter;
-import java.io.StringWriter;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -73,7 +69,7 @@ class RealS3ServerTest {
       assertThat(node.call("assetmanagerd.backup.v1.BackupService/CreateBackup", "{}").body())
           .contains("s3://" + bucket + "/backups/");
       String backup =
-          JsonParser.parseString(run("backup", "list", "-o", "json"))
+          JsonParser.parseString(node.run("backup", "list", "-o", "json"))
               .getAsJsonObject()
               .getAsJsonArray("backups")
               .get(0)
@@ -94,28 +90,14 @@ class RealS3ServerTest {
     String id = UUID.randomUUID().toString();
     Path file = Files.write(directory.resolve(id), content);
     Path back = directory.resolve(id + ".back");
-    run("asset", "upload", file.toString(), "--type=rootfs", "--id=" + id, way);
-    run("asset", "download", id, back.toString());
+    node.run("asset", "upload", file.toString(), "--type=rootfs", "--id=" + id, way);
+    node.run("asset", "download", id, "--to=" + back);
     assertThat(back).hasSameBinaryContentAs(file);
     String location = new Sha256(ServiceFixture.sha256(content)).location();
     assertThat(ServiceFixture.sha256(server.read(bucket, "blobs/" + location)))
         .as("in the store, past the cache")
         .isEqualTo(ServiceFixture.sha256(content));
     return location;
-  }
-
-  @CanIgnoreReturnValue
-  private String run(String... words) {
-    String[] arguments = ObjectArrays.concat(words, "--endpoint=127.0.0.1:" + node.port);
-    StringWriter out = new StringWriter();
-    StringWriter err = new StringWriter();
-    int exitCode =
-        Main.commandLineFor(arguments)
-            .setOut(new PrintWriter(out))
-            .setErr(new PrintWriter(err))
-            .execute(arguments);
-    assertThat(exitCode).as("%s: %s", List.of(words), err).isZero();
-    return out.toString();
   }
 
   static NodeConfig config(TestNode node, URI endpoint, String bucket)

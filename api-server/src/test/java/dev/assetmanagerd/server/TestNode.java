@@ -1,8 +1,14 @@
 package dev.assetmanagerd.server;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.common.collect.ObjectArrays;
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.s3server.FreePorts;
 import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.net.URI;
@@ -15,6 +21,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
@@ -119,5 +126,20 @@ public final class TestNode {
             .POST(HttpRequest.BodyPublishers.ofByteArray(envelope.array()))
             .build();
     return http.send(request, BodyHandlers.ofByteArray()).body();
+  }
+
+  /** Runs a client command that must succeed, and returns its output. */
+  @CanIgnoreReturnValue
+  String run(String... words) {
+    String[] arguments = ObjectArrays.concat(words, "--endpoint=127.0.0.1:" + port);
+    StringWriter out = new StringWriter();
+    StringWriter err = new StringWriter();
+    int exitCode =
+        Main.commandLineFor(arguments)
+            .setOut(new PrintWriter(out))
+            .setErr(new PrintWriter(err))
+            .execute(arguments);
+    assertThat(exitCode).as("%s: %s", List.of(words), err).isZero();
+    return out.toString();
   }
 }

@@ -129,14 +129,9 @@ class CompletingAtTwoNodesTest {
         registry,
         assets,
         settings,
-        new OpenUploads(registry, assets, settings, quotas, clock),
+        new OpenUploads(registry, assets, settings, quotas),
         new BlobPublisher(
-            registry,
-            first.blobs,
-            first.blobs,
-            first.blobs,
-            Duration.ofMinutes(1),
-            FailPoints.off()),
+            registry, first.blobs, first.blobs, Duration.ofMinutes(1), FailPoints.off()),
         limit -> Spool.open(first.blobs, "n2", limit, timer),
         new CallReads(timer),
         FailPoints.off());

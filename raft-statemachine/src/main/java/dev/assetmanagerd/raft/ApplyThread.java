@@ -69,6 +69,8 @@ final class ApplyThread {
     void cancel();
   }
 
+  final ChangeHistory history = new ChangeHistory(System::nanoTime);
+
   private final AppliedIndex applied;
   private final Checks checks;
   private final Consumer<Throwable> onFailure;
@@ -118,6 +120,8 @@ final class ApplyThread {
     state = State.RUNNING;
     position = from;
     formatLevel = writer.formatLevel();
+    history.beginAfter(from.index());
+    history.applied(from.index());
     applied.advance(from.index());
     Thread started = new Thread(() -> run(writer), "registry-applier");
     started.setDaemon(true);
@@ -288,6 +292,13 @@ final class ApplyThread {
         throw new IllegalStateException(
             results.size() + " outcomes for " + entry.getCommandsCount() + " commands");
       }
+      if (entry != null) {
+        long index = committed.position().index();
+        writer
+            .changes()
+            .ifPresentOrElse(
+                changes -> history.add(index, changes), () -> history.beginAfter(index));
+      }
       commandCount += results.size();
       // What nobody here waits for may be large, and a follower that catches up has much of it.
       outcomes.add(committed.proposal() == null ? List.of() : results);
@@ -303,6 +314,7 @@ final class ApplyThread {
     if (checkId != null) {
       checks.begin(checkId, last);
     }
+    history.applied(last.index());
     applied.advance(last.index());
     for (int i = 0; i < batch.size(); i++) {
       ProposedEntry proposal = batch.get(i).proposal();

@@ -108,6 +108,11 @@ public final class RaftNode implements ReplicatedRegistry, AutoCloseable {
     return options.version();
   }
 
+  /** The latest changes that this node has applied. */
+  public ChangeHistory history() {
+    return engine.applyThread.history;
+  }
+
   /** Observes this node. */
   public RaftMonitor monitor() {
     return monitor;

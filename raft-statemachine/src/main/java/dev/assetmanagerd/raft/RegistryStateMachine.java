@@ -4,10 +4,13 @@ import dev.assetmanagerd.log.v1.LogEntry;
 import dev.assetmanagerd.raft.data.SnapshotFiles;
 import dev.assetmanagerd.raft.ratis.PauseWatch;
 import dev.assetmanagerd.registry.LogPosition;
+import dev.assetmanagerd.watch.v1.Change;
+import dev.assetmanagerd.watch.v1.MembersDetail;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.Collection;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.apache.ratis.io.MD5Hash;
 import org.apache.ratis.proto.RaftProtos;
@@ -310,7 +313,25 @@ final class RegistryStateMachine extends BaseStateMachine {
     } catch (IOException | RuntimeException e) {
       events.failed(new IOException("who the members are cannot be kept", e));
     }
+    MembersDetail.Builder members =
+        MembersDetail.newBuilder()
+            .setTerm(term)
+            .addAllVoters(ids(configuration.getPeersList()))
+            .addAllListeners(ids(configuration.getListenersList()));
+    applyThread.history.add(
+        index,
+        List.of(
+            Change.newBuilder()
+                .setPosition(index + ".1")
+                .setKind(Change.Kind.KIND_MEMBERS)
+                .setAction(Change.Action.ACTION_CHANGED)
+                .setMembers(members)
+                .build()));
     events.membersChanged();
+  }
+
+  private static List<String> ids(List<RaftProtos.RaftPeerProto> peers) {
+    return peers.stream().map(peer -> peer.getId().toStringUtf8()).sorted().toList();
   }
 
   @Override

@@ -52,6 +52,7 @@ final class Applier {
   private final Replies replies;
   private final AuditTrail audit;
   private final Migrations migrations;
+  private final ChangeCapture changes;
   private final Tally tally = new Tally();
   private int formatLevel;
 
@@ -74,6 +75,7 @@ final class Applier {
     this.replies = new Replies(sql);
     this.audit = new AuditTrail(sql);
     this.migrations = new Migrations(sql);
+    this.changes = new ChangeCapture(sql);
     reload();
   }
 
@@ -83,6 +85,11 @@ final class Applier {
   void reload() {
     formatLevel = migrations.level();
     audit.reload(formatLevel);
+    changes.forgetAssets();
+  }
+
+  ChangeCapture changes() {
+    return changes;
   }
 
   /** What has been counted; to be told how the transaction ends. */
@@ -135,11 +142,13 @@ final class Applier {
   List<Outcome> apply(LogEntry entry, long clockMillis, long index) {
     long wallSeconds = Math.floorDiv(entry.getWallTimeMillis(), 1000L);
     List<Outcome> outcomes = new ArrayList<>(entry.getCommandsCount());
+    changes.beginEntry();
     for (Command command : entry.getCommandsList()) {
       // Each: the one before may have raised the level.
       EntryTime time = new EntryTime(wallSeconds, clockMillis, entry.getTerm(), formatLevel);
       Outcome outcome = apply(command, time);
       audit.note(command, outcome);
+      changes.endCommand(index, entry.getWallTimeMillis());
       outcomes.add(outcome);
     }
     audit.end(entry, clockMillis, index);

@@ -26,6 +26,7 @@ final class Connections {
       boolean created = Migrations.knownVersion(sql, file) == 0;
       expect(sql, "journal_mode", "PRAGMA journal_mode = WAL", "wal");
       sql.execute("PRAGMA synchronous = NORMAL");
+      sql.execute("PRAGMA temp_store = MEMORY"); // for the triggers of ChangeCapture
       sql.execute("PRAGMA foreign_keys = ON");
       expect(sql, "foreign_keys", "PRAGMA foreign_keys", "1");
       sql.execute("PRAGMA cache_size = -16384");

@@ -101,6 +101,11 @@ public final class RegistryView {
     return sql;
   }
 
+  /** Searches and sums for the console. */
+  public Survey survey() {
+    return new Survey(open());
+  }
+
   /** The last log entry in this view. */
   public LogPosition applied() {
     return progress.applied();

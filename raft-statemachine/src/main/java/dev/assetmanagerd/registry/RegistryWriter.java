@@ -3,10 +3,12 @@ package dev.assetmanagerd.registry;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.log.v1.LogEntry;
 import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.watch.v1.Change;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * The only way to change the registry: {@code begin}, {@code apply} for each entry, {@code commit}.
@@ -74,6 +76,11 @@ public final class RegistryWriter {
   /** The counts of committed transactions since the start. Can be called on any thread. */
   Tally.Counted counted() {
     return applier.tally().committed();
+  }
+
+  /** What the entry that was applied last has changed; empty if it was too much to note. */
+  public Optional<List<Change>> changes() {
+    return applier.changes().ofEntry();
   }
 
   /** Starts a transaction. */

@@ -8,9 +8,11 @@ import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -149,6 +151,30 @@ final class Sql implements AutoCloseable {
   String text(String sql) {
     return first(sql, row -> row.text(1))
         .orElseThrow(() -> new RegistryException("no row: " + sql));
+  }
+
+  /**
+   * Defines an SQL function of this connection, which gets its arguments as text. Null arrives as
+   * empty text.
+   */
+  void function(String name, Consumer<List<String>> body) {
+    try {
+      org.sqlite.Function.create(
+          connection,
+          name,
+          new org.sqlite.Function() {
+            @Override
+            protected void xFunc() throws SQLException {
+              String[] arguments = new String[args()];
+              for (int i = 0; i < arguments.length; i++) {
+                arguments[i] = Objects.requireNonNullElse(value_text(i), "");
+              }
+              body.accept(Arrays.asList(arguments));
+            }
+          });
+    } catch (SQLException e) {
+      throw failed(name, e);
+    }
   }
 
   /** The cached statements; the last one used is at the end. */

@@ -37,6 +37,10 @@ public abstract class Observer implements AutoCloseable {
    */
   abstract void look(Findings findings) throws Exception;
 
+  long pauseTimes() {
+    return PAUSE_TIMES;
+  }
+
   /** Starts looking. */
   public final void start() {
     thread.start();
@@ -75,7 +79,7 @@ public abstract class Observer implements AutoCloseable {
         long begin = System.nanoTime();
         lookOnce();
         took = System.nanoTime() - begin;
-      } while (!stop.await(Math.max(pause.toNanos(), PAUSE_TIMES * took), TimeUnit.NANOSECONDS));
+      } while (!stop.await(Math.max(pause.toNanos(), pauseTimes() * took), TimeUnit.NANOSECONDS));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

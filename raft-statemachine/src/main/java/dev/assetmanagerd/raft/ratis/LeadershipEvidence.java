@@ -333,6 +333,9 @@ public final class LeadershipEvidence {
               .getPeer(follower.getId(), RaftPeerRole.FOLLOWER, RaftPeerRole.LISTENER)
           != null) {
         evidence.caughtUp.set(follower);
+      } else {
+        // Otherwise Ratis looks at a new member's progress only after the next entry or timeout.
+        leader.onFollowerSuccessAppendEntries(follower);
       }
     }
 

@@ -1,7 +1,6 @@
 package dev.assetmanagerd.s3server;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
-import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
 import java.io.InputStream;

@@ -22,9 +22,8 @@ public interface BlobWriter {
    * complete, durable and visible to every node. Before that, no part of it is visible. The staged
    * file is gone afterwards, even if this fails.
    *
-   * <p>An existing blob of the same size is left unchanged, including its time. But if the store
-   * {@linkplain BlobQuarantine#canSetAside cannot set it aside} when it is damaged, damaged bytes
-   * are replaced.
+   * <p>An existing blob of the same size is left unchanged, including its time. But an object store
+   * reads it, and replaces damaged bytes.
    *
    * @param staged a complete, fsynced file in {@link #stagingDirectory()}
    * @param location one of the {@linkplain Sha256#isLocation locations of the digest}

@@ -30,7 +30,17 @@ record ObjectHead(
         orElse(head.eTag(), ""),
         orElse(head.lastModified(), Instant.EPOCH).truncatedTo(ChronoUnit.SECONDS),
         Optional.ofNullable(head.checksumSHA256()),
-        head.checksumType() == ChecksumType.FULL_OBJECT);
+        isOfWhole(head));
+  }
+
+  /**
+   * Stores without checksum types say it with the ETag, which has a suffix after an upload in
+   * parts.
+   */
+  private static boolean isOfWhole(HeadObjectResponse head) {
+    return head.checksumType() == null
+        ? orElse(head.eTag(), "").matches("\"?\\p{XDigit}{32}\"?")
+        : head.checksumType() == ChecksumType.FULL_OBJECT;
   }
 
   /**

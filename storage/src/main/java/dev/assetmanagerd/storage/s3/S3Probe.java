@@ -77,10 +77,19 @@ final class S3Probe {
       if (calls.options().checksums() == S3Checksums.WHEN_REQUIRED) {
         lacks.add("SHA-256");
       } else if (objects.head(key).flatMap(ObjectHead::digest).isEmpty()) {
-        lacks.add("checksum type");
+        lacks.add("SHA-256 in HEAD");
       }
       boolean conditional = has("If-None-Match", putInParts(isConditional()));
       requireSameBytes(secondKey);
+      if (objects
+          .head(secondKey)
+          .filter(head -> !head.mayBe(digest(), CONTENT_BYTES))
+          .isPresent()) {
+        throw new BlobStoreUnavailableException(
+            calls.options().storeName(),
+            "it reports the checksum of parts as that of the object; " + SETTINGS,
+            null);
+      }
       var unused = has("CopyObject", isCopying());
       boolean checking = has("checks of digests", isChecking());
       boolean deletingVersions = has("If-Match for DELETE", isDeletingVersions());

@@ -166,7 +166,7 @@ public abstract class BlobStoreContract extends BlobReaderContract {
     BlobStat blob = put(content(1000, 16));
     Instant after = store.storeTime();
 
-    assertThat(blob.lastModified()).isBetween(before.minusMillis(20), after.plusMillis(20));
+    assertThat(blob.lastModified()).isBetween(before.minusMillis(20), after.plus(clockLag()));
     assertThat(listed()).containsExactly(plain(blob));
     assertThat(staged()).as("files left by asking for the time").isEmpty();
   }
@@ -492,4 +492,9 @@ public abstract class BlobStoreContract extends BlobReaderContract {
 
   /** Skips the test for a server that is documented to write objects in place. */
   protected void assumeAtomicWrites() {}
+
+  /** How far the time that the store tells may be behind. */
+  protected Duration clockLag() {
+    return Duration.ofMillis(20);
+  }
 }

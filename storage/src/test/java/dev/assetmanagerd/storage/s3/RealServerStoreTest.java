@@ -71,6 +71,12 @@ class RealServerStoreTest extends BlobStoreContract {
     assumeTrue(kind != RealServer.RCLONE);
   }
 
+  /** versitygw renews its Date header once a second. */
+  @Override
+  protected Duration clockLag() {
+    return Duration.ofSeconds(2);
+  }
+
   @AfterEach
   void close() {
     opened.forEach(S3BlobStore::close);

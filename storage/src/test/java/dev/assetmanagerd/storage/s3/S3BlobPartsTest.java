@@ -6,6 +6,7 @@ import dev.assetmanagerd.storage.blob.BlobPartsContract;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
@@ -21,7 +22,9 @@ class S3BlobPartsTest extends BlobPartsContract {
   @Override
   protected BlobStore openStore() throws IOException {
     S3BlobStore store =
-        S3BlobStore.open(S3TestOptions.of(server().endpoint(), server().newBucket(), temp));
+        S3BlobStore.open(
+            S3TestOptions.of(
+                server().endpoint(), server().newBucket(), temp, "n1", Duration.ofSeconds(45)));
     opened.add(store);
     return store;
   }

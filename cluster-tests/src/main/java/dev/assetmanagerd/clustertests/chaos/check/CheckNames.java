@@ -44,5 +44,8 @@ public final class CheckNames {
   /** The final comparison of all replicas. */
   public static final String REPLICAS = "replicas are equal";
 
+  /** The observer of changes. */
+  public static final String WATCHED = "a watcher gets every change once";
+
   private CheckNames() {}
 }

@@ -18,6 +18,10 @@ final class Processes {
             "SIGKILL of one node, every other time of the leader",
             scene -> kill(scene, List.of(scene.victim()))),
         Nemesis.of(
+            "ten-failovers",
+            "SIGKILL of ten leaders in a row, while a watcher follows all changes",
+            Processes::killLeaders),
+        Nemesis.of(
             "kill-majority",
             "SIGKILL of a majority at once",
             scene -> {
@@ -49,6 +53,22 @@ final class Processes {
           scene.awaitMajorityUp();
         });
     scene.cluster().awaitReady();
+  }
+
+  private static void killLeaders(Scene scene) throws Exception {
+    for (int kills = 0; kills < 10; kills++) {
+      Node leader = scene.cluster().awaitLeader();
+      scene.harm(
+          "killed",
+          List.of(leader),
+          "",
+          () -> {
+            scene.cluster().kill(leader);
+            scene.cluster().start(leader);
+            scene.awaitMajorityUp();
+          });
+      scene.cluster().awaitReady();
+    }
   }
 
   private static void pause(Scene scene) throws Exception {

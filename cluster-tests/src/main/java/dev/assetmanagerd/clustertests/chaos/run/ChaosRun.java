@@ -20,6 +20,7 @@ import dev.assetmanagerd.clustertests.chaos.workload.Workload;
 import dev.assetmanagerd.clustertests.chaos.workload.WorkloadOptions;
 import dev.assetmanagerd.clustertests.client.AssetClient;
 import dev.assetmanagerd.clustertests.client.LeaseBook;
+import dev.assetmanagerd.clustertests.observe.ChangeObserver;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -121,6 +122,7 @@ final class ChaosRun {
     LeaseBook book = new LeaseBook();
     Optional<FinalState> end = Optional.empty();
     try (HistoryWriter history = HistoryWriter.open(file);
+        ChangeObserver watcher = new ChangeObserver(cluster::nodes);
         Observers observers = new Observers(cluster, book, props.store());
         Workload workload =
             Workload.start(
@@ -131,6 +133,11 @@ final class ChaosRun {
                 workloadOptions(cluster, props, pace));
         BuildLoad builds = BuildLoad.start(cluster, props.stage().builder(), options.seed())) {
       observers.start();
+      // Nodes keep changes in memory, so harm to all of them may end a watch.
+      boolean watched = options.scenario().id().equals("ten-failovers");
+      if (watched) {
+        watcher.start();
+      }
       verdicts.add(new Harm(options, pace, nanoClock).to(cluster, props.stage(), history));
       if (workload.isBroken()) {
         verdicts.add(failed("clients work", new AssertionError("a client ended by itself")));
@@ -141,6 +148,9 @@ final class ChaosRun {
       try {
         workload.quiesce();
         end = Optional.of(workload.finalState(reader));
+        if (watched) {
+          verdicts.add(Verdict.of(CheckNames.WATCHED, watcher.compare(reader)));
+        }
         // The observers continue until every lease with an end should have ended.
         verdicts.addAll(
             new Leaks(props.store(), reader, workload.closedSessions(), nanoClock).look());

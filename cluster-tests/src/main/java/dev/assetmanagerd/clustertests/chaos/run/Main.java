@@ -30,6 +30,7 @@ public final class Main implements Callable<Integer> {
   /** One minute of each of these scenarios is enough to trust a change. */
   private static final List<String> CI =
       List.of(
+          "ten-failovers",
           "kill-all",
           "pause",
           "partition-leader",
@@ -49,7 +50,7 @@ public final class Main implements Callable<Integer> {
   @Parameters(
       arity = "0..*",
       description =
-          "Scenarios; 'mix': all of them taking turns, 'ci': a dozen, 'all', 'bugs': planted ones,"
+          "Scenarios; 'mix': all of them taking turns, 'ci': those of CI, 'all', 'bugs': planted ones,"
               + " 'list'.")
   private List<String> names = List.of();
 

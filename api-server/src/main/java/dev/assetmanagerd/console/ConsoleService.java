@@ -1,0 +1,94 @@
+package dev.assetmanagerd.console;
+
+import dev.assetmanagerd.access.Caller;
+import dev.assetmanagerd.call.Answers;
+import dev.assetmanagerd.call.CallThreads;
+import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.console.v1.ConsoleServiceGrpc;
+import dev.assetmanagerd.console.v1.GetOverviewRequest;
+import dev.assetmanagerd.console.v1.GetOverviewResponse;
+import dev.assetmanagerd.console.v1.GetUsageRequest;
+import dev.assetmanagerd.console.v1.GetUsageResponse;
+import dev.assetmanagerd.console.v1.SearchAssetsRequest;
+import dev.assetmanagerd.console.v1.SearchAssetsResponse;
+import dev.assetmanagerd.raft.RaftNodeOptions;
+import dev.assetmanagerd.registry.Survey;
+import io.grpc.stub.StreamObserver;
+import java.util.Locale;
+import java.util.concurrent.ExecutorService;
+import java.util.function.Function;
+
+/** Answers the calls that only the console makes. */
+public final class ConsoleService implements ConsoleServiceGrpc.AsyncService, AutoCloseable {
+  private final RaftNodeOptions node;
+  private final RegistryAccess registry;
+  private final LastHour lastHour;
+
+  /**
+   * Surveys are long reads. They take turns, so that calls of VMs still find a connection to the
+   * registry.
+   */
+  private final ExecutorService threads = CallThreads.upTo(1, "console-%d");
+
+  public ConsoleService(RaftNodeOptions node, RegistryAccess registry, LastHour lastHour) {
+    this.node = node;
+    this.registry = registry;
+    this.lastHour = lastHour;
+  }
+
+  @Override
+  public void getOverview(
+      GetOverviewRequest request, StreamObserver<GetOverviewResponse> response) {
+    Caller caller = Caller.current();
+    Answers.answerBlocking(
+        response,
+        () ->
+            GetOverviewResponse.newBuilder()
+                .setClusterId(node.clusterId())
+                .setNodeId(node.nodeId())
+                .setCaller(caller.name())
+                .addAllRoles(
+                    caller.roles().stream()
+                        .sorted()
+                        .map(role -> role.name().toLowerCase(Locale.ROOT))
+                        .toList())
+                .addAllSamples(lastHour.samples())
+                .build());
+  }
+
+  @Override
+  public void searchAssets(
+      SearchAssetsRequest request, StreamObserver<SearchAssetsResponse> response) {
+    Answers.answerOn(
+        threads,
+        "text",
+        response,
+        () -> {
+          SearchAssetsRequest checked =
+              request.toBuilder()
+                  .setText(Fields.text("text", request.getText(), Fields.MAX_NAME_CHARS))
+                  .setType(Fields.anyType("type", request.getTypeValue()))
+                  .putAllLabelSelector(
+                      Fields.labels("label_selector", request.getLabelSelectorMap()))
+                  .build();
+          return read(survey -> survey.search(checked));
+        });
+  }
+
+  @Override
+  public void getUsage(GetUsageRequest request, StreamObserver<GetUsageResponse> response) {
+    Answers.answerOn(threads, "usage", response, () -> read(Survey::usage));
+  }
+
+  private <T> T read(Function<Survey, T> question) {
+    Answers.checkAwaited();
+    return registry.readLinearizableAndWait(
+        registry.deadline(), view -> question.apply(view.survey()));
+  }
+
+  @Override
+  public void close() {
+    threads.shutdown();
+  }
+}

@@ -1,0 +1,82 @@
+package dev.assetmanagerd.watch;
+
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.raft.ChangeHistory;
+import dev.assetmanagerd.raft.ChangeHistory.Position;
+import dev.assetmanagerd.watch.v1.Change;
+import dev.assetmanagerd.watch.v1.WatchAssetsResponse;
+import io.grpc.StatusRuntimeException;
+import io.grpc.stub.ServerCallStreamObserver;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Function;
+
+/** One stream of changes. It holds a position and nothing else. For one thread. */
+final class Watcher {
+  private static final Duration QUIET_MAX = Duration.ofSeconds(4);
+  private static final Duration STALL_MAX = Duration.ofSeconds(30);
+  private static final int PAGE_BYTES = 256 << 10;
+
+  /** Lets other watchers have their turn. */
+  private static final int PAGES_PER_TURN = 8;
+
+  private final ServerCallStreamObserver<WatchAssetsResponse> stream;
+  private final ChangeFilter filter;
+  private Position position;
+  private boolean begun;
+  private long sentNanos;
+
+  Watcher(
+      ServerCallStreamObserver<WatchAssetsResponse> stream,
+      ChangeFilter filter,
+      Position position,
+      long nowNanos) {
+    this.stream = stream;
+    this.filter = filter;
+    this.position = position;
+    this.sentNanos = nowNanos;
+  }
+
+  /** Sends what the connection has room for. Returns false if the stream has ended. */
+  boolean send(ChangeHistory history, long nowNanos) {
+    if (stream.isCancelled()) {
+      return false;
+    }
+    if (!stream.isReady() && nowNanos - sentNanos > STALL_MAX.toNanos()) {
+      end(
+          ApiErrors::resourceExhausted,
+          "the client has read nothing for " + STALL_MAX.toSeconds() + " s");
+      return false;
+    }
+    for (int pages = 0; pages < PAGES_PER_TURN && stream.isReady(); pages++) {
+      Optional<ChangeHistory.Page> page = history.read(position, PAGE_BYTES);
+      if (page.isEmpty()) {
+        stream.onError(
+            ApiErrors.outOfRange(
+                "after: this node has the changes after %s, not all after %s; try another node, or watch from now on and list again"
+                    .formatted(history.beginning(), position)));
+        return false;
+      }
+      position = page.get().end();
+      List<Change> wanted = page.get().changes().stream().filter(filter::passes).toList();
+      if (!begun || !wanted.isEmpty() || nowNanos - sentNanos > QUIET_MAX.toNanos()) {
+        stream.onNext(
+            WatchAssetsResponse.newBuilder()
+                .addAllChanges(wanted)
+                .setPosition(position.toString())
+                .build());
+        begun = true;
+        sentNanos = nowNanos;
+      }
+      if (page.get().changes().isEmpty()) {
+        break;
+      }
+    }
+    return true;
+  }
+
+  void end(Function<String, StatusRuntimeException> error, String why) {
+    stream.onError(error.apply(why + "; resume after position " + position));
+  }
+}

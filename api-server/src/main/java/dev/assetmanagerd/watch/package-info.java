@@ -1,0 +1,5 @@
+/** Streams of changes for clients. */
+@NullMarked
+package dev.assetmanagerd.watch;
+
+import org.jspecify.annotations.NullMarked;

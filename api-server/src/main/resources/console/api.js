@@ -1,0 +1,73 @@
+// Calls to the node that served the page, in the Connect protocol.
+
+const END_OF_STREAM = 2;
+const PREFIX_BYTES = 5;
+
+export class CallError extends Error {
+  /** @param {{code?: string, message?: string}} error */
+  constructor({ code = "unavailable", message = "the node does not answer" }) {
+    super(message);
+    this.code = code;
+  }
+}
+
+/** Keeps a token for this tab alone; empty to forget it. @param {string} token */
+export const setToken = (token) => (token ? sessionStorage.setItem("token", token) : sessionStorage.clear());
+
+export const hasToken = () => sessionStorage.getItem("token") !== null;
+
+/** @type {(method: string, type: string, body: BodyInit, signal?: AbortSignal) => Promise<Response>} */
+async function post(method, type, body, signal) {
+  const [area, name] = method.split("/");
+  const service =
+    area === "asset" ? "asset.v1.AssetManager" : `assetmanagerd.${area}.v1.${area[0].toUpperCase()}${area.slice(1)}`;
+  const headers = new Headers({ "content-type": type });
+  if (hasToken()) headers.set("authorization", `Bearer ${sessionStorage.getItem("token")}`);
+  const response = await fetch(`../${service}Service/${name}`, { method: "POST", headers, body, signal }).catch(() => {
+    throw new CallError({});
+  });
+  if (!response.ok) throw new CallError(await response.json().catch(() => ({})));
+  return response;
+}
+
+/** @type {<M extends keyof Responses>(method: M, request?: object) => Promise<Responses[M]>} */
+export const call = async (method, request = {}) =>
+  (await post(method, "application/json", JSON.stringify(request))).json();
+
+/**
+ * Sends some messages, and yields those of the response.
+ * @param {string} method
+ * @param {"json" | "proto"} codec
+ * @param {Blob[]} messages
+ * @param {AbortSignal} signal
+ */
+export async function* stream(method, codec, messages, signal) {
+  const body = messages.flatMap((message) => {
+    const prefix = new DataView(new ArrayBuffer(PREFIX_BYTES));
+    prefix.setUint32(1, message.size);
+    return [prefix, message];
+  });
+  const reader = (await post(method, `application/connect+${codec}`, new Blob(body), signal)).body?.getReader();
+  let bytes = new Uint8Array();
+  for (;;) {
+    const end =
+      bytes.length < PREFIX_BYTES ? Infinity : PREFIX_BYTES + new DataView(bytes.buffer, bytes.byteOffset).getUint32(1);
+    if (bytes.length < end) {
+      const piece = await reader?.read().catch(() => undefined);
+      if (!piece?.value) throw new CallError({});
+      bytes = new Uint8Array(await new Blob([bytes, piece.value]).arrayBuffer());
+      continue;
+    }
+    const text = new TextDecoder().decode(bytes.subarray(PREFIX_BYTES, end));
+    if (bytes[0] & END_OF_STREAM) {
+      const { error } = JSON.parse(text);
+      if (error) throw new CallError(error);
+      return;
+    }
+    yield text;
+    bytes = bytes.subarray(end);
+  }
+}
+
+/** @param {number} millis */
+export const pause = (millis) => new Promise((resolve) => setTimeout(resolve, millis));

@@ -1,0 +1,86 @@
+// Filters, and dialogs that say what an action does before it is done.
+import { address, button, h, problem } from "./dom.js";
+import { refresh } from "./live.js";
+
+/** @type {(label: string, name: string, attributes?: Labels) => HTMLElement} */
+export const field = (label, name, attributes) =>
+  h("label", {}, label, h("input", { name, autocomplete: "off", ...attributes }));
+
+/** @type {(label: string, name: string, options: string[][]) => HTMLElement} */
+export const choice = (label, name, options) =>
+  h(
+    "label",
+    {},
+    label,
+    h(
+      "select",
+      { name },
+      options.map(([value, text = value]) => h("option", { value }, text)),
+    ),
+  );
+
+/** @param {HTMLFormElement} form */
+const values = (form) =>
+  /** @type {Labels} */ (Object.fromEntries([...new FormData(form)].filter(([, value]) => value)));
+
+/** A form whose values are in the address, so that a view can be shared. @type {(page: string, query: Labels, ...fields: Content[]) => HTMLElement} */
+export function filters(page, query, ...fields) {
+  const form = h("form", { class: "row", role: "search" }, fields, h("button", { type: "submit" }, "Show"));
+  for (const input of [...form.querySelectorAll("input"), ...form.querySelectorAll("select")])
+    input.value = query[input.name] ?? "";
+  form.onsubmit = (event) => {
+    event.preventDefault();
+    location.hash = address(page, values(form));
+    refresh();
+  };
+  return form;
+}
+
+/**
+ * A button that asks first. A failure is shown in the dialog.
+ * @param {string} verb
+ * @param {string} object
+ * @param {() => Content} explain
+ * @param {(values: Labels, closed: AbortSignal) => Promise<unknown>} act
+ */
+export const action = (verb, object, explain, act) =>
+  button(
+    verb,
+    () => {
+      const closed = new AbortController();
+      const outcome = h("div", {});
+      const confirm = h("button", { type: "submit" }, verb);
+      const form = h(
+        "form",
+        {},
+        h("h2", { id: "question" }, `${verb} ${object}`),
+        explain(),
+        outcome,
+        h(
+          "div",
+          { class: "row" },
+          button("Close", () => dialog.close()),
+          confirm,
+        ),
+      );
+      const dialog = h("dialog", { "aria-labelledby": "question" }, form);
+      dialog.onclose = () => {
+        closed.abort();
+        dialog.remove();
+      };
+      form.onsubmit = async (event) => {
+        event.preventDefault();
+        confirm.disabled = true;
+        outcome.replaceChildren();
+        await act(values(form), closed.signal).then(
+          () => dialog.close(),
+          (error) => outcome.append(problem(error)),
+        );
+        confirm.disabled = false;
+        refresh();
+      };
+      document.body.append(dialog);
+      dialog.showModal();
+    },
+    `${verb} ${object}`,
+  );

@@ -1,0 +1,78 @@
+// Keeps parts of a page up to date.
+import { pause, stream } from "./api.js";
+import { h, problem, replace } from "./dom.js";
+
+const SILENCE_MILLIS_MAX = 12_000;
+
+/** What the present page does after a change of each kind. @type {{kinds: string[], refresh: () => void}[]} */
+let listeners = [];
+
+export const forgetPage = () => (listeners = []);
+
+/** @param {string} [kind] of a change, or CLOCK; without one, everything is read again */
+export function refresh(kind) {
+  for (const listener of listeners) if (!kind || listener.kinds.includes(kind)) listener.refresh();
+}
+
+/**
+ * Runs a task now and after changes. It rests several times as long as it took, so that a tab is no load for a node.
+ * @param {string[]} kinds
+ * @param {() => Promise<void>} task
+ */
+export function whenChanged(kinds, task) {
+  let running = false;
+  let due = false;
+  const listener = {
+    kinds,
+    async refresh() {
+      due = true;
+      while (due && !running && listeners.includes(listener)) {
+        [due, running] = [false, true];
+        const begin = performance.now();
+        await task();
+        await pause(Math.min(500 + 5 * (performance.now() - begin), 10_000));
+        running = false;
+      }
+    },
+  };
+  listeners.push(listener);
+  listener.refresh();
+}
+
+/** A part of a page that is drawn again after changes. @type {(kinds: string[], draw: () => Promise<Content>) => HTMLElement} */
+export function live(kinds, draw) {
+  const part = h("div", { class: "stack", "aria-busy": "true" }, h("p", { class: "muted" }, "Loading…"));
+  whenChanged(kinds, async () => {
+    replace(part, await draw().catch(problem));
+    part.removeAttribute("aria-busy");
+  });
+  return part;
+}
+
+/**
+ * Follows the cluster's changes while the tab is visible: browsers allow only six connections to a node without TLS.
+ * @param {(connected: boolean) => void} tell
+ */
+export async function follow(tell) {
+  setInterval(() => document.hidden || refresh("CLOCK"), 5000);
+  for (; ; await pause(1000)) {
+    if (document.hidden) continue;
+    const watch = new AbortController();
+    document.onvisibilitychange = () => watch.abort();
+    let silence = 0;
+    try {
+      for await (const text of stream("watch/WatchAssets", "json", [new Blob(["{}"])], watch.signal)) {
+        if (!silence) {
+          tell(true);
+          refresh();
+        }
+        clearTimeout(silence);
+        silence = setTimeout(() => watch.abort(), SILENCE_MILLIS_MAX);
+        for (const change of JSON.parse(text).changes ?? []) refresh(change.kind.replace("KIND_", ""));
+      }
+    } catch {
+      tell(false);
+    }
+    watch.abort();
+  }
+}

@@ -1,0 +1,111 @@
+// The responses that the console reads, as JSON. 64-bit numbers are strings, and empty fields may be left out.
+
+type Int = string | number | undefined;
+type Labels = Record<string, string>;
+type Content = Node | string | false | undefined | Content[];
+
+interface Asset {
+  id: string;
+  name: string;
+  type: string;
+  status: string;
+  backend: string;
+  location: string;
+  sizeBytes: Int;
+  checksum: string;
+  labels?: Labels;
+  createdBy?: string;
+  createdAt: Int;
+  lastAccessedAt: Int;
+  referenceCount: Int;
+}
+
+interface Lease {
+  id: string;
+  assetId: string;
+  acquiredBy: string;
+  acquiredAt: Int;
+  expiresInMillis: Int;
+  sessionId?: string;
+}
+
+interface Sample {
+  timeMillis: Int;
+  leaderId?: string;
+  assets: Int;
+  assetBytes: Int;
+  leases: Int;
+  callsPerSecond: Int;
+  meanMillis: Int;
+  cacheHits: Int;
+  cacheFetches: Int;
+}
+
+interface Member {
+  nodeId: string;
+  role: string;
+  apiAddress: string;
+  term: Int;
+  commitIndex: Int;
+  appliedIndex: Int;
+  ready?: boolean;
+  version?: string;
+  formatLevel: Int;
+  error?: string;
+}
+
+interface Usage {
+  name: string;
+  count: Int;
+  bytes: Int;
+}
+
+type Paged<T> = T & { nextPageToken?: string };
+type Uploaded = { upload: { id: string; offset: Int } };
+
+interface Responses {
+  "asset/DeleteAsset": { deleted?: boolean; message?: string };
+  "asset/ReleaseAsset": object;
+  "asset/GarbageCollect": { deletedAssets?: Asset[]; bytesFreed: Int };
+  "audit/ListEvents": Paged<{
+    events?: { timeMillis: Int; caller: string; action: string; ids?: string[]; refusal?: string }[];
+  }>;
+  "backup/CreateBackup": object;
+  "backup/ListBackups": {
+    hasPlace?: boolean;
+    backups?: { id: string; state: string; location?: string; begunAt: Int; sizeBytes: Int }[];
+  };
+  "build/ListBuilds": Paged<{
+    builds?: {
+      dockerImage: string;
+      status: string;
+      assetId?: string;
+      errorMessage?: string;
+      currentStep?: string;
+      progressPercent: Int;
+      requestedAt: Int;
+    }[];
+  }>;
+  "cluster/GetClusterStatus": { nodes: Member[] };
+  "cluster/TransferLeadership": object;
+  "console/GetOverview": { clusterId: string; nodeId: string; caller: string; roles: string[]; samples: Sample[] };
+  "console/GetUsage": { types?: Usage[]; labels?: Usage[]; hosts?: Usage[] };
+  "console/SearchAssets": { assets?: Asset[]; total: Int };
+  "garbage/ExplainAsset": { asset: Asset; reasons?: { message: string }[] };
+  "lease/ListLeases": Paged<{ leases?: Lease[] }>;
+  "lease/ListSessions": Paged<{
+    sessions?: { id: string; host: string; openedAt: Int; expiresInMillis: Int; leaseCount: Int }[];
+  }>;
+  "quota/ListQuotas": {
+    quotas?: {
+      subject: { caller?: string; label?: { key: string; value?: string } };
+      maxBytes: Int;
+      maxAssets: Int;
+      usedBytes: Int;
+      usedAssets: Int;
+    }[];
+  };
+  "transfer/OpenUpload": Uploaded;
+  "transfer/GetUpload": Uploaded;
+  "transfer/CompleteUpload": { asset: Asset };
+}

@@ -1,0 +1,62 @@
+import { call } from "../api.js";
+import { may } from "../caller.js";
+import { leaders, overTime } from "../charts.js";
+import { card, columns, command, h, note, pairs, state, table, title } from "../dom.js";
+import { count, number, size } from "../format.js";
+import { action } from "../forms.js";
+import { live } from "../live.js";
+
+/** @param {Member} member */
+const handOver = ({ nodeId }) =>
+  action(
+    "Hand over",
+    `leadership to ${nodeId}`,
+    () => [
+      note(`${nodeId} becomes the leader. Writes wait for a moment.`),
+      command("cluster transfer", { to: nodeId }),
+    ],
+    () => call("cluster/TransferLeadership", { nodeId }),
+  );
+
+async function members() {
+  const { nodes } = await call("cluster/GetClusterStatus");
+  const committed = Math.max(...nodes.map((node) => number(node.commitIndex)));
+  return table("members", nodes, {
+    Node: (node) => h("strong", {}, node.nodeId),
+    Role: (node) => node.role,
+    State: (node) => [node.ready ? state("ready", "good") : state("not ready", "bad"), node.error && note(node.error)],
+    Address: (node) => node.apiAddress,
+    Term: (node) => !node.error && count(node.term),
+    "Entries behind": (node) => !node.error && count(Math.max(0, committed - number(node.appliedIndex))),
+    Level: (node) => !node.error && count(node.formatLevel),
+    Version: (node) => node.version,
+    Leadership: may("operator") && ((node) => node.role === "follower" && handOver(node)),
+  });
+}
+
+export const cluster = () => [
+  title("Cluster"),
+  live(["CLOCK", "ASSET", "LEASE", "MEMBERS"], async () => {
+    const now = (await call("console/GetOverview")).samples.at(-1);
+    return pairs("figures", {
+      Leader: now?.leaderId || "none",
+      Assets: count(now?.assets),
+      Size: size(now?.assetBytes),
+      Leases: count(now?.leases),
+    });
+  }),
+  card("Members", live(["CLOCK", "MEMBERS"], members), command("cluster status")),
+  live(["CLOCK", "MEMBERS"], async () => {
+    const { samples, nodeId } = await call("console/GetOverview");
+    return [
+      columns(
+        card(`Calls a second at ${nodeId}`, overTime(samples, "callsPerSecond", count)),
+        card(
+          `Mean latency at ${nodeId}`,
+          overTime(samples, "meanMillis", (millis) => `${count(millis)} ms`),
+        ),
+      ),
+      card("Leaders", leaders(samples)),
+    ];
+  }),
+];

@@ -1,0 +1,62 @@
+import { call } from "../api.js";
+import { assetLink, card, command, h, note, pairs, table, title } from "../dom.js";
+import { count, size, time, word } from "../format.js";
+import { action, choice, filters } from "../forms.js";
+import { live } from "../live.js";
+
+const SHOWN_MAX = 500;
+const AGES = [
+  ["", "the configured time"],
+  ["3600", "1 hour"],
+  ["86400", "1 day"],
+  ["604800", "7 days"],
+  ["2592000", "30 days"],
+];
+
+/** @param {Labels} query */
+async function dryRun(query) {
+  const request = { deleteUnreferenced: true, maxAgeSeconds: query.age };
+  const options = { "max-age": query.age && `${query.age}s` };
+  const { deletedAssets = [], bytesFreed } = await call("asset/GarbageCollect", { ...request, dryRun: true });
+  const collect = action(
+    "Collect",
+    "garbage",
+    () => [
+      note(
+        `This deletes the assets that have no lease and are idle at that moment. The dry run listed ${count(deletedAssets.length)}, which free ${size(bytesFreed)}.`,
+      ),
+      command("gc --delete-unreferenced", options),
+    ],
+    () => call("asset/GarbageCollect", request),
+  );
+  return [
+    pairs("figures", { "Would be deleted": count(deletedAssets.length), "Would be freed": size(bytesFreed) }),
+    card(
+      "Dry run",
+      deletedAssets.length > 0 && h("div", {}, collect),
+      table("assets to collect", deletedAssets.slice(0, SHOWN_MAX), {
+        Name: (asset) => assetLink(asset.id, asset.name),
+        Type: (asset) => word(asset.type),
+        Size: (asset) => size(asset.sizeBytes),
+        Why: (asset) => `no lease, and unused since ${time(asset.lastAccessedAt)}`,
+      }),
+      deletedAssets.length > SHOWN_MAX && note(`These are the first ${SHOWN_MAX}.`),
+      command("gc --delete-unreferenced --dry-run", options),
+    ),
+  ];
+}
+
+/** A dry run reads all assets on the leader, so changes do not repeat it. @param {Labels} query */
+export const garbage = (query) => [
+  title("Garbage"),
+  filters(
+    "garbage",
+    query,
+    choice(
+      "Unused for",
+      "age",
+      AGES.some(([age]) => age === (query.age ?? "")) ? AGES : [...AGES, [query.age, `${query.age} s`]],
+    ),
+  ),
+  live([], () => dryRun(query)),
+];

@@ -1,0 +1,54 @@
+package dev.assetmanagerd.watch;
+
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import dev.assetmanagerd.raft.ChangeHistory;
+import dev.assetmanagerd.server.ServiceFixture;
+import dev.assetmanagerd.watch.v1.Change;
+import dev.assetmanagerd.watch.v1.WatchAssetsRequest;
+import dev.assetmanagerd.watch.v1.WatchAssetsResponse;
+import dev.assetmanagerd.watch.v1.WatchServiceGrpc;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Iterator;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class SlowWatcherTest {
+  @Test
+  void readerThatStallsIsEndedWithThePositionOfWhatItGot(@TempDir Path one, @TempDir Path other) {
+    AtomicLong nanos = new AtomicLong();
+    ChangeHistory history = new ChangeHistory(() -> 0);
+    for (int index = 1; index <= 100; index++) {
+      history.add(index, List.of(Change.newBuilder().setId("x".repeat(200_000)).build()));
+    }
+    history.applied(100);
+    try (ServiceFixture node = ServiceFixture.in(one);
+        Watches watches = new Watches(node.registry, history, nanos::get);
+        ServiceFixture server =
+            ServiceFixture.in(other, () -> WatchServiceGrpc.bindService(watches))) {
+      Iterator<WatchAssetsResponse> stream =
+          WatchServiceGrpc.newBlockingStub(server.channel())
+              .watchAssets(WatchAssetsRequest.newBuilder().setAfter("0").build());
+      AtomicReference<String> position = new AtomicReference<>(stream.next().getPosition());
+
+      await()
+          .atMost(Duration.ofSeconds(30))
+          .until(
+              () -> {
+                nanos.addAndGet(TimeUnit.MINUTES.toNanos(1));
+                return watches.count() == 0;
+              });
+
+      assertThatThrownBy(
+              () -> stream.forEachRemaining(response -> position.set(response.getPosition())))
+          .hasMessageStartingWith("RESOURCE_EXHAUSTED")
+          .hasMessageEndingWith("resume after position " + position.get());
+    }
+  }
+}

@@ -1,0 +1,250 @@
+package dev.assetmanagerd.clustertests;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.assetmanagerd.access.AccessTokens;
+import dev.assetmanagerd.api.v1.AcquireAssetRequest;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.api.v1.UploadAssetMetadata;
+import dev.assetmanagerd.clustertests.client.AssetClient;
+import dev.assetmanagerd.clustertests.client.CallFailedException;
+import dev.assetmanagerd.clustertests.client.RandomContent;
+import dev.assetmanagerd.lease.v1.AcquireLeasesRequest;
+import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
+import dev.assetmanagerd.lease.v1.OpenSessionRequest;
+import dev.assetmanagerd.storage.blob.Hashing;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.openqa.selenium.Keys;
+import org.openqa.selenium.chromium.ChromiumNetworkConditions;
+
+/** The console in a real browser, on three nodes. */
+@Tag("slow")
+class ConsoleTest {
+  @RegisterExtension static final Clusters CLUSTERS = new Clusters();
+
+  private static final String READER = AccessTokens.generate(new SecureRandom());
+  private static final String MARKUP = "<img src=x onerror=alert('x')>";
+
+  @TempDir private static Path directory;
+  @AutoClose private static Browser browser;
+  private static TestCluster cluster;
+  private static AssetClient client;
+
+  @BeforeAll
+  static void start() throws Exception {
+    browser = new Browser();
+    Path backups = Files.createDirectory(directory.resolve("backups"));
+    Path tokens =
+        Files.writeString(
+            directory.resolve("tokens"),
+            AccessTokens.line("guest", READER, "reader", Optional.empty()));
+    cluster =
+        CLUSTERS.start(
+            3,
+            options ->
+                options
+                    .with("CLUSTER_ID", "sample")
+                    .with("ACCESS_TOKENS_FILE", tokens.toString())
+                    .with("BACKUP_LOCATION", "file://" + backups));
+    client = new AssetClient(cluster::nodes, 0, Duration.ofSeconds(30));
+    for (String arch : List.of("aarch64", "x86_64")) {
+      upload("initrd-6.1-" + arch, AssetType.ASSET_TYPE_INITRD, Map.of("arch", arch));
+      upload(
+          "vmlinux-6.1-" + arch,
+          AssetType.ASSET_TYPE_KERNEL,
+          Map.of("arch", arch, "default", "true"));
+      for (String image : List.of("alpine:3.21", "debian:12", "python:3.13", "ubuntu:24.04")) {
+        upload(
+            image.replace(':', '-') + "-" + arch,
+            AssetType.ASSET_TYPE_ROOTFS,
+            Map.of("arch", arch, "docker_image", image));
+      }
+    }
+    for (int vm = 1; vm <= 7; vm++) {
+      String host = "host-" + (1 + vm / 3);
+      var session =
+          OpenSessionRequest.newBuilder()
+              .setHost(host)
+              .setSessionId(host)
+              .setTtlSeconds(600)
+              .build();
+      var leases =
+          AcquireLeasesRequest.newBuilder()
+              .setSessionId(host)
+              .setAcquiredBy("vm-" + vm)
+              .addAssetIds("vmlinux-6.1-x86_64")
+              .addAssetIds(vm < 5 ? "ubuntu-24.04-x86_64" : "python-3.13-x86_64")
+              .build();
+      client.over(channel -> LeaseServiceGrpc.newBlockingStub(channel).openSession(session));
+      client.over(channel -> LeaseServiceGrpc.newBlockingStub(channel).acquireLeases(leases));
+    }
+  }
+
+  private static void upload(String id, AssetType type, Map<String, String> labels)
+      throws CallFailedException {
+    client.upload(
+        UploadAssetMetadata.newBuilder()
+            .setId(id)
+            .setName(id)
+            .setType(type)
+            .putAllLabels(labels)
+            .build(),
+        new RandomContent(id.hashCode(), (1 << 20) + Math.floorMod(id.hashCode(), 4 << 20)));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"1280, light", "390, dark"})
+  void everyPageFitsTheScreenAndPassesTheAudit(int width, String colours) throws IOException {
+    browser.screen(width, colours);
+    for (String page :
+        List.of(
+            "assets",
+            "asset?id=ubuntu-24.04-x86_64",
+            "leases",
+            "builds",
+            "garbage?age=1",
+            "storage",
+            "audit",
+            "backups",
+            "cluster")) {
+      browser.open(cluster.follower(), page);
+      browser.picture(page.replaceAll("\\?.*", "") + "-" + width);
+
+      assertThat(browser.texts("[role=alert]")).as(page).isEmpty();
+      assertThat(browser.texts(".command")).as(page).isNotEmpty();
+      assertThat((Long) browser.driver.executeScript("return document.documentElement.scrollWidth"))
+          .as(page)
+          .isLessThanOrEqualTo(width);
+      assertThat(browser.violations()).as(page).isEmpty();
+    }
+    assertThat(
+            (Long)
+                browser.driver.executeScript(
+                    "return performance.getEntries().filter(e => /[.](js|css)$/.test(e.name))"
+                        + ".reduce((sum, e) => sum + e.decodedBodySize, 0)"))
+        .isBetween(10_000L, 200_000L);
+  }
+
+  @Test
+  void assetIsFoundByItsLabelWhichIsShownAsTyped() throws Exception {
+    upload("marked", AssetType.ASSET_TYPE_KERNEL, Map.of("note", MARKUP));
+    browser.open(cluster.follower(), "assets");
+
+    browser.type("[name=labels]", "note=" + MARKUP, Keys.ENTER);
+
+    browser.awaitText(".command", "--label='note=<img src=x onerror=alert('\\''x'\\'')>'");
+    browser.awaitText("h2", "1 found");
+    assertThat(browser.texts("tbody a, .label")).containsExactly("marked", "note=" + MARKUP);
+    assertThat(browser.texts("main img")).isEmpty();
+  }
+
+  @Test
+  void leaseAppearsLiveAndKeepsItsAssetUntilItIsReleased() throws Exception {
+    upload("held", AssetType.ASSET_TYPE_KERNEL, Map.of());
+    browser.open(cluster.follower(), "asset?id=held");
+
+    client.call(
+        stub ->
+            stub.acquireAsset(
+                AcquireAssetRequest.newBuilder()
+                    .setAssetId("held")
+                    .setAcquiredBy("vm-new")
+                    .build()));
+    browser.awaitText("[aria-label=leases]", "vm-new");
+    browser.press("Delete");
+    browser.confirm();
+
+    browser.awaitText("dialog [role=alert]", "1 ");
+    assertThat(browser.violations()).isEmpty();
+    browser.picture("refusal");
+    assertThat(client.listAll()).extracting(Asset::getId).contains("held");
+
+    browser.press("Close");
+    browser.press("Release");
+    browser.confirm();
+    browser.awaitText("main", "There are no leases.");
+    browser.press("Delete");
+    browser.confirm();
+    browser.awaitText("h1", "Assets");
+    assertThat(client.listAll()).extracting(Asset::getId).doesNotContain("held");
+  }
+
+  @Test
+  void uploadContinuesThroughTheDeathOfTheLeader() throws Exception {
+    Path file = directory.resolve("large.img");
+    try (InputStream bytes = new RandomContent(1, 100 << 20).open()) {
+      Files.copy(bytes, file);
+    }
+    Node leader = cluster.leader();
+    browser.open(cluster.follower(), "assets");
+    browser.press("Upload");
+    browser.type("[type=file]", file.toString());
+    ChromiumNetworkConditions slow = new ChromiumNetworkConditions();
+    slow.setUploadThroughput(8 << 20);
+    browser.driver.setNetworkConditions(slow);
+    browser.confirm();
+    browser.awaitText("dialog [role=status]", "MiB of 100 MiB");
+
+    cluster.kill(leader);
+    try {
+      assertThat(browser.texts("dialog progress")).as("still uploading").hasSize(1);
+      browser.driver.deleteNetworkConditions();
+      browser.awaitText("main", Hashing.sha256(file).digest().hex());
+    } finally {
+      cluster.start(leader);
+      cluster.awaitReady();
+    }
+  }
+
+  @Test
+  void operatorBacksUpAndHandsLeadershipOver() {
+    Node next = cluster.follower();
+    browser.open(next, "backups");
+    browser.press("Back up");
+    browser.confirm();
+    browser.awaitText("[aria-label=backups]", "complete");
+
+    browser.open(next, "cluster");
+    browser.press("Hand over leadership to " + next.id());
+    browser.confirm();
+    browser.awaitText(".figures", "Leader" + next.id());
+  }
+
+  @Test
+  void readerSeesNoActions() {
+    Node node = cluster.follower();
+    browser.open(node, "cluster");
+    browser.press("Sign in");
+    browser.type("[name=token]", READER, Keys.ENTER);
+    browser.awaitText("#caller", "token:guest");
+
+    for (String page :
+        List.of(
+            "cluster", "assets", "asset?id=ubuntu-24.04-x86_64", "leases", "storage", "garbage")) {
+      browser.open(node, page);
+      assertThat(browser.texts("main [type=button], [role=alert]")).as(page).isEmpty();
+    }
+    assertThat(browser.texts("nav a")).doesNotContain("Garbage", "Audit", "Backups");
+    assertThat(browser.driver.executeScript("return document.cookie + localStorage.length"))
+        .isEqualTo("0");
+    browser.press("Sign out");
+    browser.awaitText("#caller", "anonymous");
+  }
+}

@@ -1,0 +1,150 @@
+package dev.assetmanagerd.raft;
+
+import dev.assetmanagerd.watch.v1.Change;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.LongSupplier;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * The latest changes that this node has applied, in memory. All watchers read from it, so a slow
+ * one holds nothing. Thread-safe.
+ */
+public final class ChangeHistory {
+  /** How long changes are kept, unless they exceed {@link #BYTES_MAX}. */
+  public static final Duration KEPT = Duration.ofHours(1);
+
+  /** An estimate of the heap that changes may take. */
+  public static final long BYTES_MAX = 24L << 20;
+
+  private static final int OBJECT_BYTES = 400;
+  private static final int LABEL_BYTES = 140;
+
+  /** The place after the first {@code changes} changes of a log entry. */
+  public record Position(long index, int changes) {
+    private static final int ALL = Integer.MAX_VALUE;
+    private static final Pattern TEXT = Pattern.compile("(\\d{1,18})(?:\\.(\\d{1,9}))?");
+
+    /** The place after a whole entry. */
+    public static Position after(long index) {
+      return new Position(index, ALL);
+    }
+
+    /** Reads what {@link #toString} wrote. */
+    public static Optional<Position> parse(String text) {
+      Matcher parts = TEXT.matcher(text);
+      return parts.matches()
+          ? Optional.of(
+              new Position(
+                  Long.parseLong(parts.group(1)),
+                  parts.group(2) == null ? ALL : Integer.parseInt(parts.group(2))))
+          : Optional.empty();
+    }
+
+    @Override
+    public String toString() {
+      return changes == ALL ? Long.toString(index) : index + "." + changes;
+    }
+  }
+
+  /** Changes in the order of the log, and the place after them. */
+  public record Page(List<Change> changes, Position end) {}
+
+  private record Entry(List<Change> changes, long bytes, long nanos) {}
+
+  private final LongSupplier nanoClock;
+  private final TreeMap<Long, Entry> entries = new TreeMap<>();
+  private long bytes;
+
+  /** All changes after this entry are here. */
+  private long forgotten = -1;
+
+  private long applied = -1;
+
+  public ChangeHistory(LongSupplier nanoClock) {
+    this.nanoClock = nanoClock;
+  }
+
+  /** Forgets all changes up to an entry, because some of them are unknown. */
+  public synchronized void beginAfter(long index) {
+    forgotten = Math.max(forgotten, index);
+    while (!entries.isEmpty() && entries.firstKey() <= index) {
+      forgetOldest();
+    }
+  }
+
+  /** Adds the changes of a committed entry. Readers get them after {@link #applied}. */
+  public synchronized void add(long index, List<Change> changes) {
+    if (changes.isEmpty() || index <= forgotten || entries.containsKey(index)) {
+      return;
+    }
+    long weight = 0;
+    for (Change change : changes) {
+      weight +=
+          OBJECT_BYTES
+              + change.getSerializedSize()
+              + (long) LABEL_BYTES * change.getAsset().getLabelsCount();
+    }
+    long now = nanoClock.getAsLong();
+    entries.put(index, new Entry(changes, weight, now));
+    bytes += weight;
+    while (bytes > BYTES_MAX
+        || (!entries.isEmpty() && now - entries.firstEntry().getValue().nanos() > KEPT.toNanos())) {
+      forgetOldest();
+    }
+  }
+
+  private void forgetOldest() {
+    Map.Entry<Long, Entry> oldest = entries.pollFirstEntry();
+    bytes -= oldest.getValue().bytes();
+    forgotten = Math.max(forgotten, oldest.getKey());
+  }
+
+  /** Call this when reads see all entries up to an index. */
+  public synchronized void applied(long index) {
+    applied = index;
+  }
+
+  /** The place after all that is applied. */
+  public synchronized Position end() {
+    return Position.after(applied);
+  }
+
+  /** The earliest place from which {@link #read} works. */
+  public synchronized Position beginning() {
+    return Position.after(Math.max(0, forgotten));
+  }
+
+  /**
+   * Returns the next changes; empty if some of them are forgotten.
+   *
+   * @param bytesMax the page ends with the change that exceeds this
+   */
+  public synchronized Optional<Page> read(Position from, int bytesMax) {
+    if (from.index() <= forgotten && !from.equals(Position.after(forgotten))) {
+      return Optional.empty();
+    }
+    if (from.index() > applied) {
+      return Optional.of(new Page(List.of(), from));
+    }
+    List<Change> page = new ArrayList<>();
+    int size = 0;
+    for (Map.Entry<Long, Entry> entry :
+        entries.subMap(from.index(), true, applied, true).entrySet()) {
+      List<Change> changes = entry.getValue().changes();
+      for (int i = entry.getKey() == from.index() ? from.changes() : 0; i < changes.size(); i++) {
+        if (size > bytesMax) {
+          return Optional.of(new Page(page, new Position(entry.getKey(), i)));
+        }
+        page.add(changes.get(i));
+        size += changes.get(i).getSerializedSize();
+      }
+    }
+    return Optional.of(new Page(page, end()));
+  }
+}

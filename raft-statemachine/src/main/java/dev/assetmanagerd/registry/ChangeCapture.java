@@ -1,0 +1,169 @@
+package dev.assetmanagerd.registry;
+
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.watch.v1.BuildDetail;
+import dev.assetmanagerd.watch.v1.Change;
+import dev.assetmanagerd.watch.v1.LeaseDetail;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * Notes what commands do to assets, leases and builds, for those who watch. Every replica notes the
+ * same.
+ *
+ * <p>Temporary triggers report the rows, so no command can forget to, and the file stays as it is.
+ */
+final class ChangeCapture {
+  /** The changes of one entry are given up beyond this: they would not fit into the history. */
+  private static final int CHANGES_MAX = 50_000;
+
+  private static final int CACHED_BYTES_MAX = 1 << 20;
+
+  // Each reports id, asset and details.
+  private static final String ASSET = "ROW.id, ROW.id";
+  private static final String LEASE = "ROW.id, ROW.asset_id, ROW.acquired_by, ROW.session_id";
+  private static final String BUILD =
+      "ROW.key, ROW.asset_id, ROW.image, CASE ROW.state WHEN 1 THEN 'pending' WHEN 4 THEN 'completed'"
+          + " WHEN 5 THEN 'failed' ELSE 'building' END, iif(ROW.state = 4, 100, ROW.percent), ROW.error";
+
+  private record Noted(Change.Kind kind, Change.Action action, List<String> columns) {
+    /** An asset comes before its leases, and goes after them. */
+    int rank() {
+      return kind == Change.Kind.KIND_ASSET && action == Change.Action.ACTION_REMOVED
+          ? Integer.MAX_VALUE
+          : kind.getNumber();
+    }
+  }
+
+  /** SQLite does not promise in which order a statement changes its rows. */
+  private static final Comparator<Noted> ORDER =
+      Comparator.comparingInt(Noted::rank).thenComparing(noted -> noted.columns().get(0));
+
+  private final Sql sql;
+  private final List<Noted> ofCommand = new ArrayList<>();
+  private final List<Change> ofEntry = new ArrayList<>();
+
+  /** Saves two queries for each lease. */
+  private final Map<String, Asset> assets = new HashMap<>();
+
+  private int cachedBytes;
+  private int triggers;
+  private boolean overflown;
+
+  ChangeCapture(Sql sql) {
+    this.sql = sql;
+    watch(
+        Change.Kind.KIND_ASSET,
+        ASSET,
+        "INSERT ON assets",
+        "UPDATE OF status, location ON assets WHEN NEW.status <> 3",
+        "UPDATE OF status ON assets WHEN NEW.status = 3");
+    watch(
+        Change.Kind.KIND_LEASE,
+        LEASE,
+        "INSERT ON leases",
+        "UPDATE OF session_id ON leases",
+        "DELETE ON leases");
+    watch(
+        Change.Kind.KIND_BUILD, BUILD, "INSERT ON builds", "UPDATE ON builds", "DELETE ON builds");
+  }
+
+  private void watch(
+      Change.Kind kind, String columns, String added, String changed, String removed) {
+    on(added, kind, Change.Action.ACTION_ADDED, columns.replace("ROW", "NEW"));
+    on(changed, kind, Change.Action.ACTION_CHANGED, columns.replace("ROW", "NEW"));
+    on(removed, kind, Change.Action.ACTION_REMOVED, columns.replace("ROW", "OLD"));
+  }
+
+  private void on(String event, Change.Kind kind, Change.Action action, String columns) {
+    String name = "watch_" + triggers++;
+    sql.function(
+        name,
+        values -> {
+          if (kind == Change.Kind.KIND_ASSET) {
+            assets.remove(values.get(0));
+          }
+          overflown |= ofCommand.size() + ofEntry.size() >= CHANGES_MAX;
+          if (!overflown) {
+            ofCommand.add(new Noted(kind, action, values));
+          }
+        });
+    sql.execute(
+        "CREATE TEMP TRIGGER %s AFTER %s BEGIN SELECT %s(%s); END"
+            .formatted(name, event, name, columns));
+  }
+
+  /** Call this after each command, while its assets are as it left them. */
+  void endCommand(long index, long wallMillis) {
+    ofCommand.sort(ORDER);
+    for (Noted noted : ofCommand) {
+      ofEntry.add(
+          change(noted)
+              .setPosition(index + "." + (ofEntry.size() + 1))
+              .setTimeMillis(wallMillis)
+              .build());
+    }
+    ofCommand.clear();
+  }
+
+  private Change.Builder change(Noted noted) {
+    List<String> columns = noted.columns();
+    Change.Builder change =
+        Change.newBuilder().setKind(noted.kind()).setAction(noted.action()).setId(columns.get(0));
+    asset(columns.get(1)).ifPresent(change::setAsset);
+    return switch (noted.kind()) {
+      case KIND_LEASE ->
+          change.setLease(
+              LeaseDetail.newBuilder().setAcquiredBy(columns.get(2)).setSessionId(columns.get(3)));
+      case KIND_BUILD ->
+          change.setBuild(
+              BuildDetail.newBuilder()
+                  .setDockerImage(columns.get(2))
+                  .setStatus(columns.get(3))
+                  .setProgressPercent(Integer.parseInt(columns.get(4)))
+                  .setErrorMessage(columns.get(5)));
+      default -> change;
+    };
+  }
+
+  private Optional<Asset> asset(String id) {
+    Asset cached = assets.get(id);
+    if (cached != null) {
+      return Optional.of(cached);
+    }
+    if (cachedBytes > CACHED_BYTES_MAX) {
+      forgetAssets();
+    }
+    Optional<Asset> found =
+        AssetRows.find(sql, id)
+            .map(asset -> asset.clearReferenceCount().clearLastAccessedAt().build());
+    // No trigger reports the purge of a deleted asset.
+    if (found.isPresent() && found.get().getStatus() != AssetStatus.ASSET_STATUS_DELETING) {
+      assets.put(id, found.get());
+      cachedBytes += found.get().getSerializedSize();
+    }
+    return found;
+  }
+
+  /** Call this after a rollback. */
+  void forgetAssets() {
+    assets.clear();
+    cachedBytes = 0;
+  }
+
+  void beginEntry() {
+    ofCommand.clear();
+    ofEntry.clear();
+    overflown = false;
+  }
+
+  /** The changes of the last entry; empty if they were too many. */
+  Optional<List<Change>> ofEntry() {
+    return overflown ? Optional.empty() : Optional.of(List.copyOf(ofEntry));
+  }
+}
