@@ -25,6 +25,7 @@ class BoundariesTest {
   private static final JavaClasses PROGRAM =
       new ClassFileImporter()
           .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
+          .withImportOption(location -> !location.contains("/s3server/")) // for tests, too
           .importPackages("dev.assetmanagerd");
 
   private static final String[] HTTP = {"com.linecorp.armeria..", "java.net.http..", "io.netty.."};

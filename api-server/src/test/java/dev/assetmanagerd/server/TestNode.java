@@ -73,6 +73,7 @@ public final class TestNode {
   HttpResponse<String> get(int onPort, String path) throws Exception {
     return http.send(
         HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + onPort + path))
+            .version(HttpClient.Version.HTTP_1_1) // as Prometheus and probes do
             .timeout(Duration.ofSeconds(20))
             .build(),
         BodyHandlers.ofString());

@@ -39,11 +39,11 @@ public final class EarlyElection {
   private static final String KEY = "assetmanagerd.early.election";
   private static final int CONNECT_MILLIS = 200;
 
-  /** Time for a candidate to win and to be heard. Only one split vote is repeated early. */
+  /** The least time for a candidate to win and to be heard. */
   private static final long VOTING_NANOS = TimeUnit.MILLISECONDS.toNanos(300);
 
   /** After a silence of this many leases, Ratis's own timer takes over. */
-  private static final int LEASES_MAX = 12;
+  private static final int LEASES_MAX = 100;
 
   private record Heard(ByteString leader, long term, long leaseNanos, long nanos) {}
 
@@ -52,8 +52,8 @@ public final class EarlyElection {
   private volatile @Nullable Heard latest;
 
   // Only the thread that looks uses these.
-  private int attempts;
-  private long attemptNanos;
+
+  private long attemptNanos = System.nanoTime();
   private long term;
   private long termBeganNanos;
 
@@ -123,24 +123,17 @@ public final class EarlyElection {
     }
     Heard heard = latest;
     // Chance keeps the followers from standing at the same time.
-    if (heard == null || !isDue(heard, division) || chance.nextBoolean()) {
+    if (heard == null || !isDue(heard, division) || isTooSoon(heard) || chance.nextBoolean()) {
       return;
     }
     RaftPeer leader = division.getRaftConf().getPeer(RaftPeerId.valueOf(heard.leader()));
-    if (heard.nanos() - attemptNanos > 0) {
-      attempts = 0;
-    }
-    boolean soon =
-        attempts > 0
-            && System.nanoTime() - attemptNanos
-                < TimeUnit.MILLISECONDS.toNanos(LOOK_MILLIS << attempts);
-    if (soon || leader == null || !refuses(leader.getAddress())) {
+    attemptNanos = System.nanoTime();
+    if (leader == null || !refuses(leader.getAddress())) {
       return;
     }
     synchronized (division) {
       if (isDue(heard, division) && heard.equals(latest)) {
-        attempts++;
-        attemptNanos = System.nanoTime();
+
         LOG.info("leader {} refuses connections; standing for election", leader.getId());
         try {
           changeToCandidate.invoke(division, false);
@@ -149,6 +142,12 @@ public final class EarlyElection {
         }
       }
     }
+  }
+
+  /** Attempts grow rarer as the silence grows longer. */
+  private boolean isTooSoon(Heard heard) {
+    long now = System.nanoTime();
+    return now - attemptNanos < (now - heard.nanos()) / 5;
   }
 
   private boolean isDue(Heard heard, RaftServer.Division division) {
@@ -161,8 +160,7 @@ public final class EarlyElection {
         && info.isFollower()
         && info.getLifeCycleState().isRunning()
         && info.getCurrentTerm() == term
-        && (term == heard.term()
-            || (term == heard.term() + 1 && now - termBeganNanos > VOTING_NANOS));
+        && (term == heard.term() || now - termBeganNanos > Math.max(VOTING_NANOS, silence / 3));
   }
 
   private static boolean refuses(String address) {
