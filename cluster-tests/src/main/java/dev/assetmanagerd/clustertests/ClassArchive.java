@@ -44,7 +44,9 @@ final class ClassArchive {
     if (jvm.stream().anyMatch(argument -> argument.startsWith(SHARE))) {
       return List.of();
     }
-    return Made.FILE == null ? List.of() : List.of(USE + Made.FILE, "-Xlog:cds=off");
+    return Made.FILE == null
+        ? List.of()
+        : List.of(USE + Made.FILE, AHEAD_OF_TIME ? "-Xlog:aot*=off" : "-Xlog:cds=off");
   }
 
   /** Creates the archive when it is first needed. */
@@ -91,6 +93,8 @@ final class ClassArchive {
             work,
             "-XX:+UseSerialGC",
             "-XX:AOTMode=create",
+            "-XX:+UnlockDiagnosticVMOptions",
+            "-XX:-AOTAdapterCaching",
             "-XX:AOTConfiguration=" + list,
             USE + made);
       } else {

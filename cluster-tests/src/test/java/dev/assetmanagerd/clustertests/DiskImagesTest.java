@@ -55,7 +55,7 @@ final class DiskImagesTest {
     Path content = Files.createDirectory(work.resolve("content"));
     Files.copy(new RandomContent(1, 17 * MIB).open(), content.resolve("data"));
     assumeTrue(
-        succeeds("mkfs.ext4", "-q", "-d", content.toString(), source.toString(), "100M"),
+        succeeds("mkfs.ext4", "-q", "-d", content.toString(), source.toString(), "48M"),
         "needs mkfs.ext4");
     try {
       Path ext4 = mount("ext4");
