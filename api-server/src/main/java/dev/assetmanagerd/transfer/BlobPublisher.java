@@ -211,7 +211,7 @@ final class BlobPublisher {
       throws IOException {
     BlobReserved reserved = reserve(scope, asset, registry.deadlineAfterTransfer());
     failPoints.hit(FailPoint.UPLOAD_AFTER_RESERVE);
-    // Also if the registry knows the blob: it may be gone or damaged, which the store finds out.
+    // Also if the registry knows the blob: it may be gone or, in an object store, damaged.
     bytes.put(reserved.getLocation());
     failPoints.hit(FailPoint.UPLOAD_AFTER_PUT);
     Command.Builder command =

@@ -17,6 +17,7 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -96,7 +97,11 @@ final class CacheProbe {
   static void rot(Path file) throws IOException {
     FileTime time = Files.getLastModifiedTime(file);
     corrupt(file);
-    Files.setLastModifiedTime(file, time);
+    try {
+      Files.setLastModifiedTime(file, time);
+    } catch (NoSuchFileException e) {
+      // Scrubbing has set it aside already.
+    }
   }
 
   static String sha256(Path file) throws Exception {

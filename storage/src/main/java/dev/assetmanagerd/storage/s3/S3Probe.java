@@ -90,7 +90,7 @@ final class S3Probe {
             "it reports the checksum of parts as that of the object; " + SETTINGS,
             null);
       }
-      var unused = has("CopyObject", isCopying());
+      var unused = has("CopyObject", isCopying(calls));
       boolean checking = has("checks of digests", isChecking());
       boolean deletingVersions = has("If-Match for DELETE", isDeletingVersions());
       Findings findings = new Findings(conditional, checking, deletingVersions, List.copyOf(lacks));
@@ -124,14 +124,15 @@ final class S3Probe {
   }
 
   /** Only direct uploads and the quarantine need copies, so a store without them can be used. */
-  private boolean isCopying() throws IOException {
+  private boolean isCopying(S3Calls copying) throws IOException {
     try {
-      objects.copy(
-          key, objects.head(key).map(ObjectHead::etag).orElse(""), secondKey, CONTENT_BYTES);
+      new S3Objects(copying)
+          .copy(key, objects.head(key).map(ObjectHead::etag).orElse(""), secondKey, CONTENT_BYTES);
     } catch (IOException e) {
       if (S3Errors.isSilence(e)
           || (S3Errors.isUnsupported(e)
-              && calls.options().checksums() == S3Checksums.WHEN_SUPPORTED)) {
+              && copying.options().checksums() == S3Checksums.WHEN_SUPPORTED
+              && isCopying(new S3Calls(calls.client(), calls.options().withMd5())))) {
         throw e;
       }
       log.warn("Direct uploads will fail: {}", e.getMessage());

@@ -81,7 +81,10 @@ final class S3Quarantine {
     if (kept && !copy(key, head.get(), aside)) {
       return false;
     }
-    if (!objects.deleteVersion(key, head.get().etag())) {
+    // An upload may have repaired it during the copy. If a disk did the damage, the ETag is the
+    // same.
+    if (objects.head(key).filter(now -> isSame(now, expected)).isEmpty()
+        || !objects.deleteVersion(key, head.get().etag())) {
       objects.delete(aside);
       return false;
     }

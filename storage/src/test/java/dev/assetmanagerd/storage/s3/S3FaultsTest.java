@@ -158,6 +158,25 @@ class S3FaultsTest {
   }
 
   @Test
+  void blobThatIsRepairedDuringItsCopyIsKeptAlthoughItsEtagIsTheSame() throws IOException {
+    byte[] content = content(SMALL, 32);
+    BlobStat blob = store.stat(put(content)).orElseThrow();
+    await().until(() -> store.storeTime().isAfter(blob.lastModified()));
+    proxy.inject(
+        request -> {
+          if (isPut(request)) {
+            bucket.putBytes("some/prefix/" + blob.location(), content);
+          }
+          return false;
+        },
+        1,
+        new Fault.BlackHole());
+
+    assertThat(store.setAside(blob, false)).isFalse();
+    assertThat(read(content)).isEqualTo(content);
+  }
+
+  @Test
   void uploadSucceedsAlthoughAnswersAreLost() throws IOException {
     assertThat(store.retries()).isZero();
     byte[] small = content(SMALL, 10);

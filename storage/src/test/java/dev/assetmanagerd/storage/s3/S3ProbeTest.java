@@ -196,7 +196,7 @@ class S3ProbeTest {
       backups.put(
           Files.write(temp.resolve("backup"), content), "backup", digest(content), content.length);
 
-      assertThat(store.lacks()).contains(lacking);
+      assertThat(store.lacks()).containsExactly(lacking);
     }
     assertThat(bucket.keys()).hasSize(2);
     assertThat(bucket.unfinishedUploads()).isEmpty();
