@@ -30,8 +30,9 @@ export function filters(page, query, ...fields) {
     input.value = query[input.name] ?? "";
   form.onsubmit = (event) => {
     event.preventDefault();
-    location.hash = address(page, values(form));
-    refresh();
+    const wanted = address(page, values(form));
+    if (wanted === location.hash) refresh();
+    else location.hash = wanted;
   };
   return form;
 }

@@ -64,7 +64,7 @@ export async function follow(tell) {
       for await (const text of stream("watch/WatchAssets", "json", [new Blob(["{}"])], watch.signal)) {
         if (!silence) {
           tell(true);
-          refresh();
+          for (const listener of listeners) if (listener.kinds.length) listener.refresh();
         }
         clearTimeout(silence);
         silence = setTimeout(() => watch.abort(), SILENCE_MILLIS_MAX);

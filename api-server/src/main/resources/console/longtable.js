@@ -30,7 +30,10 @@ export function longTable(what, kinds, cells, fetchPage) {
   const pages = new Map();
   /** @type {Map<number, HTMLElement>} */
   const drawn = new Map();
-  let [total, version, loading] = [0, 0, false];
+  let [total, version] = [0, 0];
+  /** @type {Promise<unknown> | undefined} */
+  let loading;
+  const load = () => (loading ??= loadVisible().finally(() => (loading = undefined)));
 
   function range() {
     const top = Math.floor(view.scrollTop / ROW_PIXELS);
@@ -60,16 +63,14 @@ export function longTable(what, kinds, cells, fetchPage) {
     table.setAttribute("aria-rowcount", String(total + 1));
   }
 
-  async function load() {
-    if (loading) return;
-    loading = true;
+  async function loadVisible() {
+    const asked = version;
     try {
       for (;;) {
         const [first, last] = range().map((row) => Math.floor(row / PAGE_ROWS));
         let page = first;
-        while (page <= last && pages.get(page)?.version === version) page++;
+        while (page <= last && pages.get(page)?.version === asked) page++;
         if (page > last) break;
-        const asked = version;
         const answer = await fetchPage(page * PAGE_ROWS);
         for (const kept of pages.keys()) if (Math.abs(kept - page) > 10) pages.delete(kept);
         pages.set(page, { rows: answer.rows, version: asked });
@@ -81,16 +82,16 @@ export function longTable(what, kinds, cells, fetchPage) {
       replace(failure, problem(/** @type {Error} */ (error)));
     }
     view.removeAttribute("aria-busy");
-    loading = false;
   }
 
   view.onscroll = () => {
     draw(false);
     load();
   };
-  whenChanged(kinds, () => {
+  whenChanged(kinds, async () => {
+    await loading;
     version++;
-    return load();
+    await load();
   });
   return h("div", {}, failure, view);
 }

@@ -54,6 +54,10 @@ export async function upload(file, metadata, tell, signal) {
     } catch (error) {
       if (!(error instanceof CallError)) throw error;
       if (error.code === "not_found") sessionStorage.removeItem(key);
+      if (error.code === "data_loss") {
+        sessionStorage.removeItem(key);
+        throw error;
+      }
       // A write whose answer was lost may still move the offset, so any error gets a second try.
       if (++failures > (PASSING.includes(error.code) ? FAILURES_MAX : 2)) throw error;
       tell(offset, error.message);

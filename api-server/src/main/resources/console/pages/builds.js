@@ -1,31 +1,40 @@
 import { call } from "../api.js";
-import { assetLink, card, command, h, nextPage, state, table, title } from "../dom.js";
+import { assetLink, card, command, h, note, state, table, title } from "../dom.js";
 import { count, number, time } from "../format.js";
 import { live } from "../live.js";
 
-/** @param {Labels} query */
-export const builds = (query) => [
+const SHOWN_MAX = 200;
+
+/** The node sorts them by a hash, so the latest may be on any page. */
+async function latest() {
+  const all = [];
+  let pageToken = "";
+  do {
+    const page = await call("build/ListBuilds", { pageSize: 1000, pageToken });
+    all.push(...(page.builds ?? []));
+    pageToken = page.nextPageToken ?? "";
+  } while (pageToken);
+  return all.sort((a, b) => number(b.requestedAt) - number(a.requestedAt));
+}
+
+export const builds = () => [
   title("Builds"),
   card(
     "The last seven days",
-    live(["BUILD"], async () => {
-      const page = await call("build/ListBuilds", { pageToken: query.page });
+    live(["BUILD", "CLOCK"], async () => {
+      const all = await latest();
       return [
-        table(
-          "builds",
-          page.builds?.sort((a, b) => number(b.requestedAt) - number(a.requestedAt)),
-          {
-            Image: (build) => build.dockerImage,
-            Status: (build) =>
-              state(build.status, build.status === "failed" ? "bad" : build.status === "completed" ? "good" : "warn"),
-            Progress: (build) =>
-              h("progress", { max: "100", value: count(build.progressPercent), "aria-label": build.dockerImage }),
-            Requested: (build) => time(build.requestedAt),
-            "Step or result": (build) =>
-              build.assetId ? assetLink(build.assetId) : h("p", {}, build.errorMessage || build.currentStep),
-          },
-        ),
-        nextPage("builds", query, page.nextPageToken),
+        table("builds", all.slice(0, SHOWN_MAX), {
+          Image: (build) => build.dockerImage,
+          Status: (build) =>
+            state(build.status, build.status === "failed" ? "bad" : build.status === "completed" ? "good" : "warn"),
+          Progress: (build) =>
+            h("progress", { max: "100", value: count(build.progressPercent), "aria-label": build.dockerImage }),
+          Requested: (build) => time(build.requestedAt),
+          "Step or result": (build) =>
+            build.assetId ? assetLink(build.assetId) : h("p", {}, build.errorMessage || build.currentStep),
+        }),
+        all.length > SHOWN_MAX && note(`These are the latest ${SHOWN_MAX}.`),
       ];
     }),
     command("build list"),

@@ -23,7 +23,7 @@ async function dryRun(query) {
     "garbage",
     () => [
       note(
-        `This deletes the assets that have no lease and are idle at that moment. The dry run listed ${count(deletedAssets.length)}, which free ${size(bytesFreed)}.`,
+        `This deletes assets that have no lease and are idle at that moment. The dry run listed ${count(deletedAssets.length)}, which free ${size(bytesFreed)}.`,
       ),
       command("gc --delete-unreferenced", options),
     ],
@@ -40,7 +40,10 @@ async function dryRun(query) {
         Size: (asset) => size(asset.sizeBytes),
         Why: (asset) => `no lease, and unused since ${time(asset.lastAccessedAt)}`,
       }),
-      deletedAssets.length > SHOWN_MAX && note(`These are the first ${SHOWN_MAX}.`),
+      deletedAssets.length > SHOWN_MAX &&
+        note(
+          `These are the first ${SHOWN_MAX}. One collection takes some thousands of assets; repeat it until none is left.`,
+        ),
       command("gc --delete-unreferenced --dry-run", options),
     ),
   ];

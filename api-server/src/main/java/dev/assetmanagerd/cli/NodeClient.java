@@ -61,8 +61,13 @@ final class NodeClient implements AutoCloseable {
     this.security = security;
   }
 
-  int endpointCount() {
-    return endpoints.size();
+  List<Endpoint> endpoints() {
+    return endpoints;
+  }
+
+  /** The endpoint that was asked last. */
+  Endpoint asked() {
+    return endpoints.get(first);
   }
 
   Deadline deadline() {

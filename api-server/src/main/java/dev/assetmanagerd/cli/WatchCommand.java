@@ -10,8 +10,10 @@ import io.grpc.Channel;
 import io.grpc.Deadline;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -68,7 +70,8 @@ final class WatchCommand extends RemoteCommand {
   private List<String> ids = new ArrayList<>();
 
   private Deadline giveUp = Deadline.after(0, TimeUnit.SECONDS);
-  private int refusals;
+  private boolean connected;
+  private final Set<Endpoint> withoutHistory = new HashSet<>();
 
   @Override
   Duration defaultTimeout() {
@@ -79,19 +82,27 @@ final class WatchCommand extends RemoteCommand {
   int run(NodeClient client) {
     while (true) {
       try {
-        return client.read(this::follow);
+        int exitCode = client.read(this::follow);
+        if (outputIsClosed()) {
+          return exitCode;
+        }
       } catch (CallFailedException e) {
-        if (client.deadline().isExpired() && !giveUp.isExpired()) {
+        if (client.deadline().isExpired() && connected) {
           return ExitCodes.OK;
         }
+        connected = false;
         boolean again =
             switch (e.code()) {
               case OUT_OF_RANGE ->
-                  ++refusals < client.endpointCount(); // another node may have run for longer
+                  (withoutHistory.add(client.asked()) || !giveUp.isExpired())
+                      && !withoutHistory.containsAll(client.endpoints());
               case UNAUTHENTICATED, PERMISSION_DENIED, INVALID_ARGUMENT -> false;
               default -> !giveUp.isExpired();
             };
-        if (!again) {
+        if (!again || client.deadline().isExpired()) {
+          if (!position.isEmpty()) {
+            err().println("the last position is " + Table.shown(position));
+          }
           throw e;
         }
         client.preferAnother();
@@ -116,7 +127,8 @@ final class WatchCommand extends RemoteCommand {
       response.getChangesList().forEach(this::show);
       position = response.getPosition();
       giveUp = Deadline.after(PATIENCE.toSeconds(), TimeUnit.SECONDS);
-      refusals = 0;
+      connected = true;
+      withoutHistory.clear();
     }
     return ExitCodes.OK;
   }

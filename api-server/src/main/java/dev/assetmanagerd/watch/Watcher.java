@@ -16,6 +16,10 @@ import java.util.function.Function;
 final class Watcher {
   private static final Duration QUIET_MAX = Duration.ofSeconds(4);
   private static final Duration STALL_MAX = Duration.ofSeconds(30);
+
+  /** Roles are checked when a call begins, so a revoked token would keep an endless one. */
+  private static final Duration LIFE = Duration.ofMinutes(5);
+
   private static final int PAGE_BYTES = 256 << 10;
 
   /** Lets other watchers have their turn. */
@@ -23,6 +27,7 @@ final class Watcher {
 
   private final ServerCallStreamObserver<WatchAssetsResponse> stream;
   private final ChangeFilter filter;
+  private final long beganNanos;
   private Position position;
   private boolean begun;
   private long sentNanos;
@@ -36,6 +41,7 @@ final class Watcher {
     this.filter = filter;
     this.position = position;
     this.sentNanos = nowNanos;
+    this.beganNanos = nowNanos;
   }
 
   /** Sends what the connection has room for. Returns false if the stream has ended. */
@@ -72,6 +78,10 @@ final class Watcher {
       if (page.get().changes().isEmpty()) {
         break;
       }
+    }
+    if (stream.isReady() && nowNanos - beganNanos > LIFE.toNanos()) {
+      stream.onCompleted();
+      return false;
     }
     return true;
   }

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.watch;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
@@ -21,7 +22,8 @@ import org.junit.jupiter.api.io.TempDir;
 
 class SlowWatcherTest {
   @Test
-  void readerThatStallsIsEndedWithThePositionOfWhatItGot(@TempDir Path one, @TempDir Path other) {
+  void stalledStreamEndsWithItsPositionAndAnyOtherAfterMinutes(
+      @TempDir Path one, @TempDir Path other) {
     AtomicLong nanos = new AtomicLong();
     ChangeHistory history = new ChangeHistory(() -> 0);
     for (int index = 1; index <= 100; index++) {
@@ -41,7 +43,7 @@ class SlowWatcherTest {
           .atMost(Duration.ofSeconds(30))
           .until(
               () -> {
-                nanos.addAndGet(TimeUnit.MINUTES.toNanos(1));
+                nanos.addAndGet(TimeUnit.SECONDS.toNanos(5));
                 return watches.count() == 0;
               });
 
@@ -49,6 +51,14 @@ class SlowWatcherTest {
               () -> stream.forEachRemaining(response -> position.set(response.getPosition())))
           .hasMessageStartingWith("RESOURCE_EXHAUSTED")
           .hasMessageEndingWith("resume after position " + position.get());
+
+      Iterator<WatchAssetsResponse> quiet =
+          WatchServiceGrpc.newBlockingStub(server.channel())
+              .withDeadlineAfter(30, TimeUnit.SECONDS)
+              .watchAssets(WatchAssetsRequest.getDefaultInstance());
+      assertThat(quiet.next().getPosition()).isEqualTo("100");
+      nanos.addAndGet(TimeUnit.MINUTES.toNanos(6));
+      assertThat(quiet).toIterable().allMatch(response -> response.getChangesCount() == 0);
     }
   }
 }

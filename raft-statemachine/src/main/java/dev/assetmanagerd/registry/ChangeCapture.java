@@ -70,7 +70,12 @@ final class ChangeCapture {
         "UPDATE OF session_id ON leases",
         "DELETE ON leases");
     watch(
-        Change.Kind.KIND_BUILD, BUILD, "INSERT ON builds", "UPDATE ON builds", "DELETE ON builds");
+        Change.Kind.KIND_BUILD,
+        BUILD,
+        "INSERT ON builds",
+        "UPDATE ON builds WHEN (%s) <> (%s)"
+            .formatted(BUILD.replace("ROW", "OLD"), BUILD.replace("ROW", "NEW")),
+        "DELETE ON builds");
   }
 
   private void watch(
