@@ -88,7 +88,8 @@ final class Options {
           "ELECTION_TIMEOUT_MIN",
           Durations.POSITIVE,
           "1s",
-          "Shortest time that a follower waits without a leader before it stands for election. Set"
+          "Shortest time that a follower waits for a silent leader before it stands for election."
+              + " If the leader's port refuses connections, it waits 0.4 s at most. Set"
               + " the same on all nodes. Values of 1s or more can be changed one node at a time."
               + " Before you change to or from a value below 1s, stop all nodes; otherwise reads"
               + " may be stale.");

@@ -2,7 +2,6 @@ package dev.assetmanagerd.raft;
 
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
-import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -11,6 +10,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class Freshness {
   private static final Duration NEVER = Duration.ofDays(365 * 100);
+  private static final long ROUNDING_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
 
   /** The leader announced {@code commitIndex} at {@code nanos} or later. */
   private record Announced(long commitIndex, long nanos) {}
@@ -18,23 +18,23 @@ final class Freshness {
   private final RaftView raft;
   private final LeaderReads leaderReads;
   private final AppliedIndex applied;
-  private final LongSupplier nanoTime;
+  private final LeaseClock clock;
   private @Nullable Announced fresh;
   private @Nullable Announced awaited;
 
-  Freshness(RaftView raft, LeaderReads leaderReads, AppliedIndex applied, LongSupplier nanoTime) {
+  Freshness(RaftView raft, LeaderReads leaderReads, AppliedIndex applied, LeaseClock clock) {
     this.raft = raft;
     this.leaderReads = leaderReads;
     this.applied = applied;
-    this.nanoTime = nanoTime;
+    this.clock = clock;
   }
 
   /** Call this a few times a second and before every answer. */
   synchronized void observe() {
-    long now = nanoTime.getAsLong();
+    long now = clock.getAsLong();
     Announced latest = latest(now);
     if (latest != null && applied.get() >= latest.commitIndex()) {
-      fresh = latest;
+      fresh = fresh != null && fresh.nanos() - latest.nanos() > 0 ? fresh : latest;
       awaited = null;
       return;
     }
@@ -52,20 +52,20 @@ final class Freshness {
       Announced known = fresh;
       return known == null
           ? NEVER
-          : Duration.ofNanos(Math.max(0, nanoTime.getAsLong() - known.nanos()));
+          : Duration.ofNanos(Math.max(0, clock.getAsLong() - known.nanos()));
     }
   }
 
   private @Nullable Announced latest(long now) {
     if (raft.leading()) {
-      return leaderReads.holdsLease() ? new Announced(raft.commitIndex(), now) : null;
+      long age = leaderReads.nanosSinceConfirmed();
+      return age < 0 ? null : new Announced(raft.commitIndex(), now - age);
     }
     // Ratis notes a message's time before its commit index, and again after a write to the log. So
     // the index may be one heartbeat older than the time.
-    long elapsedMillis = raft.millisSinceLeader();
-    return elapsedMillis < 0
+    long elapsed = TimeUnit.MILLISECONDS.toNanos(raft.millisSinceLeader());
+    return elapsed < 0 || clock.jumpedWithin(elapsed + ROUNDING_NANOS)
         ? null
-        : new Announced(
-            raft.announcedCommitIndex(), now - TimeUnit.MILLISECONDS.toNanos(elapsedMillis));
+        : new Announced(raft.announcedCommitIndex(), now - elapsed);
   }
 }

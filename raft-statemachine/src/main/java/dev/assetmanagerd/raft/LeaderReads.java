@@ -26,7 +26,7 @@ import java.util.concurrent.Executor;
  * </ul>
  *
  * <p>The lease is measured by the {@link LeaseClock} from the making of the message, so pauses,
- * suspended machines and wrong wall clocks do no harm.
+ * suspended machines and wrong wall clocks do no harm. A hypervisor that stops both clocks does.
  *
  * <p>For Ratis's own linearizable reads, see {@link LeadershipEvidence}.
  *
@@ -137,11 +137,20 @@ final class LeaderReads {
         ClusterUnavailableException.Reason.STOPPING, false, "this node is stopping");
   }
 
-  /** Whether a majority has accepted this leader within the lease. */
-  boolean holdsLease() {
-    long now = evidence.nanos();
+  /**
+   * How long ago this node certainly led, at most: 0 within the lease, -1 if that is unknown. On a
+   * slow network, answers take longer than the lease lasts.
+   */
+  long nanosSinceConfirmed() {
+    if (acceptedWithin(leaseNanos)) {
+      return 0;
+    }
+    return acceptedWithin(settleNanos) ? settleNanos : -1;
+  }
+
+  private boolean acceptedWithin(long nanos) {
     return raft.leading()
-        && evidence.majoritySince(raft.members(), raft.selfId(), now - leaseNanos);
+        && evidence.majoritySince(raft.members(), raft.selfId(), evidence.nanos() - nanos);
   }
 
   private CompletableFuture<Long> ask(Waiter waiter) {

@@ -22,6 +22,7 @@ final class LeaseClock implements LongSupplier {
   private long lastNanos;
   private long lastMillis;
   private long jumpedNanos;
+  private long sinceJumpNanos = Long.MAX_VALUE / 2;
 
   LeaseClock(LongSupplier monotonicNanos, LongSupplier wallMillis) {
     this.monotonicNanos = monotonicNanos;
@@ -36,11 +37,18 @@ final class LeaseClock implements LongSupplier {
     long millis = wallMillis.getAsLong();
     long passed = Math.max(0, Math.min(millis - lastMillis, JUMP_MILLIS_MAX));
     long jump = TimeUnit.MILLISECONDS.toNanos(passed) - (nanos - lastNanos);
+    sinceJumpNanos += nanos - lastNanos;
     if (jump > JUMP_NANOS_MIN) {
       jumpedNanos += jump;
+      sinceJumpNanos = 0;
     }
     lastNanos = nanos;
     lastMillis = millis;
     return nanos + jumpedNanos;
+  }
+
+  /** Whether a time that the monotonic clock measured, up to the last reading, may be too short. */
+  synchronized boolean jumpedWithin(long nanos) {
+    return sinceJumpNanos <= nanos;
   }
 }

@@ -148,7 +148,7 @@ final class RaftEngine {
       proposals = new ProposalQueue(raft, log, link, timers, callbacks, shedding);
       leadership = new Leadership(raft, applied, listener);
       leaderTasks = new LeaderTasks(raft, registry, log, stamper, evidence, lineage);
-      freshness = new Freshness(raft, leaderReads, applied, System::nanoTime);
+      freshness = new Freshness(raft, leaderReads, applied, clock);
       clockSkew =
           new ClockSkew(
               raft::leading, applied::get, freshness::staleness, System::currentTimeMillis);

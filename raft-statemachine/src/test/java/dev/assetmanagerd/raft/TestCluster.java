@@ -60,6 +60,7 @@ public final class TestCluster implements AutoCloseable {
   private final Map<String, RecordedLeadership> leadership = new ConcurrentHashMap<>();
   private final Set<String> isolated = ConcurrentHashMap.newKeySet();
   private final Map<String, Long> frozen = new ConcurrentHashMap<>();
+  private final Map<String, Long> sleptMillis = new ConcurrentHashMap<>();
   private Duration electionMin = Duration.ofMillis(600);
   private Duration electionMax = Duration.ofMillis(1200);
 
@@ -121,7 +122,8 @@ public final class TestCluster implements AutoCloseable {
             new Link(id),
             recorded,
             new LeaseClock(
-                () -> frozen.getOrDefault(id, System.nanoTime()), System::currentTimeMillis));
+                () -> frozen.getOrDefault(id, System.nanoTime()),
+                () -> System.currentTimeMillis() + sleptMillis.getOrDefault(id, 0L)));
     running.put(id, node);
     return node;
   }
@@ -227,6 +229,11 @@ public final class TestCluster implements AutoCloseable {
   /** Stops the monotonic clock by which a node counts its lease, as in a suspended machine. */
   void freezeClock(String id) {
     frozen.put(id, System.nanoTime());
+  }
+
+  /** Moves a node's wall clock alone, as a suspension of its machine does. */
+  void suspend(String id, Duration time) {
+    sleptMillis.merge(id, time.toMillis(), Long::sum);
   }
 
   void heal() {

@@ -368,6 +368,35 @@ class ThreeNodesTest {
   }
 
   @Test
+  void ageOfARegistryIncludesTheTimeInWhichItsMachineWasSuspended() throws Exception {
+    try (var cluster = new TestCluster(root, 3).startAll()) {
+      Runnable awaitFresh =
+          () ->
+              await()
+                  .atMost(TestCluster.PATIENCE)
+                  .until(
+                      () ->
+                          cluster.ids().stream()
+                              .allMatch(id -> cluster.node(id).staleness().toSeconds() < 5));
+      awaitFresh.run();
+      cluster.ids().forEach(cluster::isolate);
+      // Lets the messages arrive that are under way.
+      await()
+          .until(
+              () ->
+                  cluster.ids().stream()
+                      .allMatch(id -> cluster.node(id).staleness().toMillis() > 200));
+
+      for (String id : cluster.ids()) {
+        cluster.suspend(id, Duration.ofMinutes(30));
+        assertThat(cluster.node(id).staleness()).as(id).isGreaterThan(Duration.ofMinutes(29));
+      }
+      cluster.heal();
+      awaitFresh.run();
+    }
+  }
+
+  @Test
   void followersReplaceALeaderBeforeTheTimeoutOnlyIfItsProcessIsGone() throws Exception {
     try (var cluster = new TestCluster(root, 3)) {
       cluster.start("n1");
