@@ -502,8 +502,8 @@
             <trimStackTrace>false</trimStackTrace>
             <forkCount>${test.forks}</forkCount>
             <rerunFailingTestsCount>${slow.second.tries}</rerunFailingTestsCount>
-            <!-- Test JVMs end before an optimising compiler has paid for itself. -->
-            <argLine>-Xmx1g -XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${test.jvm.args}</argLine>
+            <!-- Test JVMs end before an optimising compiler has paid for itself. A small code cache causes full collections. -->
+            <argLine>-Xmx1g -XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=512m -XX:+UseSerialGC ${test.jvm.args}</argLine>
             <!-- By default a test JVM ends itself when Maven is silent for 30 s, which also happens on machines that stand still. -->
             <enableProcessChecker>native</enableProcessChecker>
             <properties>

@@ -244,6 +244,9 @@
     </profile>
     <profile>
       <id>full</id>
+      <properties>
+        <test.forks>5</test.forks> <!-- with three, the cores are idle half of the time -->
+      </properties>
       <build>
         <plugins>
           <plugin>

@@ -33,9 +33,17 @@ public record ClusterOptions(
     Network network,
     Optional<Path> planted,
     Encryption encryption) {
-  /** Suits many short-lived JVMs on few cores: no optimising compiler, one collector thread. */
+  /**
+   * Suits many short-lived JVMs on few cores: no optimising compiler, one collector thread. The
+   * code cache would shrink with that compiler, and its cleaning would stop new nodes for a full
+   * collection.
+   */
   private static final List<String> SMALL_JVM =
-      List.of("-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1");
+      List.of(
+          "-Xmx512m",
+          "-XX:+UseSerialGC",
+          "-XX:TieredStopAtLevel=1",
+          "-XX:ReservedCodeCacheSize=512m");
 
   public ClusterOptions {
     if (nodes < 1) {

@@ -95,7 +95,7 @@ public final class Membership {
               ClusterServiceGrpc.newBlockingStub(node.failFastChannel())
                   .withDeadlineAfter(CALL_MAX.toMillis(), TimeUnit.MILLISECONDS));
         } catch (StatusRuntimeException e) {
-          if (!worthRepeating(e.getStatus().getCode()) || System.nanoTime() - giveUp > 0) {
+          if (!worthRepeating(e.getStatus()) || System.nanoTime() - giveUp > 0) {
             throw e;
           }
           System.out.println("asked " + node + ": " + e.getMessage());
@@ -105,8 +105,10 @@ public final class Membership {
     }
   }
 
-  private static boolean worthRepeating(Status.Code code) {
-    return code == Status.Code.UNAVAILABLE
+  private static boolean worthRepeating(Status status) {
+    Status.Code code = status.getCode();
+    return String.valueOf(status.getDescription()).startsWith("not the leader")
+        || code == Status.Code.UNAVAILABLE
         || code == Status.Code.ABORTED
         || code == Status.Code.DEADLINE_EXCEEDED;
   }

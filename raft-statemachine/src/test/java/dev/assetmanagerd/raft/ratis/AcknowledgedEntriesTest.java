@@ -119,7 +119,8 @@ class AcknowledgedEntriesTest {
   void ratisAloneAcknowledgesEntriesBeforeTheyAreDurable() throws Exception {
     receiver = follower;
     boolean early = false;
-    for (int round = 0; round < ROUNDS && !early; round++) {
+    // A quick disk wins most of these races.
+    for (int round = 0; round < 100 * ROUNDS && !early; round++) {
       TermIndex last = last();
       Sent once = send("n2", 1, last, 2, 0);
       Sent again = send("n2", 1, last, 2, 0);
