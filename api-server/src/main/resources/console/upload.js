@@ -54,7 +54,9 @@ export async function upload(file, metadata, tell, signal) {
     } catch (error) {
       if (!(error instanceof CallError)) throw error;
       if (error.code === "not_found") sessionStorage.removeItem(key);
-      if (error.code === "data_loss") {
+      if (error.code === "data_loss" && failures > 0) {
+        // A part is damaged, so only a new upload helps. If this call fails, the old one expires.
+        await call("transfer/AbortUpload", { uploadId: sessionStorage.getItem(key) }).catch(() => {});
         sessionStorage.removeItem(key);
         throw error;
       }

@@ -87,7 +87,9 @@ final class WatchCommand extends RemoteCommand {
           return exitCode;
         }
       } catch (CallFailedException e) {
-        if (client.deadline().isExpired() && connected) {
+        // The node's clock may reach the deadline a little sooner.
+        if (connected
+            && client.deadline().timeRemaining(TimeUnit.MILLISECONDS) < PAUSE.toMillis()) {
           return ExitCodes.OK;
         }
         connected = false;

@@ -55,6 +55,10 @@ final class Watcher {
           "the client has read nothing for " + STALL_MAX.toSeconds() + " s");
       return false;
     }
+    if (stream.isReady() && nowNanos - beganNanos > LIFE.toNanos()) {
+      stream.onCompleted();
+      return false;
+    }
     for (int pages = 0; pages < PAGES_PER_TURN && stream.isReady(); pages++) {
       Optional<ChangeHistory.Page> page = history.read(position, PAGE_BYTES);
       if (page.isEmpty()) {
@@ -78,10 +82,6 @@ final class Watcher {
       if (page.get().changes().isEmpty()) {
         break;
       }
-    }
-    if (stream.isReady() && nowNanos - beganNanos > LIFE.toNanos()) {
-      stream.onCompleted();
-      return false;
     }
     return true;
   }

@@ -28,13 +28,18 @@ record CliRun(int exitCode, String out, String err) {
 
   /** Runs a command with exactly these arguments. */
   static CliRun of(String... arguments) {
-    CommandLine root = new CommandLine(CommandSpec.create().name("assetmanagerd"));
-    assertThat(CliCommands.addNamedTo(root, arguments)).isTrue();
     StringWriter out = new StringWriter();
     StringWriter err = new StringWriter();
-    CliCommands.configure(root).setOut(new PrintWriter(out)).setErr(new PrintWriter(err));
-    int exitCode = root.execute(arguments);
+    int exitCode = execute(new PrintWriter(out), new PrintWriter(err), arguments);
     return new CliRun(exitCode, out.toString(), err.toString());
+  }
+
+  /** Runs a command, and returns its exit code. */
+  static int execute(PrintWriter out, PrintWriter err, String... arguments) {
+    CommandLine root = new CommandLine(CommandSpec.create().name("assetmanagerd"));
+    assertThat(CliCommands.addNamedTo(root, arguments)).isTrue();
+    CliCommands.configure(root).setOut(out).setErr(err);
+    return root.execute(arguments);
   }
 
   /** The JSON output of a command that has to have succeeded. */

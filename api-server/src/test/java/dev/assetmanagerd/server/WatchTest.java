@@ -53,6 +53,16 @@ class WatchTest {
           .singleElement()
           .asString()
           .contains("\"id\":\"b\"");
+      assertThat(watch("--after=0.0", "--kind=members"))
+          .isNotEmpty()
+          .allSatisfy(
+              change ->
+                  assertThat(change.getAsJsonObject("members").getAsJsonArray("voters"))
+                      .hasSize(1));
+      assertThat(node.get(node.port, "/console/").headers().firstValue("content-security-policy"))
+          .get()
+          .asString()
+          .startsWith("default-src 'none'; script-src 'self';");
       assertThat(node.run("cluster", "status", "--watch", "--timeout=3s", "-o", "json"))
           .hasLineCount(1)
           .contains("leader");

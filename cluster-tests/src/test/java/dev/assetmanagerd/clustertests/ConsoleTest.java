@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.assetmanagerd.access.AccessTokens;
 import dev.assetmanagerd.api.v1.AcquireAssetRequest;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.clustertests.client.AssetClient;
@@ -25,8 +26,11 @@ import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -36,6 +40,7 @@ import org.openqa.selenium.chromium.ChromiumNetworkConditions;
 
 /** The console in a real browser, on three nodes. */
 @Tag("slow")
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class ConsoleTest {
   @RegisterExtension static final Clusters CLUSTERS = new Clusters();
 
@@ -225,6 +230,25 @@ class ConsoleTest {
     browser.press("Hand over leadership to " + next.id());
     browser.confirm();
     browser.awaitText(".figures", "Leader" + next.id());
+  }
+
+  @Test
+  @Order(Integer.MAX_VALUE) // it deletes sample assets
+  void collectingDeletesWhatTheDryRunListedAndKeepsLeasedAssets() throws Exception {
+    browser.open(cluster.follower(), "garbage?age=1");
+    assertThat(browser.texts("tbody a"))
+        .contains("debian-12-x86_64")
+        .doesNotContain("vmlinux-6.1-x86_64");
+
+    browser.press("Collect");
+    browser.confirm();
+
+    browser.awaitText("main", "There are no assets to collect.");
+    assertThat(client.listAll())
+        .filteredOn(asset -> asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE)
+        .extracting(Asset::getId)
+        .contains("vmlinux-6.1-x86_64")
+        .doesNotContain("debian-12-x86_64");
   }
 
   @Test

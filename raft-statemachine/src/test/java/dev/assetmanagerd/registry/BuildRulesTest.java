@@ -84,6 +84,33 @@ class BuildRulesTest {
   }
 
   @Test
+  void watchersGetTheStepsThatChangeStatusProgressOrError() {
+    request();
+    assertThat(watched()).containsExactly("ACTION_ADDED nginx:1.27 pending 0 ");
+    starting(0);
+    assertThat(watched()).containsExactly("ACTION_CHANGED nginx:1.27 building 0 ");
+    started(1);
+    assertThat(watched()).isEmpty();
+    step(1, step -> step.getProgressBuilder().setPercent(40));
+    assertThat(watched()).containsExactly("ACTION_CHANGED nginx:1.27 building 40 ");
+    fail(1, 1_000);
+    assertThat(watched()).containsExactly("ACTION_CHANGED nginx:1.27 failed 40 no space left");
+  }
+
+  private Stream<String> watched() {
+    return registry.database.writer().changes().orElseThrow().stream()
+        .map(
+            change ->
+                "%s %s %s %d %s"
+                    .formatted(
+                        change.getAction(),
+                        change.getBuild().getDockerImage(),
+                        change.getBuild().getStatus(),
+                        change.getBuild().getProgressPercent(),
+                        change.getBuild().getErrorMessage()));
+  }
+
+  @Test
   void concurrentRequestsShareABuild() {
     Command[] requests =
         IntStream.range(0, 50).mapToObj(i -> want("suggested-" + i)).toArray(Command[]::new);

@@ -1,0 +1,81 @@
+package dev.assetmanagerd.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.google.gson.JsonParser;
+import dev.assetmanagerd.raft.ChangeHistory;
+import dev.assetmanagerd.server.ServiceFixture;
+import dev.assetmanagerd.watch.Watches;
+import dev.assetmanagerd.watch.v1.Change;
+import dev.assetmanagerd.watch.v1.WatchServiceGrpc;
+import java.io.PrintWriter;
+import java.io.StringWriter;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class WatchCommandTest {
+  private static final Duration PATIENCE = Duration.ofSeconds(30);
+
+  private final AtomicLong nanos = new AtomicLong();
+  private final ChangeHistory history = new ChangeHistory(() -> 0);
+  private final StringWriter printed = new StringWriter();
+
+  @Test
+  void eachChangeIsPrintedOnceAlthoughANodeStopsAndAStreamEnds(
+      @TempDir Path one, @TempDir Path two, @TempDir Path three) {
+    try (ServiceFixture cluster = ServiceFixture.in(one);
+        Watches first = new Watches(cluster.registry, history, nanos::get);
+        Watches second = new Watches(cluster.registry, history, nanos::get);
+        ServiceFixture a = ServiceFixture.in(two, () -> WatchServiceGrpc.bindService(first));
+        ServiceFixture b = ServiceFixture.in(three, () -> WatchServiceGrpc.bindService(second))) {
+      PrintWriter out = new PrintWriter(printed);
+      String endpoints = "--endpoint=127.0.0.1:%d,127.0.0.1:%d".formatted(a.port(), b.port());
+      CompletableFuture<Integer> exitCode =
+          CompletableFuture.supplyAsync(
+              () ->
+                  CliRun.execute(
+                      out,
+                      new PrintWriter(printed),
+                      "asset",
+                      "watch",
+                      "--after=0",
+                      "-o=json",
+                      endpoints));
+
+      commitAndAwait(1);
+      stop(first);
+      commitAndAwait(2);
+      nanos.addAndGet(TimeUnit.MINUTES.toNanos(6));
+      commitAndAwait(3);
+      out.close();
+      commit(4);
+
+      assertThat(exitCode).succeedsWithin(PATIENCE).isEqualTo(0);
+      assertThat(printed.toString().lines())
+          .map(line -> JsonParser.parseString(line).getAsJsonObject().get("id").getAsInt())
+          .containsExactly(1, 2, 3);
+    }
+  }
+
+  private static void stop(Watches node) {
+    node.close();
+    await().atMost(PATIENCE).until(() -> node.count() == 0);
+  }
+
+  private void commit(int index) {
+    history.add(index, List.of(Change.newBuilder().setId(Integer.toString(index)).build()));
+    history.applied(index);
+  }
+
+  private void commitAndAwait(int index) {
+    commit(index);
+    await().atMost(PATIENCE).until(() -> printed.toString().lines().count() >= index);
+  }
+}
