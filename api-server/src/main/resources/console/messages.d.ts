@@ -108,4 +108,5 @@ interface Responses {
   "transfer/OpenUpload": Uploaded;
   "transfer/GetUpload": Uploaded;
   "transfer/CompleteUpload": { asset: Asset };
+  "transfer/AbortUpload": unknown;
 }

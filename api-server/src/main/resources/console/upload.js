@@ -34,7 +34,7 @@ async function write(id, file, offset, signal) {
  */
 export async function upload(file, metadata, tell, signal) {
   const key = JSON.stringify([file.name, file.size, file.lastModified, metadata]);
-  let [offset, failures] = [0, 0];
+  let [offset, failures, losses] = [0, 0, 0];
   for (;;) {
     signal.throwIfAborted();
     try {
@@ -54,7 +54,7 @@ export async function upload(file, metadata, tell, signal) {
     } catch (error) {
       if (!(error instanceof CallError)) throw error;
       if (error.code === "not_found") sessionStorage.removeItem(key);
-      if (error.code === "data_loss" && failures > 0) {
+      if (error.code === "data_loss" && ++losses > 1) {
         // A part is damaged, so only a new upload helps. If this call fails, the old one expires.
         await call("transfer/AbortUpload", { uploadId: sessionStorage.getItem(key) }).catch(() => {});
         sessionStorage.removeItem(key);
