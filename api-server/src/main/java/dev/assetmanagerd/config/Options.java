@@ -89,7 +89,7 @@ final class Options {
           Durations.POSITIVE,
           "1s",
           "Shortest time that a follower waits for a silent leader before it stands for election."
-              + " If the leader's port refuses connections, it waits 0.4 s at most. Set"
+              + " If the leader's port refuses connections, it waits about 0.4 s. Set"
               + " the same on all nodes. Values of 1s or more can be changed one node at a time."
               + " Before you change to or from a value below 1s, stop all nodes; otherwise reads"
               + " may be stale.");

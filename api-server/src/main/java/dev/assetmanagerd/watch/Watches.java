@@ -30,6 +30,9 @@ public final class Watches implements WatchServiceGrpc.AsyncService, AutoCloseab
   /** A node that is cut off must not let its watchers believe that nothing happens. */
   private static final Duration STALE_MAX = Duration.ofSeconds(5);
 
+  /** After a step of its wall clock, a node seems stale until the next heartbeat. */
+  private static final Duration GRACE = Duration.ofSeconds(1);
+
   private static final String STOPPING = "this node is stopping";
 
   private final ReplicatedRegistry registry;
@@ -37,6 +40,7 @@ public final class Watches implements WatchServiceGrpc.AsyncService, AutoCloseab
   private final LongSupplier nanoClock;
   private final ScheduledExecutorService thread = CallThreads.timer("watch");
   private final Queue<Watcher> watchers = new ConcurrentLinkedQueue<>();
+  private long freshNanos;
   private boolean turning;
   private boolean closed;
 
@@ -89,13 +93,16 @@ public final class Watches implements WatchServiceGrpc.AsyncService, AutoCloseab
     watchers.add(new Watcher(stream, filter, after, nanoClock.getAsLong()));
     if (!turning) {
       turning = true;
+      freshNanos = nanoClock.getAsLong();
       thread.execute(this::turn);
     }
   }
 
   private void turn() {
     try {
-      if (registry.staleness().compareTo(STALE_MAX) > 0) {
+      if (registry.staleness().compareTo(STALE_MAX) <= 0) {
+        freshNanos = nanoClock.getAsLong();
+      } else if (nanoClock.getAsLong() - freshNanos > GRACE.toNanos()) {
         endAll("this node has lost contact with the leader");
       }
       watchers.removeIf(watcher -> !watcher.send(history, nanoClock.getAsLong()));

@@ -35,6 +35,7 @@ class WatchCommandTest {
         Watches second = new Watches(cluster.registry, history, nanos::get);
         ServiceFixture a = ServiceFixture.in(two, () -> WatchServiceGrpc.bindService(first));
         ServiceFixture b = ServiceFixture.in(three, () -> WatchServiceGrpc.bindService(second))) {
+      commit(1);
       PrintWriter out = new PrintWriter(printed);
       String endpoints = "--endpoint=127.0.0.1:%d,127.0.0.1:%d".formatted(a.port(), b.port());
       CompletableFuture<Integer> exitCode =
@@ -49,7 +50,7 @@ class WatchCommandTest {
                       "-o=json",
                       endpoints));
 
-      commitAndAwait(1);
+      awaitLines(1);
       stop(first);
       commitAndAwait(2);
       nanos.addAndGet(TimeUnit.MINUTES.toNanos(6));
@@ -76,6 +77,10 @@ class WatchCommandTest {
 
   private void commitAndAwait(int index) {
     commit(index);
-    await().atMost(PATIENCE).until(() -> printed.toString().lines().count() >= index);
+    awaitLines(index);
+  }
+
+  private void awaitLines(int count) {
+    await().atMost(PATIENCE).until(() -> printed.toString().lines().count() >= count);
   }
 }

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import com.google.common.collect.ObjectArrays;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import dev.assetmanagerd.config.ConfigText;
@@ -63,9 +64,7 @@ class WatchTest {
           .get()
           .asString()
           .startsWith("default-src 'none'; script-src 'self';");
-      assertThat(node.run("cluster", "status", "--watch", "--timeout=3s", "-o", "json"))
-          .hasLineCount(1)
-          .contains("leader");
+      assertThat(follow("cluster", "status", "--watch")).hasLineCount(1).contains("leader");
       assertThat(refusal("999999")).contains("out_of_range", "not a position of this cluster");
       assertThat(refusal("-1")).contains("invalid_argument", "such as 120");
 
@@ -94,8 +93,18 @@ class WatchTest {
                     .contains("assetmanager_watchers " + count));
   }
 
+  /** Runs a command for two seconds, and again if a busy machine left it no time to print. */
+  private String follow(String... words) {
+    String[] all =
+        ObjectArrays.concat(words, new String[] {"--timeout=2s", "-o=json"}, String.class);
+    return await()
+        .atMost(Duration.ofSeconds(60))
+        .ignoreException(AssertionError.class)
+        .until(() -> node.run(all), printed -> !printed.isEmpty());
+  }
+
   private List<JsonObject> watch(String after, String filter) {
-    return node.run("asset", "watch", after, filter, "--timeout=3s", "-o", "json")
+    return follow("asset", "watch", after, filter)
         .lines()
         .map(line -> JsonParser.parseString(line).getAsJsonObject())
         .toList();

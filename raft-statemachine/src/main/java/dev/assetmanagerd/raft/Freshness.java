@@ -34,15 +34,21 @@ final class Freshness {
     long now = clock.getAsLong();
     Announced latest = latest(now);
     if (latest != null && applied.get() >= latest.commitIndex()) {
-      fresh = fresh != null && fresh.nanos() - latest.nanos() > 0 ? fresh : latest;
+      reached(latest);
       awaited = null;
       return;
     }
     if (awaited != null && applied.get() >= awaited.commitIndex()) {
-      fresh = awaited;
+      reached(awaited);
       awaited = latest;
     } else if (awaited == null) {
       awaited = latest;
+    }
+  }
+
+  private void reached(Announced announced) {
+    if (fresh == null || announced.nanos() - fresh.nanos() >= 0) {
+      fresh = announced;
     }
   }
 
@@ -64,7 +70,8 @@ final class Freshness {
     // Ratis notes a message's time before its commit index, and again after a write to the log. So
     // the index may be one heartbeat older than the time.
     long elapsed = TimeUnit.MILLISECONDS.toNanos(raft.millisSinceLeader());
-    return elapsed < 0 || clock.jumpedWithin(elapsed + ROUNDING_NANOS)
+    // Ratis's clock stands still during a suspension.
+    return elapsed < 0 || clock.jumpedSince(now - elapsed - ROUNDING_NANOS)
         ? null
         : new Announced(raft.announcedCommitIndex(), now - elapsed);
   }

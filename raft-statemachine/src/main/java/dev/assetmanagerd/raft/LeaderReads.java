@@ -138,14 +138,19 @@ final class LeaderReads {
   }
 
   /**
-   * How long ago this node certainly led, at most: 0 within the lease, -1 if that is unknown. On a
-   * slow network, answers take longer than the lease lasts.
+   * Returns an upper bound of the time since a majority confirmed this leader: 0 within the lease,
+   * -1 if there is none. On a slow network, answers take longer than the lease lasts.
    */
   long nanosSinceConfirmed() {
     if (acceptedWithin(leaseNanos)) {
       return 0;
     }
-    return acceptedWithin(settleNanos) ? settleNanos : -1;
+    for (long age = 2 * leaseNanos; age > 0 && age < 2 * settleNanos; age *= 2) {
+      if (acceptedWithin(age)) {
+        return age;
+      }
+    }
+    return -1;
   }
 
   private boolean acceptedWithin(long nanos) {

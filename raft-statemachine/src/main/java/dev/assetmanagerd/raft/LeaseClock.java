@@ -14,21 +14,22 @@ final class LeaseClock implements LongSupplier {
   /** Smaller differences come from rounding. The lease has a larger margin. */
   private static final long JUMP_NANOS_MIN = TimeUnit.MILLISECONDS.toNanos(2);
 
-  /** Longer than any lease, and too short to overflow. */
-  private static final long JUMP_MILLIS_MAX = TimeUnit.HOURS.toMillis(1);
+  /** Too short to overflow. */
+  private static final long JUMP_MILLIS_MAX = TimeUnit.DAYS.toMillis(365);
 
   private final LongSupplier monotonicNanos;
   private final LongSupplier wallMillis;
   private long lastNanos;
   private long lastMillis;
   private long jumpedNanos;
-  private long sinceJumpNanos = Long.MAX_VALUE / 2;
+  private long lastJumpNanos;
 
   LeaseClock(LongSupplier monotonicNanos, LongSupplier wallMillis) {
     this.monotonicNanos = monotonicNanos;
     this.wallMillis = wallMillis;
     lastNanos = monotonicNanos.getAsLong();
     lastMillis = wallMillis.getAsLong();
+    lastJumpNanos = lastNanos;
   }
 
   @Override
@@ -37,18 +38,17 @@ final class LeaseClock implements LongSupplier {
     long millis = wallMillis.getAsLong();
     long passed = Math.max(0, Math.min(millis - lastMillis, JUMP_MILLIS_MAX));
     long jump = TimeUnit.MILLISECONDS.toNanos(passed) - (nanos - lastNanos);
-    sinceJumpNanos += nanos - lastNanos;
     if (jump > JUMP_NANOS_MIN) {
       jumpedNanos += jump;
-      sinceJumpNanos = 0;
+      lastJumpNanos = nanos + jumpedNanos;
     }
     lastNanos = nanos;
     lastMillis = millis;
     return nanos + jumpedNanos;
   }
 
-  /** Whether a time that the monotonic clock measured, up to the last reading, may be too short. */
-  synchronized boolean jumpedWithin(long nanos) {
-    return sinceJumpNanos <= nanos;
+  /** Whether this clock has jumped, or was made, at or after a time of its own. */
+  synchronized boolean jumpedSince(long nanos) {
+    return lastJumpNanos - nanos >= 0;
   }
 }

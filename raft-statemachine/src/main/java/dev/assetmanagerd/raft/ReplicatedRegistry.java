@@ -41,7 +41,7 @@ public interface ReplicatedRegistry {
 
   /**
    * An upper bound of how old this node's registry is: the time since it last heard from a leader.
-   * Nearly zero on the leader; decades if there never was one.
+   * Nearly zero on a leader with a lease; decades if there never was one.
    */
   Duration staleness();
 }

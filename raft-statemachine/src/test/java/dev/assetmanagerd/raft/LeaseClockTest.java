@@ -15,7 +15,7 @@ class LeaseClockTest {
     "100, 101, 100",
     "0, 5000, 5000",
     "100, -5000, 100",
-    "0, 9000000000000000, 3600000"
+    "0, 9000000000000000, 31536000000"
   })
   void clockFollowsTheFasterOfBothClocks(
       long monotonicMillis, long wallMillis, long countedMillis) {
