@@ -18,7 +18,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  */
 class ConsoleBenchmark {
   private static final int ASSETS = 100_000;
-  private static final int IN_FLIGHT = 100;
+  private static final int IN_FLIGHT = 50; // a node reads 64 locations at once
 
   private static final String NOTE_FIRST_VIEW =
       """

@@ -60,7 +60,6 @@ public enum RealServer {
       "version",
       """
     export AWS_ACCESS_KEY_ID=$KEY AWS_SECRET_ACCESS_KEY=$SECRET
-    export WEED_MASTER_VOLUME_GROWTH_COPY_1=1 # else each new bucket makes seven volumes
     weed server -dir=data -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false \
     -master.volumeSizeLimitMB=64 -volume.max=5000 -s3 -s3.port.iceberg=0 \
     -s3.port=$1 -s3.port.grpc=$2 -master.port=$3 -master.port.grpc=$4 \
