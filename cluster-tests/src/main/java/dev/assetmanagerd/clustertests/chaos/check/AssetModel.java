@@ -31,6 +31,8 @@ import org.jspecify.annotations.Nullable;
  * steps. An answer from between them is judged by the earliest possible time alone.
  */
 final class AssetModel implements Model<AssetState, AssetOperation> {
+  private record Essence(AssetState rest, int fleetingLeases) {}
+
   private final LeaseTable table;
 
   AssetModel(LeaseTable table) {
@@ -78,18 +80,68 @@ final class AssetModel implements Model<AssetState, AssetOperation> {
   /**
    * Acquires without an answer matter only by their number. Those whose leases end by themselves
    * are interchangeable if they live equally long, because the earlier one may end earlier. They
-   * are not interchangeable if a forced deletion may have ended a lease early.
+   * are not interchangeable if a forced deletion may have ended a lease early, unless their leases
+   * may end at once anyway.
    */
   @Override
   public @Nullable Object kin(AssetOperation operation) {
     if (operation instanceof Acquire acquire && acquire.lease() != AssetOperation.NAMELESS) {
-      return table.mayHaveBeenDeletedByForce() || acquire.lifeNanos() == AssetOperation.ANY
+      boolean mayBeCutShort = acquire.lifeNanos() > 0 && table.mayHaveBeenDeletedByForce();
+      return mayBeCutShort || acquire.lifeNanos() == AssetOperation.ANY
           ? null
           : acquire.lifeNanos();
     }
     return operation instanceof Release || operation instanceof End || operation instanceof EndAny
         ? null
         : operation;
+  }
+
+  /**
+   * A lease that no client knows shows only in the number of references. Its acquire can be put off
+   * until an answer needs that number, because its earliest end depends on the time of the call
+   * alone. If the lease is gone before any such answer, the acquire can be left out.
+   */
+  @Override
+  public boolean isOnDemand(AssetOperation operation) {
+    return operation instanceof Acquire acquire
+        && acquire.references() == AssetOperation.ANY
+        && (acquire.lease() == AssetOperation.NAMELESS
+            || acquire.lifeNanos() != AssetOperation.ANY);
+  }
+
+  @Override
+  public boolean demands(AssetState state, AssetOperation operation) {
+    return referencesNeeded(operation) > state.references();
+  }
+
+  /**
+   * Returns the most references that an answer can need before its operation; 0 or less if none.
+   */
+  private static int referencesNeeded(AssetOperation operation) {
+    if (operation instanceof Present present) {
+      return present.references();
+    } else if (operation instanceof Register register) {
+      return register.references();
+    } else if (operation instanceof Acquire acquire) {
+      return acquire.references() - 1;
+    } else if (operation instanceof Release release) {
+      return release.references() == AssetOperation.ANY ? 0 : release.references() + 1;
+    } else if (operation instanceof DeleteRefused refused) {
+      return Math.max(1, refused.references());
+    }
+    return 0;
+  }
+
+  /** Of the leases that no call names and that may end at any time, only the number matters. */
+  @Override
+  public Object essence(AssetState state) {
+    AssetState rest = state;
+    for (int lease : state.leases()) {
+      if (table.isFleeting(lease)) {
+        rest = rest.without(lease);
+      }
+    }
+    return new Essence(rest, state.references() - rest.references());
   }
 
   @Override

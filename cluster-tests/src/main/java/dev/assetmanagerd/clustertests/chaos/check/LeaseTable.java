@@ -20,6 +20,7 @@ final class LeaseTable {
     private boolean surelyReleased;
     private long renewedUntil = Long.MIN_VALUE;
     private boolean named;
+    private boolean fleeting;
 
     private Lease(String name) {
       this.name = name;
@@ -102,6 +103,15 @@ final class LeaseTable {
   /** Records any other answer that depends on whether a lease exists. */
   void named(int lease) {
     leases.get(lease).named = true;
+  }
+
+  /** Records that no call names a lease, and that it may end as soon as it is granted. */
+  void fleeting(int lease) {
+    leases.get(lease).fleeting = true;
+  }
+
+  boolean isFleeting(int lease) {
+    return leases.get(lease).fleeting;
   }
 
   /** Returns whether a call released the lease, so that it cannot have ended by itself before. */

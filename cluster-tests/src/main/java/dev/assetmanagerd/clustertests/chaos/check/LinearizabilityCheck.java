@@ -40,7 +40,8 @@ public final class LinearizabilityCheck implements HistoryCheck {
     this.threads = threads;
   }
 
-  private record Searched(AssetHistory asset, Linearization<AssetOperation> linearization) {}
+  private record Searched(
+      AssetHistory asset, Linearization<AssetOperation> linearization, int configurations) {}
 
   @Override
   public Verdict check(History history) {
@@ -62,6 +63,9 @@ public final class LinearizabilityCheck implements HistoryCheck {
     Result result =
         !broken.isEmpty() ? Result.BROKEN : undecided.isEmpty() ? Result.KEPT : Result.UNDECIDED;
     Map<String, String> figures = figures(assets, Duration.ofNanos(System.nanoTime() - begin));
+    figures.put(
+        "configurations of the hardest asset",
+        Integer.toString(results.stream().mapToInt(Searched::configurations).max().orElse(0)));
     figures.put("assets not linearizable", Integer.toString(broken.size()));
     figures.put("assets undecided", Integer.toString(undecided.size()));
     broken.addAll(undecided);
@@ -115,10 +119,11 @@ public final class LinearizabilityCheck implements HistoryCheck {
   }
 
   private static Searched search(AssetHistory asset, long deadline, Budget budget) {
-    return new Searched(
-        asset,
+    Search<AssetState, AssetOperation> search =
         new LinearizabilityChecker<>(new AssetModel(asset.table()))
-            .check(asset.operations(), deadline, budget));
+            .search(asset.operations(), deadline, budget);
+    Linearization<AssetOperation> linearization = search.run();
+    return new Searched(asset, linearization, search.configurations());
   }
 
   private static Finding finding(

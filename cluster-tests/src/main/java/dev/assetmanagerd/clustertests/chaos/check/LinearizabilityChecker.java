@@ -26,6 +26,11 @@ import java.util.List;
  *       fits, and only if they change the state. No other operation has to wait for them.
  *   <li>The model may declare optional operations interchangeable. The search then tries the one
  *       that was invoked first, so that only their number matters.
+ *   <li>The model may declare that optional operations can wait. The search then tries them only
+ *       while an operation that may be next demands them.
+ *   <li>A configuration is not visited if a visited one differs only in that it has used fewer of
+ *       the same optional operations. That one can do whatever this one can. So optional operations
+ *       that cancel each other out are not pursued.
  *   <li>Callers split a history by object. It is linearizable if the history of each object is
  *       (Herlihy and Wing, 1990).
  * </ul>
@@ -43,22 +48,21 @@ public final class LinearizabilityChecker<S, I> {
 
   /** Checks a history within a budget. */
   public Linearization<I> check(List<Operation<I>> history, Budget budget) {
-    return check(history, System.nanoTime() + budget.time().toNanos(), budget);
+    return search(history, System.nanoTime() + budget.time().toNanos(), budget).run();
   }
 
   /**
-   * Checks a history, until a deadline that several searches may share.
+   * Prepares the search of a history, with a deadline that several searches may share.
    *
    * @param deadlineNanos as {@link System#nanoTime}
    * @param budget the memory of this search; the time is only used in the result
    */
-  Linearization<I> check(List<Operation<I>> history, long deadlineNanos, Budget budget) {
+  Search<S, I> search(List<Operation<I>> history, long deadlineNanos, Budget budget) {
     return new Search<>(
-            model,
-            sorted(history, false),
-            sorted(history, true),
-            new Limit(deadlineNanos, budget.time(), budget.bytes()))
-        .run();
+        model,
+        sorted(history, false),
+        sorted(history, true),
+        new Limit(deadlineNanos, budget.time(), budget.bytes()));
   }
 
   private static <I> List<Operation<I>> sorted(List<Operation<I>> history, boolean optional) {

@@ -38,6 +38,30 @@ public interface Model<S, I> {
     return null;
   }
 
+  /**
+   * Returns whether an optional operation can wait until another operation {@linkplain #demands
+   * demands} it. The following must hold: when a history can be explained, it can also be
+   * explained, with no more operations, by an order in which such operations come only in rows, and
+   * the operation right after a row demands more in the state before each of them.
+   */
+  default boolean isOnDemand(I operation) {
+    return false;
+  }
+
+  /** Returns whether an operation may need one that is {@linkplain #isOnDemand on demand} first. */
+  default boolean demands(S state, I operation) {
+    return true;
+  }
+
+  /**
+   * Returns what matters of a state for the rest of a search, as a value with equals and hashCode.
+   * If two states have the same essence after the same certain operations, and one was reached with
+   * a subset of the other's optional operations, it must explain whatever the other one explains.
+   */
+  default Object essence(S state) {
+    return state;
+  }
+
   /** Describes a state for a report. */
   String describe(S state);
 

@@ -171,6 +171,9 @@ final class Projection {
     int lease = asset.table().lease("of call %d (%d)".formatted(call.sequence(), number));
     long lifeNanos = lifeMillis * 1_000_000;
     asset.table().endsFrom(lease, call.invokeNanos() + lifeNanos);
+    if (lifeNanos == 0) {
+      asset.table().fleeting(lease);
+    }
     asset.perhaps(new End(lease), call.invokeNanos() + lifeNanos, call.sequence());
     return new Acquire(lease, AssetOperation.ANY, lifeNanos);
   }

@@ -26,7 +26,7 @@ final class Search<S, I> {
   private final OpenOptions options;
   private final BitSet placed = new BitSet();
   private final BitSet chosen = new BitSet();
-  private final Visited<S> visited = new Visited<>();
+  private final Visited visited = new Visited();
   private final List<Choice<S>> choices = new ArrayList<>();
   private S state;
   private int placedCount;
@@ -76,12 +76,18 @@ final class Search<S, I> {
     return new Linearization.Found<>(order());
   }
 
+  /** Returns the number of configurations that the search has visited. */
+  int configurations() {
+    return visited.size();
+  }
+
   private @Nullable String exceeded() {
+    String after = ", after " + visited.size() + " configurations";
     if (System.nanoTime() - limit.deadlineNanos() >= 0) {
-      return "no answer within " + limit.time() + ", after " + visited.size() + " configurations";
+      return "no answer within " + limit.time() + after;
     }
     if (visited.bytes() > limit.bytes()) {
-      return "no answer with " + (limit.bytes() >> 20) + " MiB";
+      return "no answer with " + (limit.bytes() >> 20) + " MiB" + after;
     }
     return null;
   }
@@ -121,6 +127,7 @@ final class Search<S, I> {
   private Advance tryOptions(int from) {
     long until = events.firstReturn();
     int mostUrgent = mostUrgent(until);
+    boolean demand = hasDemand(until);
     for (int option = from;
         option != OpenOptions.NONE && optional.get(option).invokeNanos() <= until;
         option = options.after(option)) {
@@ -129,7 +136,7 @@ final class Search<S, I> {
           model.dueBy(optional.get(option).input()) == null
               ? first != OpenOptions.NONE && !chosen.get(first)
               : option != mostUrgent;
-      if (another) {
+      if (another || (!demand && model.isOnDemand(optional.get(option).input()))) {
         continue;
       }
       S after = model.step(state, optional.get(option).input());
@@ -138,6 +145,23 @@ final class Search<S, I> {
       }
     }
     return Advance.NOTHING_FITS;
+  }
+
+  /** Returns whether any operation that may be next demands one that is on demand. */
+  private boolean hasDemand(long until) {
+    for (int node = events.after(EventList.HEAD); events.isCall(node); node = events.after(node)) {
+      if (model.demands(state, must.get(events.operation(node)).input())) {
+        return true;
+      }
+    }
+    for (int option = options.first();
+        option != OpenOptions.NONE && optional.get(option).invokeNanos() <= until;
+        option = options.after(option)) {
+      if (model.demands(state, optional.get(option).input())) {
+        return true;
+      }
+    }
+    return false;
   }
 
   private int mostUrgent(long until) {
@@ -186,7 +210,7 @@ final class Search<S, I> {
   }
 
   private boolean isNew(S after) {
-    return visited.add(events.first(), placed, chosen, after, model.sizeOf(after));
+    return visited.add(events.first(), placed, chosen, model.essence(after), model.sizeOf(after));
   }
 
   private @Nullable Choice<S> undo() {

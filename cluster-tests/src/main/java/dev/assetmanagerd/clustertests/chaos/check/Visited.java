@@ -1,83 +1,84 @@
 package dev.assetmanagerd.clustertests.chaos.check;
 
-import java.util.Arrays;
+import java.util.ArrayList;
 import java.util.BitSet;
-import java.util.HashSet;
-import java.util.Set;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
 
 /**
  * The configurations that a search has visited: the placed operations, and the state that they led
- * to. Configurations are compared exactly, so a new one is never mistaken for a visited one.
+ * to. A configuration covers those that differ only in that they have placed further optional
+ * operations. Configurations are compared exactly, not by their hashes.
  *
  * <p>Of the operations that must be placed, all before some first one are placed, and none far
  * behind it, because no more operations are concurrent than there are processes. Only the part
  * between is stored.
  */
-final class Visited<S> {
-  private static final int ENTRY_BYTES = 112;
+final class Visited {
+  private static final int POSITION_BYTES = 192;
+  private static final int OPTIONS_BYTES = 24;
 
-  private static final class Configuration<S> {
-    private final int first;
-    private final long[] placed;
-    private final long[] optional;
-    private final S state;
-    private final int hash;
+  /** A configuration without its optional operations. */
+  private record Position(int first, BitSet placed, Object state) {}
 
-    private Configuration(int first, long[] placed, long[] optional, S state, int hash) {
-      this.first = first;
-      this.placed = placed;
-      this.optional = optional;
-      this.state = state;
-      this.hash = hash;
-    }
+  /** The sets of optional operations that led to each position. None contains another. */
+  private final Map<Position, List<long[]>> positions = new HashMap<>();
 
-    @Override
-    public boolean equals(Object other) {
-      return other instanceof Configuration<?> that
-          && hash == that.hash
-          && first == that.first
-          && Arrays.equals(placed, that.placed)
-          && Arrays.equals(optional, that.optional)
-          && state.equals(that.state);
-    }
-
-    @Override
-    public int hashCode() {
-      return hash;
-    }
-  }
-
-  private final Set<Configuration<S>> configurations = new HashSet<>();
   private long bytes;
+  private int size;
 
   /**
-   * Adds a configuration.
+   * Adds a configuration, unless a visited one covers it.
    *
    * @param first the first operation that must be placed and is not
    * @param placed the placed ones of the operations that must be placed
    * @param optional the placed ones of the optional operations
+   * @param state the {@linkplain Model#essence essence} of the state
    * @param stateBytes approximate size of the state
-   * @return whether the configuration is new
+   * @return whether the configuration was added
    */
-  boolean add(int first, BitSet placed, BitSet optional, S state, int stateBytes) {
-    long[] window = placed.get(first, Math.max(first, placed.length())).toLongArray();
+  boolean add(int first, BitSet placed, BitSet optional, Object state, int stateBytes) {
+    BitSet window = placed.get(first, Math.max(first, placed.length()));
+    List<long[]> known =
+        positions.computeIfAbsent(new Position(first, window, state), none -> new ArrayList<>(1));
     long[] chosen = optional.toLongArray();
-    int hash = first;
-    hash = hash * 31 + Arrays.hashCode(window);
-    hash = hash * 31 + Arrays.hashCode(chosen);
-    hash = hash * 31 + state.hashCode();
-    boolean isNew = configurations.add(new Configuration<>(first, window, chosen, state, hash));
-    if (isNew) {
-      bytes += ENTRY_BYTES + 8L * (window.length + chosen.length) + stateBytes;
+    for (long[] other : known) {
+      if (isSubset(other, chosen)) {
+        return false;
+      }
     }
-    return isNew;
+    if (known.isEmpty()) {
+      bytes += POSITION_BYTES + window.size() / Byte.SIZE + stateBytes;
+    }
+    known.removeIf(other -> isSubset(chosen, other));
+    known.add(chosen);
+    bytes += OPTIONS_BYTES + (long) Long.BYTES * chosen.length;
+    size++;
+    return true;
   }
 
+  /** Takes results of {@link BitSet#toLongArray}, whose last word is never zero. */
+  private static boolean isSubset(long[] part, long[] whole) {
+    if (part.length > whole.length) {
+      return false;
+    }
+    // Sets of one search differ mostly in their latest operations.
+    for (int i = part.length - 1; i >= 0; i--) {
+      if ((part[i] & ~whole[i]) != 0) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  /** Returns an upper estimate of the memory in use. */
   long bytes() {
     return bytes;
   }
 
+  /** Returns the number of configurations that were added. */
   int size() {
-    return configurations.size();
+    return size;
   }
 }

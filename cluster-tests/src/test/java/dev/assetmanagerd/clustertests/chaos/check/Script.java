@@ -9,6 +9,7 @@ import dev.assetmanagerd.clustertests.chaos.history.Outcome;
 import dev.assetmanagerd.clustertests.chaos.history.Seen;
 import dev.assetmanagerd.clustertests.chaos.history.Value;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 
 /**
@@ -21,10 +22,17 @@ final class Script {
   private final List<Call> calls = new ArrayList<>();
   private final List<FaultEvent> faults = new ArrayList<>();
   private String key = "";
+  private int attempts = 1;
 
   /** Gives the next call an idempotency key. */
   Script key(String nextKey) {
     key = nextKey;
+    return this;
+  }
+
+  /** Gives the next call this number of attempts. */
+  Script attempts(int nextAttempts) {
+    attempts = nextAttempts;
     return this;
   }
 
@@ -53,9 +61,10 @@ final class Script {
             outcome,
             from * 1_000_000,
             to * 1_000_000,
-            List.of("n1"),
+            Collections.nCopies(attempts, "n1"),
             doubtful));
     key = "";
+    attempts = 1;
     return this;
   }
 

@@ -35,7 +35,7 @@ final class SimulatedHistoriesTest {
   }
 
   /** The same model without its rules about interchangeable operations. */
-  private record PlainModel(AssetModel model) implements Model<AssetState, AssetOperation> {
+  record PlainModel(AssetModel model) implements Model<AssetState, AssetOperation> {
     @Override
     public AssetState initial() {
       return model.initial();
