@@ -1,7 +1,9 @@
 package dev.assetmanagerd.clustertests.chaos.run;
 
+import dev.assetmanagerd.clustertests.chaos.check.Verdict;
 import dev.assetmanagerd.clustertests.chaos.nemesis.Nemeses;
 import dev.assetmanagerd.clustertests.chaos.planted.PlantedBug;
+import dev.assetmanagerd.clustertests.chaos.report.Recap;
 import dev.assetmanagerd.clustertests.chaos.report.RunFigures;
 import dev.assetmanagerd.clustertests.chaos.report.RunsReport;
 import dev.assetmanagerd.clustertests.chaos.workload.WorkloadOptions;
@@ -146,8 +148,9 @@ public final class Main implements Callable<Integer> {
    * The end of a run.
    *
    * @param good whether the result was the expected one
+   * @param verdicts empty if the run did not get as far as its checks
    */
-  private record Ended(boolean good, RunsReport.Run run) {}
+  private record Ended(boolean good, RunsReport.Run run, List<Verdict> verdicts) {}
 
   private Ended judge(String name, Scenario scenario, long runSeed) throws Exception {
     if (scenario.id().equals(Scenario.MIX)) {
@@ -164,7 +167,7 @@ public final class Main implements Callable<Integer> {
     }
     String remark =
         result.isGood() ? "" : result.notKept() + ", see " + result.options().directory();
-    return new Ended(result.isGood(), run(result.word(), name, result, remark));
+    return new Ended(result.isGood(), run(result.word(), name, result, remark), result.verdicts());
   }
 
   /** Prints the findings at once, because the log is often all that is left of a run. */
@@ -199,12 +202,12 @@ public final class Main implements Callable<Integer> {
   }
 
   private static Ended without(boolean good, String word, String name, String why) {
-    return new Ended(good, new RunsReport.Run(word, name, Optional.empty(), why));
+    return new Ended(good, new RunsReport.Run(word, name, Optional.empty(), why), List.of());
   }
 
   /**
    * Executes the runs, some of them in parallel. Prints each result when the run ends, and all
-   * results at the end.
+   * results at the end, followed by the findings of the runs that failed.
    */
   private int report(List<Callable<Ended>> runs) throws Exception {
     ExecutorService threads = Executors.newFixedThreadPool(atOnce);
@@ -219,6 +222,11 @@ public final class Main implements Callable<Integer> {
       report.write(target());
       System.out.println();
       System.out.print(report.markdown());
+      for (Ended ended : all) {
+        if (!ended.good()) {
+          System.out.print(Recap.of(ended.run(), ended.verdicts()));
+        }
+      }
       return all.stream().allMatch(Ended::good) ? 0 : 1;
     } finally {
       threads.shutdownNow();
@@ -263,7 +271,8 @@ public final class Main implements Callable<Integer> {
         String remark =
             "%s, run %d, see %s"
                 .formatted(result.notKept(), next - its + 1, result.options().directory());
-        return new Ended(found, run(found ? "FOUND" : "MISSED", name, result, remark));
+        return new Ended(
+            found, run(found ? "FOUND" : "MISSED", name, result, remark), result.verdicts());
       }
     }
   }
