@@ -268,14 +268,25 @@ public final class TestCluster implements AutoCloseable {
         .orElseThrow();
   }
 
+  /**
+   * Proposes a command. The call may have to wait for an election, so it gets as long as {@link
+   * #awaitLeader}. After an outage, gRPC's pause between attempts to connect adds several seconds.
+   */
   public Committed propose(String id, Command command) throws Exception {
-    return node(id).propose(command, seconds(20)).get(25, TimeUnit.SECONDS);
+    return outcome(node(id).propose(command, seconds(PATIENCE.toSeconds())));
   }
 
   public boolean readsLinearizably(String id, String assetId) throws Exception {
     RaftNode node = node(id);
-    node.awaitLinearizable(seconds(20)).get(25, TimeUnit.SECONDS);
+    outcome(node.awaitLinearizable(seconds(PATIENCE.toSeconds())));
     return node.query(view -> view.asset(assetId)).isPresent();
+  }
+
+  /**
+   * Waits longer than the call's deadline, so that a failure is the node's and gives its reason.
+   */
+  private static <T> T outcome(CompletableFuture<T> call) throws Exception {
+    return call.get(PATIENCE.toSeconds() + 5, TimeUnit.SECONDS);
   }
 
   /** Waits until all running nodes have applied the same entries, and compares their registries. */
