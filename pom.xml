@@ -43,6 +43,7 @@
     <common-protos.version>2.81.0</common-protos.version>
     <errorprone.version>2.42.0</errorprone.version> <!-- 2.43 and newer need JDK 21 to run -->
     <google-java-format.version>1.28.0</google-java-format.version> <!-- the last that runs on JDK 17 -->
+    <google-http-client.version>1.47.1</google-http-client.version> <!-- what sigstore-java was built with -->
     <grpc.version>1.85.1</grpc.version>
     <gson.version>2.14.0</gson.version>
     <guava.version>33.8.0-jre</guava.version>
@@ -68,6 +69,7 @@
     <s3mock.logback.version>1.5.38</s3mock.logback.version> <!-- what the S3 server for tests was built with -->
     <s3mock.slf4j.version>2.0.18</s3mock.slf4j.version> <!-- likewise; it does not start with newer ones -->
     <selenium.version>4.53.0</selenium.version>
+    <sigstore-java.version>2.0.0</sigstore-java.version>
     <slf4j.version>2.0.20</slf4j.version>
     <sqlite-jdbc.version>3.54.1.0</sqlite-jdbc.version>
 
@@ -238,6 +240,50 @@
         <groupId>org.bouncycastle</groupId>
         <artifactId>bcprov-jdk18on</artifactId>
         <version>${bouncycastle.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.bouncycastle</groupId>
+        <artifactId>bcpkix-jdk18on</artifactId>
+        <version>${bouncycastle.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.bouncycastle</groupId>
+        <artifactId>bcutil-jdk18on</artifactId>
+        <version>${bouncycastle.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.sigstore</groupId>
+        <artifactId>sigstore-java</artifactId>
+        <version>${sigstore-java.version}</version>
+        <exclusions>
+          <exclusion> <!-- these four are for signing and for the network alone -->
+            <groupId>com.google.http-client</groupId>
+            <artifactId>*</artifactId>
+          </exclusion>
+          <exclusion>
+            <groupId>com.google.oauth-client</groupId>
+            <artifactId>*</artifactId>
+          </exclusion>
+          <exclusion>
+            <groupId>io.grpc</groupId>
+            <artifactId>*</artifactId>
+          </exclusion>
+          <exclusion>
+            <groupId>commons-codec</groupId>
+            <artifactId>commons-codec</artifactId>
+          </exclusion>
+        </exclusions>
+      </dependency>
+      <dependency>
+        <groupId>com.google.http-client</groupId>
+        <artifactId>google-http-client</artifactId>
+        <version>${google-http-client.version}</version>
+        <exclusions>
+          <exclusion>
+            <groupId>*</groupId>
+            <artifactId>*</artifactId>
+          </exclusion>
+        </exclusions>
       </dependency>
       <dependency>
         <groupId>com.google.guava</groupId>

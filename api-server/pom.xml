@@ -84,6 +84,15 @@
       <groupId>org.bouncycastle</groupId>
       <artifactId>bcprov-jdk18on</artifactId>
     </dependency>
+    <dependency> <!-- verifies keyless signatures -->
+      <groupId>dev.sigstore</groupId>
+      <artifactId>sigstore-java</artifactId>
+    </dependency>
+    <dependency> <!-- sigstore-java verifies with two of its utility classes, and none of its HTTP -->
+      <groupId>com.google.http-client</groupId>
+      <artifactId>google-http-client</artifactId>
+      <scope>runtime</scope>
+    </dependency>
     <dependency> <!-- messages and rules of the SPIFFE Workload API -->
       <groupId>io.spiffe</groupId>
       <artifactId>java-spiffe-core</artifactId>

@@ -1,0 +1,92 @@
+package dev.assetmanagerd.signature;
+
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/** Divides the text of a policy into rules, and says where a mistake is. */
+final class PolicyReader {
+  private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,63}");
+
+  private final Path directory;
+  private final List<Rule> rules = new ArrayList<>();
+  private @Nullable RuleBuilder open;
+  private int openedAt;
+
+  private PolicyReader(Path directory) {
+    this.directory = directory;
+  }
+
+  /** Reads the rules, or fails as {@link SignaturePolicy#parse} does. */
+  static List<Rule> read(String text, Path directory) {
+    PolicyReader reader = new PolicyReader(directory);
+    List<String> lines = text.replace("\uFEFF", "").lines().toList();
+    for (int i = 0; i < lines.size(); i++) {
+      reader.line(i + 1, lines.get(i));
+    }
+    reader.close();
+    return List.copyOf(reader.rules);
+  }
+
+  private void line(int number, String line) {
+    List<String> words;
+    try {
+      words = Words.of(line);
+    } catch (IllegalArgumentException e) {
+      throw at(number, e);
+    }
+    if (words.isEmpty()) {
+      return;
+    }
+    String keyword = words.get(0).toLowerCase(Locale.ROOT);
+    List<String> values = words.subList(1, words.size());
+    if (keyword.equals("rule")) {
+      close();
+    }
+    try {
+      if (keyword.equals("rule")) {
+        open = new RuleBuilder(newName(values), directory);
+        openedAt = number;
+      } else if (open == null) {
+        throw new IllegalArgumentException(
+            "\"" + words.get(0) + "\" comes before the first line \"rule NAME\"");
+      } else {
+        open.add(keyword, values);
+      }
+    } catch (IllegalArgumentException e) {
+      throw at(number, e);
+    }
+  }
+
+  private String newName(List<String> values) {
+    String name = String.join(" ", values);
+    if (!NAME.matcher(name).matches()) {
+      throw new IllegalArgumentException(
+          "\"" + name + "\" is no name for a rule; use up to 64 letters, digits, '.', '_' and '-'");
+    }
+    if (rules.stream().anyMatch(rule -> rule.name().equals(name))) {
+      throw new IllegalArgumentException("there is a rule \"" + name + "\" already");
+    }
+    return name;
+  }
+
+  private void close() {
+    if (open != null) {
+      try {
+        rules.add(open.build());
+      } catch (IllegalArgumentException e) {
+        throw at(openedAt, e);
+      }
+      open = null;
+    }
+  }
+
+  private IllegalArgumentException at(int line, IllegalArgumentException mistake) {
+    String rule = open == null ? "" : ", rule \"" + open.name() + "\"";
+    return new IllegalArgumentException(
+        "line " + line + rule + ": " + mistake.getMessage(), mistake);
+  }
+}

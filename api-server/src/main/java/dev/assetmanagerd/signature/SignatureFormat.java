@@ -1,0 +1,89 @@
+package dev.assetmanagerd.signature;
+
+import com.google.common.base.CharMatcher;
+import com.google.protobuf.ByteString;
+import dev.assetmanagerd.signature.Detached.Form;
+import dev.assetmanagerd.text.FileText;
+import java.nio.charset.StandardCharsets;
+import java.util.Base64;
+
+/** Recognises the forms of a signature: Ed25519, raw or in Base64, and Sigstore bundles. */
+public final class SignatureFormat {
+  /** The size of the largest signature. */
+  public static final int MAX_BYTES = 32 << 10;
+
+  private static final int ED25519_BYTES = 64;
+  private static final CharMatcher TEXT =
+      CharMatcher.inRange(' ', '~').or(CharMatcher.anyOf("\t\r\n"));
+  private static final String UNKNOWN =
+      "is neither an Ed25519 signature (64 bytes, raw or in Base64) nor a Sigstore bundle";
+
+  private SignatureFormat() {}
+
+  /**
+   * Checks the form of a signature, not who made it.
+   *
+   * @throws IllegalArgumentException if this is no signature of a known form; the message continues
+   *     the sentence "signature …"
+   */
+  public static void check(ByteString signature) {
+    read(signature);
+  }
+
+  /** Reads a signature, or fails as {@link #check} does. */
+  static Detached read(ByteString signature) {
+    if (signature.size() > MAX_BYTES) {
+      throw new IllegalArgumentException(
+          "has %s bytes; at most %s are allowed".formatted(signature.size(), MAX_BYTES));
+    }
+    // A checksum in hex has this length too. One real signature in 2^87 is all text.
+    if (signature.size() == ED25519_BYTES
+        && !TEXT.matchesAllOf(signature.toString(StandardCharsets.ISO_8859_1))) {
+      return ed25519(signature);
+    }
+    String text = CharMatcher.whitespace().trimFrom(FileText.decode(signature.toByteArray()));
+    if (text.isEmpty()) {
+      throw new IllegalArgumentException("is empty");
+    }
+    if (text.startsWith("{")) {
+      return BundleReader.read(text);
+    }
+    if (text.startsWith("-----BEGIN PGP")) {
+      throw new IllegalArgumentException("is in OpenPGP format, which is not supported");
+    }
+    if (text.startsWith("-----BEGIN SSH SIGNATURE")) {
+      throw new IllegalArgumentException("is an SSH signature, which is not supported");
+    }
+    if (text.startsWith("untrusted comment:")) {
+      throw new IllegalArgumentException("is from minisign or signify, which are not supported");
+    }
+    ByteString decoded = base64(text);
+    if (decoded.size() == ED25519_BYTES) {
+      return ed25519(decoded);
+    }
+    if (isDerSequence(signature) || isDerSequence(decoded)) {
+      throw new IllegalArgumentException(
+          "looks like a bare ECDSA signature, which is not supported; use the file that cosign"
+              + " sign-blob --bundle writes");
+    }
+    throw new IllegalArgumentException(UNKNOWN);
+  }
+
+  private static Detached ed25519(ByteString value) {
+    return new Detached(Form.ED25519, value, ByteString.EMPTY, "");
+  }
+
+  private static boolean isDerSequence(ByteString bytes) {
+    return bytes.size() > 2 && bytes.byteAt(0) == 0x30 && bytes.byteAt(1) == bytes.size() - 2;
+  }
+
+  /** Decodes Base64 with any white space in it; empty if the text is something else. */
+  static ByteString base64(String text) {
+    try {
+      return ByteString.copyFrom(
+          Base64.getDecoder().decode(CharMatcher.whitespace().removeFrom(text)));
+    } catch (IllegalArgumentException e) {
+      return ByteString.EMPTY;
+    }
+  }
+}

@@ -1,0 +1,115 @@
+package dev.assetmanagerd.signature;
+
+import com.google.common.cache.Cache;
+import com.google.common.cache.CacheBuilder;
+import com.google.common.hash.HashCode;
+import com.google.common.hash.Hasher;
+import com.google.common.hash.Hashing;
+import com.google.protobuf.ByteString;
+import dev.assetmanagerd.api.v1.Asset;
+import java.nio.file.Path;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Optional;
+import java.util.regex.Pattern;
+
+/**
+ * Says which assets need a signature, and from whom. Immutable and thread-safe.
+ *
+ * <pre>
+ * rule kernels
+ *   type kernel, initrd      # one of these types
+ *   key release.pub          # one signer suffices
+ *   key cosign.pub
+ *
+ * rule production
+ *   label env=production     # all of these labels; or "all" for every asset
+ *   keyless identity=ci@example.com issuer=https://login.example trusted-root=trusted_root.json
+ * </pre>
+ *
+ * <p>An asset must meet every rule that applies to it.
+ */
+public final class SignaturePolicy {
+  /** The policy without rules. */
+  public static final SignaturePolicy NONE = new SignaturePolicy(List.of());
+
+  private static final int MAX_REMEMBERED = 4096;
+  private static final Pattern SHA256 = Pattern.compile("[0-9a-fA-F]{64}");
+
+  /** A rule, and the hash of a checksum with signatures that met it. */
+  private record Verified(String rule, HashCode evidence) {}
+
+  private final List<Rule> rules;
+
+  // No verification depends on the present time, so entries need not expire.
+  private final Cache<Verified, Boolean> verified =
+      CacheBuilder.newBuilder().maximumSize(MAX_REMEMBERED).build();
+
+  private SignaturePolicy(List<Rule> rules) {
+    this.rules = rules;
+  }
+
+  /**
+   * Reads a policy, and the files that it names.
+   *
+   * @param directory where files with relative names are
+   * @throws IllegalArgumentException with the line, the rule and the wrong value
+   */
+  public static SignaturePolicy parse(String text, Path directory) {
+    return new SignaturePolicy(PolicyReader.read(text, directory));
+  }
+
+  /** Whether there are no rules. */
+  public boolean isEmpty() {
+    return rules.isEmpty();
+  }
+
+  /** The name of the first rule that applies to an asset of this type and these labels. */
+  public Optional<String> ruleFor(Asset asset) {
+    return rules.stream().filter(rule -> rule.appliesTo(asset)).map(Rule::name).findFirst();
+  }
+
+  /**
+   * Verifies signatures over the checksum of an asset. Never throws for bad signatures, and touches
+   * neither the network nor the disk.
+   *
+   * @return empty if every rule that applies is met by at least one signature; otherwise a sentence
+   *     that names the first rule that is not, and says why
+   */
+  public Optional<String> refusal(Asset asset, List<ByteString> signatures) {
+    for (Rule rule : rules) {
+      if (rule.appliesTo(asset)) {
+        Optional<String> objection = objection(rule, asset.getChecksum(), signatures);
+        if (objection.isPresent()) {
+          return Optional.of(
+              "the signature rule \"" + rule.name() + "\" is not met: " + objection.get());
+        }
+      }
+    }
+    return Optional.empty();
+  }
+
+  private Optional<String> objection(Rule rule, String checksum, List<ByteString> signatures) {
+    if (!SHA256.matcher(checksum).matches()) {
+      return Optional.of("the asset has no SHA-256 checksum that a signature could be over");
+    }
+    byte[] sha256 = HexFormat.of().parseHex(checksum);
+    Verified key = new Verified(rule.name(), evidence(sha256, signatures));
+    if (verified.getIfPresent(key) != null) {
+      return Optional.empty();
+    }
+    Optional<String> objection = rule.objection(sha256, signatures);
+    if (objection.isEmpty()) {
+      verified.put(key, true);
+    }
+    return objection;
+  }
+
+  private static HashCode evidence(byte[] sha256, List<ByteString> signatures) {
+    Hasher hasher = Hashing.sha256().newHasher().putBytes(sha256);
+    for (ByteString signature : signatures) {
+      hasher.putInt(signature.size()).putBytes(signature.asReadOnlyByteBuffer());
+    }
+    return hasher.hash();
+  }
+}
