@@ -54,8 +54,18 @@ final class MethodRules {
                   "SearchAssets",
                   "GetUsage"),
               reads("assetmanagerd.build.v1.BuildService", ANYBODY, "ListBuilds"),
-              reads("assetmanagerd.garbage.v1.GarbageService", ANYBODY, "ExplainAsset"),
-              changes("assetmanagerd.garbage.v1.GarbageService", OPERATORS, "SweepOrphans"),
+              reads(
+                  "assetmanagerd.garbage.v1.GarbageService",
+                  ANYBODY,
+                  "ExplainAsset",
+                  "ListDeletedAssets"),
+              changes(
+                  "assetmanagerd.garbage.v1.GarbageService",
+                  OPERATORS,
+                  "SweepOrphans",
+                  "UndeleteAsset",
+                  "PurgeDeletedAssets"),
+              rollouts(),
               backups("assetmanagerd.backup.v1.BackupService"),
               changes(
                   "assetmanagerd.importer.v1.ImportService",
@@ -64,6 +74,7 @@ final class MethodRules {
                   "ImportLeases"),
               cluster("assetmanagerd.cluster.v1.ClusterService"),
               nodes("assetmanagerd.node.v1.NodeService"),
+              reads("assetmanagerd.node.v1.HostService", NODES, "GetHolding", "BeginPrefetch"),
               reads("grpc.health.v1.Health", ANYBODY, "Check", "Watch"),
               reads("grpc.reflection.v1.ServerReflection", ANYBODY, "ServerReflectionInfo"),
               reads("grpc.reflection.v1alpha.ServerReflection", ANYBODY, "ServerReflectionInfo"))
@@ -119,6 +130,27 @@ final class MethodRules {
             reads(service, PRODUCERS, "GetUpload"),
             changes(
                 service, PRODUCERS, "OpenUpload", "WriteUpload", "CompleteUpload", "AbortUpload"))
+        .flatMap(entries -> entries);
+  }
+
+  /**
+   * Channels and labels decide what a fleet boots, so whoever may publish an image may not also
+   * roll it out.
+   */
+  private static Stream<Entry> rollouts() {
+    String channels = "assetmanagerd.channel.v1.ChannelService";
+    String labels = "assetmanagerd.label.v1.LabelService";
+    String prefetches = "assetmanagerd.prefetch.v1.PrefetchService";
+    String signatures = "assetmanagerd.signature.v1.SignatureService";
+    return Stream.of(
+            reads(channels, ANYBODY, "GetChannel", "ListChannels"),
+            changes(channels, OPERATORS, "MoveChannel", "RollBackChannel", "DeleteChannel"),
+            reads(labels, ANYBODY, "GetLabels"),
+            changes(labels, OPERATORS, "ChangeLabels"),
+            reads(prefetches, ANYBODY, "LocateAsset"),
+            changes(prefetches, CONSUMERS, "PrefetchAsset"),
+            reads(signatures, ANYBODY, "GetSignatures"),
+            changes(signatures, PRODUCERS, "AddSignature"))
         .flatMap(entries -> entries);
   }
 

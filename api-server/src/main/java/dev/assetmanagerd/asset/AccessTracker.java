@@ -46,7 +46,7 @@ public final class AccessTracker implements AutoCloseable {
   }
 
   /** Records that an asset was read just now. */
-  synchronized void touched(String assetId) {
+  public synchronized void touched(String assetId) {
     if (pending.size() < MAX_PENDING) {
       pending.add(assetId);
     }

@@ -1,5 +1,7 @@
 package dev.assetmanagerd.asset;
 
+import com.google.common.collect.ConcurrentHashMultiset;
+import com.google.common.collect.Multiset;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.call.ApiErrors;
@@ -23,6 +25,8 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.function.UnaryOperator;
 
 /**
  * Provides the bytes of assets as files on this host: directly from a local store, through the
@@ -33,6 +37,10 @@ public final class AssetFiles {
 
   private final Map<StorageBackend, BlobReader> readers;
   private final LocalCopies copies;
+  private final VerifiedFiles verified = new VerifiedFiles();
+
+  /** The checksums of the blobs that calls are waiting for. */
+  private final Multiset<String> awaited = ConcurrentHashMultiset.create();
 
   /**
    * @param configured the backend that assets in the configured store are recorded with
@@ -50,11 +58,69 @@ public final class AssetFiles {
    * @param timeout how long to wait for bytes that must be fetched
    */
   public LocalBlob hold(Asset asset, Duration timeout) throws IOException {
+    awaited.add(asset.getChecksum());
+    try {
+      return hold(asset, timeout, UnaryOperator.identity());
+    } finally {
+      awaited.remove(asset.getChecksum());
+    }
+  }
+
+  /**
+   * Like {@link #hold(Asset, Duration)}, for bytes that no call needs yet.
+   *
+   * @param sources changes the list of places to fetch from
+   */
+  public LocalBlob hold(Asset asset, Duration timeout, UnaryOperator<List<BlobSource>> sources)
+      throws IOException {
     BlobReader store = reader(asset);
     Optional<LocalBlobs> cache = cacheFor(asset);
     return cache.isPresent()
-        ? fromCache(cache.get(), store, asset, timeout)
+        ? fromCache(cache.get(), store, asset, timeout, sources)
         : fromStore(store, asset);
+  }
+
+  /** Whether a call is waiting for the asset's bytes. */
+  public boolean isAwaited(Asset asset) {
+    return awaited.contains(asset.getChecksum());
+  }
+
+  /**
+   * Like {@link #hold(Asset, Duration)}, but also checks a file of a local store against the
+   * checksum.
+   */
+  public LocalBlob holdVerified(Asset asset, Duration timeout) throws IOException {
+    LocalBlob file = hold(asset, timeout);
+    boolean right = false;
+    try {
+      right =
+          isCached(asset)
+              || verified.isRight(file.path(), new Sha256(asset.getChecksum()), timeout);
+      if (!right) {
+        throw wrong(asset);
+      }
+      return file;
+    } finally {
+      if (!right) {
+        file.close();
+      }
+    }
+  }
+
+  /** Whether this host has the asset's bytes. Fetches nothing. */
+  public boolean isHere(Asset asset) throws IOException {
+    Optional<LocalBlobs> cache = cacheFor(asset);
+    return cache.isPresent()
+        ? cache.get().has(new Sha256(asset.getChecksum()))
+        : asset.getBackend() == StorageBackend.STORAGE_BACKEND_LOCAL
+            && reader(asset).stat(asset.getLocation()).isPresent();
+  }
+
+  /** How many of the asset's bytes have arrived; empty if they are not being fetched. */
+  public OptionalLong arrivedBytes(Asset asset) {
+    return cacheFor(asset)
+        .map(cache -> cache.arrivedBytes(new Sha256(asset.getChecksum())))
+        .orElse(OptionalLong.empty());
   }
 
   /** Returns the file if it is in the cache. Fetches nothing. */
@@ -65,8 +131,8 @@ public final class AssetFiles {
         : cache.get().holdCached(new Sha256(asset.getChecksum()), asset.getSizeBytes());
   }
 
-  /** Whether files from {@link #hold} were checked against the asset's checksum already. */
-  public boolean isVerified(Asset asset) {
+  /** Whether the asset's file comes through the cache, which checks it against the checksum. */
+  public boolean isCached(Asset asset) {
     return cacheFor(asset).isPresent();
   }
 
@@ -89,14 +155,19 @@ public final class AssetFiles {
         : copies.cache();
   }
 
-  private LocalBlob fromCache(LocalBlobs cache, BlobReader store, Asset asset, Duration timeout)
+  private LocalBlob fromCache(
+      LocalBlobs cache,
+      BlobReader store,
+      Asset asset,
+      Duration timeout,
+      UnaryOperator<List<BlobSource>> change)
       throws IOException {
     Sha256 digest = new Sha256(asset.getChecksum());
     List<BlobSource> sources = new ArrayList<>(copies.peers().apply(digest));
     sources.add(new StoreSource(backendName(asset), store, asset.getLocation()));
     try {
       return cache.hold(
-          new WantedBlob(digest, asset.getSizeBytes(), sources),
+          new WantedBlob(digest, asset.getSizeBytes(), change.apply(sources)),
           timeout,
           Context.current()::isCancelled);
     } catch (NoSuchFileException e) {
@@ -135,6 +206,12 @@ public final class AssetFiles {
   /** Returns the error for an asset whose bytes are not in storage. */
   public static RuntimeException missing(Asset asset) {
     return ApiErrors.dataLoss("asset " + asset.getId() + ": its bytes are not in storage");
+  }
+
+  /** Returns the error for an asset whose stored bytes are wrong. */
+  public static RuntimeException wrong(Asset asset) {
+    return ApiErrors.dataLoss(
+        "asset " + asset.getId() + ": the bytes in storage do not have its checksum");
   }
 
   /** Asks the store about the asset's bytes. Throws if they are missing or have another size. */

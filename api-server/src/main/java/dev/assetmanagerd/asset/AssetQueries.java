@@ -3,6 +3,7 @@ package dev.assetmanagerd.asset;
 import com.google.common.util.concurrent.MoreExecutors;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.BuildInfo;
 import dev.assetmanagerd.api.v1.QueryAssetsRequest;
 import dev.assetmanagerd.api.v1.QueryAssetsResponse;
@@ -23,6 +24,7 @@ import dev.assetmanagerd.registry.RegistryView;
 import io.grpc.Context;
 import io.grpc.Deadline;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -80,6 +82,12 @@ public final class AssetQueries {
     // The caller's build timeout may be half an hour. That is too long to wait for a leader.
     Request request =
         new Request(scope, message, AssetRequests.query(message), registry.deadlineAfterTransfer());
+    if (!message.getChannel().isEmpty()) {
+      return registry.read(
+          scope,
+          request.deadline(),
+          view -> ofChannel(view, message.getChannel(), request.query()));
+    }
     Optional<RequestBuild> wanted =
         BuildRequests.wanted(message, request.query(), builds.timeout());
     Context context = Context.current();
@@ -91,6 +99,18 @@ public final class AssetQueries {
                     ? build(request, found.wanted().get(), context)
                     : CompletableFuture.completedFuture(
                         response(found.page(), request.query(), null)));
+  }
+
+  /** Finds the target of a channel, if it passes the other filters. */
+  private static QueryAssetsResponse ofChannel(
+      RegistryView view, String channel, AssetQuery query) {
+    Asset target = AssetReads.found(view, "channel", channel);
+    boolean passes =
+        (query.type() == AssetType.ASSET_TYPE_UNSPECIFIED || query.type() == target.getType())
+            && (query.status() == AssetStatus.ASSET_STATUS_UNSPECIFIED
+                || query.status() == target.getStatus())
+            && target.getLabelsMap().entrySet().containsAll(query.labels().entrySet());
+    return response(new AssetPage(passes ? List.of(target) : List.of(), null), query, null);
   }
 
   /** Lists the matching assets. If there are none, checks whether the wanted build may start. */

@@ -15,6 +15,7 @@ import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.registry.AssetCursor;
 import dev.assetmanagerd.registry.AssetPage;
 import dev.assetmanagerd.registry.AssetQuery;
+import dev.assetmanagerd.registry.ChannelRows;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import io.grpc.Context;
@@ -55,13 +56,13 @@ public final class AssetReads {
   }
 
   public CompletableFuture<GetAssetResponse> get(CallScope scope, GetAssetRequest request) {
-    String id = Fields.id("id", request.getId());
+    String id = Fields.idOrChannel("id", request.getId());
     Context call = Context.current();
     return registry
         .read(scope, registry.deadline(), view -> found(view, "id", id))
         .thenCompose(
             asset -> {
-              access.touched(id);
+              access.touched(asset.getId());
               scope.doing("the bytes of the asset are being fetched to this host");
               return request.getEnsureLocal()
                   ? local(asset, call)
@@ -104,8 +105,9 @@ public final class AssetReads {
     }
   }
 
-  /** Returns the asset; throws if there is none or it is being deleted. */
-  public static Asset found(RegistryView view, String field, String id) {
+  /** Returns the asset of an id or a channel; throws if there is none or it is being deleted. */
+  public static Asset found(RegistryView view, String field, String reference) {
+    String id = resolved(view, field, reference);
     Asset asset =
         view.asset(id)
             .orElseThrow(
@@ -114,6 +116,16 @@ public final class AssetReads {
       throw ApiErrors.notFound(field + ": asset " + ApiErrors.quoted(id) + " is being deleted");
     }
     return asset;
+  }
+
+  /** Returns an id as it is, and for a channel the id of its target. */
+  public static String resolved(RegistryView view, String field, String reference) {
+    String id = ChannelRows.isName(reference) ? view.channels().resolve(reference) : reference;
+    if (ChannelRows.isName(id)) {
+      throw ApiErrors.notFound(
+          field + ": there is no channel " + ApiErrors.quoted(id) + ", or it has no target yet");
+    }
+    return id;
   }
 
   private String fetched(Asset asset, Deadline deadline) {

@@ -9,6 +9,7 @@ import dev.assetmanagerd.api.v1.QueryAssetsRequest;
 import dev.assetmanagerd.api.v1.RegisterAssetRequest;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
+import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.PageToken;
 import dev.assetmanagerd.call.Pages;
@@ -94,6 +95,13 @@ public final class AssetRequests {
     Fields.seconds("build_options.build_timeout_seconds", build.getBuildTimeoutSeconds());
     Fields.labels("build_options.build_labels", build.getBuildLabelsMap());
     Fields.optionalId("build_options.suggested_asset_id", build.getSuggestedAssetId());
+    if (!request.getChannel().isEmpty()) {
+      Fields.channel("channel", request.getChannel());
+      if (build.getEnableAutoBuild() || !request.getPageToken().isEmpty()) {
+        throw ApiErrors.invalid(
+            "channel", "excludes page_token and build_options.enable_auto_build");
+      }
+    }
     return query(
         request.getTypeValue(),
         request.getStatusValue(),

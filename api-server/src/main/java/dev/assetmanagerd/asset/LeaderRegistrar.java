@@ -1,5 +1,6 @@
 package dev.assetmanagerd.asset;
 
+import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.build.ArtifactRegistrar;
@@ -23,7 +24,11 @@ public final class LeaderRegistrar implements ArtifactRegistrar {
    * @param copies the cache of this node, which keeps the bytes that are read
    */
   public LeaderRegistrar(
-      RegistryAccess registry, BlobReader blobs, LocalCopies copies, AssetSettings settings) {
+      RegistryAccess registry,
+      BlobReader blobs,
+      LocalCopies copies,
+      SignatureCheck signatures,
+      AssetSettings settings) {
     this.settings = settings;
     this.registration =
         new Registration(
@@ -31,6 +36,7 @@ public final class LeaderRegistrar implements ArtifactRegistrar {
             blobs,
             copies,
             new StoredContent(copies.cache(), settings.fetchTimeout()),
+            signatures,
             settings);
   }
 
@@ -47,6 +53,7 @@ public final class LeaderRegistrar implements ArtifactRegistrar {
             .setStatus(AssetStatus.ASSET_STATUS_AVAILABLE)
             .setChecksum(Fields.optionalChecksum("checksum", wanted.getChecksum()))
             .build();
-    return registration.register(CallScope.ofThisNode(), asset, OptionalLong.of(term));
+    return registration.register(
+        CallScope.ofThisNode(), asset, ByteString.EMPTY, OptionalLong.of(term));
   }
 }

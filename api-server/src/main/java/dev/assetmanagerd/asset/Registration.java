@@ -1,5 +1,6 @@
 package dev.assetmanagerd.asset;
 
+import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.RegisterAssetRequest;
 import dev.assetmanagerd.api.v1.RegisterAssetResponse;
@@ -35,6 +36,7 @@ public final class Registration {
   private final RegistryAccess registry;
   private final Map<StorageBackend, BlobReader> readers;
   private final StoredContent content;
+  private final SignatureCheck signatures;
   private final AssetSettings settings;
 
   /**
@@ -47,7 +49,9 @@ public final class Registration {
       BlobReader blobs,
       LocalCopies copies,
       StoredContent content,
+      SignatureCheck signatures,
       AssetSettings settings) {
+    this.signatures = signatures;
     this.registry = registry;
     this.readers = copies.readers(settings.backend(), blobs);
     this.content = content;
@@ -56,7 +60,12 @@ public final class Registration {
 
   /** Blocks until the asset is there. */
   public RegisterAssetResponse register(RegisterAssetRequest request) throws IOException {
-    Asset asset = register(CallScope.current(), AssetRequests.register(request, settings));
+    Asset asset =
+        register(
+            CallScope.current(),
+            AssetRequests.register(request, settings),
+            request.getSignature(),
+            OptionalLong.empty());
     return RegisterAssetResponse.newBuilder().setAsset(asset).build();
   }
 
@@ -64,25 +73,24 @@ public final class Registration {
    * Blocks until the asset is registered.
    *
    * @param wanted valid; size 0 and an empty checksum are replaced by those of the stored bytes
-   */
-  Asset register(CallScope scope, Asset wanted) throws IOException {
-    return register(scope, wanted, OptionalLong.empty());
-  }
-
-  /**
+   * @param signature empty for none
    * @param onlyInTerm if set, the asset is registered only while this term lasts
    */
-  Asset register(CallScope scope, Asset wanted, OptionalLong onlyInTerm) throws IOException {
+  Asset register(CallScope scope, Asset wanted, ByteString signature, OptionalLong onlyInTerm)
+      throws IOException {
     BlobReader store = reader(wanted.getBackend());
     Optional<Outcome> before = registry.replayed(scope, registry.deadline());
     if (before.isPresent()) {
       return before.get().getAssetRegistered().getAsset();
     }
+    signatures.announced(wanted, signature);
     Asset stored = checkedAgainstStorage(scope, store, wanted);
     Deadline deadline = registry.deadlineAfterTransfer();
     Asset asset = BuildLabels.addTo(stored, registry, deadline);
+    signatures.complete(asset, signature);
     Command.Builder command =
-        Command.newBuilder().setRegisterAsset(RegisterAsset.newBuilder().setAsset(asset));
+        Command.newBuilder()
+            .setRegisterAsset(RegisterAsset.newBuilder().setAsset(asset).setSignature(signature));
     onlyInTerm.ifPresent(command::setOnlyInTerm);
     AssetRegistered registered =
         registry.proposeAndWait(scope, scope.keyed(command), deadline).getAssetRegistered();

@@ -155,7 +155,8 @@ public final class ApiErrors {
           RULE_BUILD_NOT_FOUND,
           RULE_UPLOAD_NOT_FOUND,
           RULE_BACKUP_NOT_FOUND,
-          RULE_QUOTA_NOT_FOUND ->
+          RULE_QUOTA_NOT_FOUND,
+          RULE_CHANNEL_NOT_FOUND ->
           notFound(message);
       case RULE_ASSET_EXISTS, RULE_SESSION_EXISTS -> alreadyExists(message);
       case RULE_ASSET_NOT_AVAILABLE,
@@ -163,14 +164,18 @@ public final class ApiErrors {
           RULE_RESERVATION_EXPIRED,
           RULE_UPLOAD_OFFSET,
           RULE_UPLOAD_FULL,
-          RULE_FORMAT_LEVEL ->
+          RULE_FORMAT_LEVEL,
+          RULE_WRONG_TARGET,
+          RULE_TOO_MANY_SIGNATURES ->
           failedPrecondition(message);
       case RULE_SESSION_FULL,
           RULE_TOO_MANY_UPLOADS,
           RULE_TOO_MANY_BACKUPS,
           RULE_TOO_MANY_QUOTAS,
+          RULE_TOO_MANY_CHANNELS,
           RULE_QUOTA_EXCEEDED ->
           resourceExhausted(message);
+      case RULE_CHANGED -> status(Code.ABORTED, message);
       case RULE_KEY_REUSED -> invalid("header Idempotency-Key", rejection.getMessage());
       case RULE_TERM_ENDED -> withOutcome(Code.UNAVAILABLE, message, "unchanged");
       case RULE_UNSPECIFIED, UNRECOGNIZED ->

@@ -4,6 +4,7 @@ import com.google.protobuf.ProtocolMessageEnum;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.registry.ChannelRows;
 import java.util.Locale;
 import java.util.Map;
 import java.util.regex.Pattern;
@@ -17,6 +18,7 @@ import org.jspecify.annotations.Nullable;
  * <table>
  * <caption>Limits</caption>
  * <tr><td>ids</td><td>1 to 128 of {@code A-Z a-z 0-9 . _ -}, first a letter or digit, no ".."</td></tr>
+ *   <tr><td>channels</td><td>two or more ids with slashes between them; at most 128 characters</td></tr>
  * <tr><td>names, callers</td><td>at most 256 characters</td></tr>
  * <tr><td>locations, paths, image names</td><td>at most 1024 characters</td></tr>
  * <tr><td>labels</td><td>at most 64; keys 1 to 128 and values at most 1024 characters</td></tr>
@@ -35,6 +37,7 @@ public final class Fields {
   public static final long MAX_SECONDS = 10L * 366 * 24 * 60 * 60;
 
   private static final Pattern ID = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,127}");
+  private static final Pattern CHANNEL = Pattern.compile(ID.pattern() + "(/" + ID.pattern() + ")+");
   private static final Pattern CHECKSUM = Pattern.compile("[0-9a-fA-F]{64}");
   private static final Pattern PARENT_SEGMENT = Pattern.compile("(^|[/\\\\])\\.\\.($|[/\\\\])");
   private static final String CHECKSUM_PREFIX = "sha256:";
@@ -57,6 +60,26 @@ public final class Fields {
       throw ApiErrors.invalid(field, value, "must not contain \"..\"");
     }
     return value;
+  }
+
+  /** The name of a channel. */
+  public static String channel(String field, String value) {
+    if (value.length() > MAX_ID_CHARS
+        || !CHANNEL.matcher(value).matches()
+        || value.contains("..")) {
+      throw ApiErrors.invalid(
+          field,
+          value,
+          "must be two or more ids with slashes between them to name a channel, such as \"ubuntu/stable\", and at most "
+              + MAX_ID_CHARS
+              + " characters");
+    }
+    return value;
+  }
+
+  /** The id of an asset, or the name of a channel. */
+  public static String idOrChannel(String field, String value) {
+    return ChannelRows.isName(value) ? channel(field, value) : id(field, value);
   }
 
   /** Returns null for an empty text. */

@@ -96,7 +96,7 @@ public record PrepareHeaders(
       if (equals < 0) {
         throw ApiErrors.invalid(TARGET_NAMES_NAME, value, "must be \"asset1=name1, asset2=name2\"");
       }
-      String id = Fields.id(TARGET_NAMES_NAME, entry.substring(0, equals).trim());
+      String id = Fields.idOrChannel(TARGET_NAMES_NAME, entry.substring(0, equals).trim());
       String name = entry.substring(equals + 1).trim();
       try {
         Placement.checkFileName(name);
@@ -108,6 +108,13 @@ public record PrepareHeaders(
       }
     }
     return names;
+  }
+
+  /** Returns these headers with the ids of assets in the place of channels. */
+  public PrepareHeaders resolved(Map<String, String> channelAssets) {
+    Map<String, String> names = new LinkedHashMap<>();
+    targetNames.forEach((id, name) -> names.put(channelAssets.getOrDefault(id, id), name));
+    return new PrepareHeaders(owner, names, ahead);
   }
 
   /** The part of an idempotency key's fingerprint for these headers; empty without any of them. */

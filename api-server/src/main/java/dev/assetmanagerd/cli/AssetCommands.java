@@ -1,6 +1,6 @@
 package dev.assetmanagerd.cli;
 
-import com.google.common.base.Joiner;
+import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.AcquireAssetRequest;
 import dev.assetmanagerd.api.v1.AcquireAssetResponse;
 import dev.assetmanagerd.api.v1.Asset;
@@ -21,7 +21,6 @@ import io.grpc.Channel;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.TreeMap;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -47,7 +46,16 @@ import picocli.CommandLine.Parameters;
       AssetCommands.AcquireCommand.class,
       LeaseCommands.ReleaseCommand.class,
       PrepareCommand.class,
-      AssetCommands.DeleteCommand.class
+      PrefetchCommands.PrefetchCommand.class,
+      PrefetchCommands.WhereCommand.class,
+      LabelCommands.LabelCommand.class,
+      LabelCommands.MoveCommand.class,
+      SignatureCommands.AddCommand.class,
+      SignatureCommands.VerifyCommand.class,
+      AssetCommands.DeleteCommand.class,
+      UndeleteCommands.ListCommand.class,
+      UndeleteCommands.UndeleteCommand.class,
+      UndeleteCommands.PurgeCommand.class
     })
 final class AssetCommands {
   static Table table(List<Asset> assets) {
@@ -66,7 +74,7 @@ final class AssetCommands {
           asset.getChecksum(),
           Integer.toString(asset.getReferenceCount()),
           Table.time(asset.getCreatedAt()),
-          Joiner.on(',').withKeyValueSeparator('=').join(new TreeMap<>(asset.getLabelsMap())));
+          Table.labels(asset.getLabelsMap()));
     }
     return table;
   }
@@ -110,6 +118,13 @@ final class AssetCommands {
         paramLabel = "IMAGE",
         description = "The image that the asset was made from.")
     String sourceImage = "";
+
+    @Option(
+        names = "--signature",
+        paramLabel = "FILE",
+        converter = SignatureCommands.Signatures.class,
+        description = "A Sigstore bundle, or an Ed25519 signature of the SHA-256.")
+    ByteString signature = ByteString.EMPTY;
   }
 
   @Command(
@@ -175,6 +190,7 @@ final class AssetCommands {
               .setBuildId(asset.buildId)
               .setSourceImage(asset.sourceImage)
               .setId(asset.id)
+              .setSignature(asset.signature)
               .build();
       RegisterAssetResponse response =
           change(client, channel -> assets(channel).registerAsset(request));
@@ -225,7 +241,7 @@ final class AssetCommands {
 
   @Command(name = "get", description = "Shows one asset.")
   static final class GetCommand extends RemoteCommand {
-    @Parameters(paramLabel = "ID", description = "Id of the asset.")
+    @Parameters(paramLabel = "ID|CHANNEL", description = "The asset.")
     private String id = "";
 
     @Option(
@@ -252,7 +268,7 @@ final class AssetCommands {
       description =
           "Takes a lease and prints its id. An asset is not deleted while it has a lease.")
   static final class AcquireCommand extends ChangeCommand {
-    @Parameters(paramLabel = "ID", description = "Id of the asset.")
+    @Parameters(paramLabel = "ID|CHANNEL", description = "The asset.")
     private String id = "";
 
     @Mixin private LeaseCommands.Terms terms = new LeaseCommands.Terms();
@@ -274,7 +290,8 @@ final class AssetCommands {
   @Command(
       name = "delete",
       description = {
-        "Deletes an asset. If it is leased, it is kept and the exit code is 5, unless --force is given."
+        "Deletes an asset. It can be undeleted for the time that the node configures.",
+        "If it is leased and --force is not given, or if a channel points to it, it is kept and the exit code is 5."
       })
   static final class DeleteCommand extends ChangeCommand {
     @Parameters(paramLabel = "ID", description = "Id of the asset.")
@@ -283,10 +300,13 @@ final class AssetCommands {
     @Option(names = "--force", description = "Ends the leases of the asset and deletes it.")
     private boolean force;
 
+    @Option(names = "--now", description = "Deletes it for good, so that it cannot be undeleted.")
+    private boolean now;
+
     @Override
     int run(NodeClient client) {
       DeleteAssetRequest request =
-          DeleteAssetRequest.newBuilder().setId(id).setForce(force).build();
+          DeleteAssetRequest.newBuilder().setId(id).setForce(force).setNow(now).build();
       DeleteAssetResponse response =
           change(client, channel -> assets(channel).deleteAsset(request));
       if (structured() || response.getDeleted()) {

@@ -11,15 +11,26 @@ import picocli.CommandLine.UnmatchedArgumentException;
 public final class CliCommands {
   private static final ImmutableMap<String, Class<?>> NOUNS =
       ImmutableMap.of(
-          "asset", AssetCommands.class,
-          "lease", LeaseCommands.class,
-          "session", SessionCommands.class,
-          "build", BuildCommands.class,
-          "gc", GarbageCommand.class,
-          "quota", QuotaCommands.class,
-          "cluster", ClusterCommands.class,
-          "audit", AuditCommands.class,
-          "import", ImportCommand.class);
+          "asset",
+          AssetCommands.class,
+          "channel",
+          ChannelCommands.class,
+          "lease",
+          LeaseCommands.class,
+          "session",
+          SessionCommands.class,
+          "build",
+          BuildCommands.class,
+          "gc",
+          GarbageCommand.class,
+          "quota",
+          QuotaCommands.class,
+          "cluster",
+          ClusterCommands.class,
+          "audit",
+          AuditCommands.class,
+          "import",
+          ImportCommand.class);
 
   private CliCommands() {}
 

@@ -31,7 +31,7 @@ import picocli.CommandLine.Parameters;
 final class DownloadCommand extends RemoteCommand {
   private static final String STANDARD_OUTPUT = "-";
 
-  @Parameters(paramLabel = "ID", description = "Id of the asset.")
+  @Parameters(paramLabel = "ID|CHANNEL", description = "The asset.")
   private String id = "";
 
   @Option(
@@ -39,7 +39,7 @@ final class DownloadCommand extends RemoteCommand {
       paramLabel = "FILE|-",
       description = {
         "The file, which is replaced. Incomplete bytes are kept in FILE.part. -: standard output.",
-        "Default: a file in this directory, named like the asset's id."
+        "Default: a file in this directory, named like the id or the channel."
       })
   private String to = "";
 
@@ -120,7 +120,7 @@ final class DownloadCommand extends RemoteCommand {
     if (to.equals(STANDARD_OUTPUT)) {
       return new DownloadSink.StandardOutput(System.out);
     }
-    Path target = Path.of(to.isEmpty() ? id : to).toAbsolutePath();
+    Path target = Path.of(to.isEmpty() ? id.replace('/', '-') : to).toAbsolutePath();
     if (Files.isDirectory(target)) {
       throw usage("--to: " + target + " is a directory");
     }
@@ -171,7 +171,7 @@ final class DownloadCommand extends RemoteCommand {
     private Asset receive(Channel channel) {
       DownloadAssetRequest request =
           DownloadAssetRequest.newBuilder()
-              .setId(id)
+              .setId(asset == null ? id : asset.getId()) // a channel may have moved since
               .setOffset(offset + sink.receivedBytes())
               .setLength(length == 0 ? 0 : length - sink.receivedBytes())
               .build();

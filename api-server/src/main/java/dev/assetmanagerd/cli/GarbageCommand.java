@@ -42,6 +42,11 @@ final class GarbageCommand extends ChangeCommand {
       description = "Changes nothing, and only prints what would be deleted.")
   private boolean dryRun;
 
+  @Option(
+      names = "--now",
+      description = "Deletes the assets for good, so that they cannot be undeleted.")
+  private boolean now;
+
   @Override
   int run(NodeClient client) {
     GarbageCollectRequest request =
@@ -49,6 +54,7 @@ final class GarbageCommand extends ChangeCommand {
             .setDeleteUnreferenced(deleteUnreferenced)
             .setMaxAgeSeconds(maxAge == null ? 0 : seconds("--max-age", maxAge))
             .setDryRun(dryRun)
+            .setNow(now)
             .build();
     Function<Channel, GarbageCollectResponse> call =
         channel ->
@@ -82,7 +88,7 @@ final class GarbageCommand extends ChangeCommand {
       name = "explain",
       description = "Tells whether a garbage collection would delete an asset now, and why.")
   static final class ExplainCommand extends RemoteCommand {
-    @Parameters(paramLabel = "ID", description = "Id of the asset.")
+    @Parameters(paramLabel = "ID|CHANNEL", description = "The asset.")
     private String id = "";
 
     @Option(
@@ -105,10 +111,17 @@ final class GarbageCommand extends ChangeCommand {
               channel ->
                   GarbageServiceGrpc.newBlockingStub(withAge(channel, maxAge))
                       .explainAsset(request));
-      StringBuilder text =
-          new StringBuilder(id + (response.getCollectable() ? " is garbage" : " is not garbage"));
+      StringBuilder text = new StringBuilder(response.getAsset().getId() + verdict(response));
       response.getReasonsList().forEach(reason -> text.append("\n- ").append(reason.getMessage()));
       return print(response, text.toString());
+    }
+
+    private static String verdict(ExplainAssetResponse response) {
+      if (response.getReasonsList().stream()
+          .anyMatch(reason -> reason.getKind() == ExplainAssetResponse.Kind.KIND_DELETED)) {
+        return " is deleted";
+      }
+      return response.getCollectable() ? " is garbage" : " is not garbage";
     }
   }
 

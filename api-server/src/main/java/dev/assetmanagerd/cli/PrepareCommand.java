@@ -30,7 +30,7 @@ final class PrepareCommand extends ChangeCommand {
   private static final Metadata.Key<String> LEASES =
       Metadata.Key.of("assetmanager-leases", Metadata.ASCII_STRING_MARSHALLER);
 
-  @Parameters(arity = "1..*", paramLabel = "ID", description = "Ids of the assets.")
+  @Parameters(arity = "1..*", paramLabel = "ID|CHANNEL", description = "The assets.")
   private List<String> ids = new ArrayList<>();
 
   @Option(
@@ -91,17 +91,20 @@ final class PrepareCommand extends ChangeCommand {
                             headers, new AtomicReference<>()))
                     .prepareAssets(request));
     Map<String, String> leases = leases(headers.get());
+    List<String> placed =
+        ids.stream().map(id -> response.getChannelAssetsOrDefault(id, id)).toList();
     if (leases.isEmpty()) {
       Table table = new Table("ID", "PATH").ids("ID");
-      ids.forEach(id -> table.add(id, response.getAssetPathsOrDefault(id, "-")));
+      placed.forEach(id -> table.add(id, response.getAssetPathsOrDefault(id, "-")));
       return print(response, table);
     }
     Table table = new Table("ID", "PATH", "LEASE").ids("ID");
-    ids.forEach(
+    placed.forEach(
         id -> table.add(id, response.getAssetPathsOrDefault(id, "-"), leases.getOrDefault(id, "")));
     return print(
         Struct.newBuilder()
             .putFields("assetPaths", value(response.getAssetPathsMap()))
+            .putFields("channelAssets", value(response.getChannelAssetsMap()))
             .putFields("leases", value(leases))
             .build(),
         table);

@@ -31,8 +31,17 @@ import picocli.CommandLine.Option;
 final class QuotaCommands {
   private static Table table(List<Quota> quotas) {
     Table table =
-        new Table("FOR", "MAX SIZE", "USED", "RESERVED", "MAX ASSETS", "ASSETS", "RESERVED ASSETS")
-            .wideOnly("RESERVED", "RESERVED ASSETS")
+        new Table(
+                "FOR",
+                "MAX SIZE",
+                "USED",
+                "RESERVED",
+                "MAX ASSETS",
+                "ASSETS",
+                "RESERVED ASSETS",
+                "DELETED",
+                "DELETED ASSETS")
+            .wideOnly("RESERVED", "RESERVED ASSETS", "DELETED ASSETS")
             .cut("FOR");
     for (Quota quota : quotas) {
       table.add(
@@ -42,7 +51,9 @@ final class QuotaCommands {
           Table.size(quota.getReservedBytes()),
           quota.getMaxAssets() == 0 ? "" : Long.toString(quota.getMaxAssets()),
           Long.toString(quota.getUsedAssets()),
-          Long.toString(quota.getReservedAssets()));
+          Long.toString(quota.getReservedAssets()),
+          Table.size(quota.getDeletedBytes()),
+          Long.toString(quota.getDeletedAssets()));
     }
     return table;
   }

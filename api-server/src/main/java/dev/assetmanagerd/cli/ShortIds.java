@@ -16,7 +16,8 @@ import picocli.CommandLine.Model.OptionSpec;
 final class ShortIds {
   static final String GAP = "~";
 
-  private static final Set<String> LABELS = Set.of("ID", "ASSET-ID", "LEASE-ID", "SESSION-ID");
+  private static final Set<String> LABELS =
+      Set.of("ID", "ID|CHANNEL", "ASSET-ID", "LEASE-ID", "SESSION-ID");
 
   private ShortIds() {}
 

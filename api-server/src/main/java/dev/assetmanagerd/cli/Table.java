@@ -1,5 +1,6 @@
 package dev.assetmanagerd.cli;
 
+import com.google.common.base.Joiner;
 import com.google.common.base.Strings;
 import dev.assetmanagerd.text.DurationText;
 import java.io.PrintWriter;
@@ -9,6 +10,8 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 
@@ -166,6 +169,10 @@ final class Table {
     return unit == 0
         ? bytes + " B"
         : String.format(Locale.ROOT, "%.1f %s", value, BINARY_UNITS[unit]);
+  }
+
+  static String labels(Map<String, String> labels) {
+    return Joiner.on(',').withKeyValueSeparator('=').join(new TreeMap<>(labels));
   }
 
   static String time(long unixSeconds) {

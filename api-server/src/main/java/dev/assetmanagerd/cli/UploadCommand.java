@@ -148,6 +148,7 @@ final class UploadCommand extends ChangeCommand {
         .setBuildId(asset.buildId)
         .setSourceImage(asset.sourceImage)
         .setId(asset.id)
+        .setSignature(asset.signature)
         .build();
   }
 

@@ -22,7 +22,7 @@ import picocli.CommandLine.Option;
 @Command(
     name = "watch",
     description = {
-      "Prints changes of assets, leases, builds and members, a line each, until it is interrupted or --timeout has passed.",
+      "Prints changes of assets, leases, builds, channels and members, a line each, until it is interrupted or --timeout has passed.",
       "If a node fails, it continues at the next endpoint without a gap."
     })
 final class WatchCommand extends RemoteCommand {
@@ -172,6 +172,15 @@ final class WatchCommand extends RemoteCommand {
                   change.getMembers().getTerm(),
                   change.getMembers().getVotersList(),
                   change.getMembers().getListenersList());
+      case CHANNEL ->
+          change.getChannel().getCurrent().getAssetId()
+              + (change.getChannel().hasWarming()
+                  ? " next: " + ChannelCommands.next(change.getChannel())
+                  : "");
+      case LABELS ->
+          change.getAsset().getName()
+              + " labels: "
+              + Table.labels(change.getAsset().getLabelsMap());
       case DETAIL_NOT_SET ->
           change.getAsset().getName()
               + " "

@@ -18,6 +18,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -39,20 +40,23 @@ public final class CachedBlobStreams {
   private static final Duration IDLE = Duration.ofSeconds(30);
 
   private final Optional<BlobCache> cache;
+  private final Predicate<Sha256> expected;
   private final Duration idle;
   private final AtomicInteger streams = new AtomicInteger();
 
   /**
    * @param cache of this node; empty if it has none, or does not share it
+   * @param expected whether this node is about to fetch a blob
    */
-  public CachedBlobStreams(Optional<BlobCache> cache) {
-    this(cache, IDLE);
+  public CachedBlobStreams(Optional<BlobCache> cache, Predicate<Sha256> expected) {
+    this(cache, expected, IDLE);
   }
 
   /**
    * @param idle a stream ends if its reader reads nothing for this long
    */
-  CachedBlobStreams(Optional<BlobCache> cache, Duration idle) {
+  CachedBlobStreams(Optional<BlobCache> cache, Predicate<Sha256> expected, Duration idle) {
+    this.expected = expected;
     this.cache = cache;
     this.idle = idle;
   }
@@ -81,17 +85,33 @@ public final class CachedBlobStreams {
     Status status = Status.NOT_FOUND.withDescription("not in the cache of this node");
     try {
       Sha256 digest = new Sha256(request.getChecksum());
-      blob = cache.isPresent() ? cache.get().openCached(digest, request.getOffset()) : blob;
+      // Asked first, so that a fetch that ends just now is found in the cache.
+      if (request.getArriving() && isArriving(digest)) {
+        status = Status.OK;
+        blob = cache.orElseThrow().openArriving(digest, request.getOffset(), request.getLength());
+      }
+      if (blob.isEmpty() && cache.isPresent()) {
+        blob = cache.get().openCached(digest, request.getOffset());
+      }
     } catch (IOException e) {
       log.warn("cannot read {} from the cache: {}", request.getChecksum(), e.toString());
       status = Status.UNAVAILABLE.withDescription("the cache of this node failed");
     }
     if (blob.isEmpty()) {
       streams.decrementAndGet();
-      response.onError(status.asRuntimeException());
+      if (status.isOk()) {
+        response.onCompleted();
+      } else {
+        response.onError(status.asRuntimeException());
+      }
       return;
     }
     new Stream(blob.get(), request.getLength(), response).begin();
+  }
+
+  private boolean isArriving(Sha256 digest) {
+    return cache.isPresent()
+        && (expected.test(digest) || cache.get().arrivedBytes(digest).isPresent());
   }
 
   private static Optional<Status> refusal(ReadCachedBlobRequest request) {

@@ -89,7 +89,7 @@ public final class NodeLinks implements PeerLink, AutoCloseable {
   }
 
   /** The other members, by id. */
-  List<String> otherIds() {
+  public List<String> otherIds() {
     return channels.keySet().stream().sorted().toList();
   }
 
@@ -254,7 +254,7 @@ public final class NodeLinks implements PeerLink, AutoCloseable {
   }
 
   /** Makes a unary call to another member. */
-  <Q, S> CompletableFuture<S> call(
+  public <Q, S> CompletableFuture<S> call(
       String nodeId, MethodDescriptor<Q, S> method, Q request, Deadline deadline) {
     PeerChannel peer = channels.get(nodeId);
     if (peer == null) {

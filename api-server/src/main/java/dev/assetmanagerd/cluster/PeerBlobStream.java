@@ -79,6 +79,11 @@ final class PeerBlobStream implements ReadableByteChannel {
     }
   }
 
+  /** Whether the stream has ended without bytes. Ask this before the first read. */
+  boolean isEmpty() {
+    return ended;
+  }
+
   @Override
   public int read(ByteBuffer target) throws IOException {
     while (!current.hasRemaining()) {

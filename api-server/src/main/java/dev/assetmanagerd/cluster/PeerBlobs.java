@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongSupplier;
 
 /**
@@ -27,6 +28,7 @@ public final class PeerBlobs {
   private static final Duration FIRST_ANSWER = Duration.ofSeconds(2);
   private static final Duration STREAM_TIMEOUT = Duration.ofSeconds(60);
   private static final Duration PAUSE = Duration.ofSeconds(30);
+  private static final Duration ARRIVAL_PAUSE = Duration.ofMillis(100);
   private static final long MAX_LENGTH = 64L << 20;
 
   private final NodeLinks links;
@@ -48,11 +50,19 @@ public final class PeerBlobs {
   public List<BlobSource> of(Sha256 digest) {
     return links.otherIds().stream()
         .filter(id -> nanoClock.getAsLong() - pausedUntil.getOrDefault(id, Long.MIN_VALUE / 2) >= 0)
-        .map(id -> (BlobSource) new Source(this, id, digest))
+        .map(id -> (BlobSource) new Source(this, id, digest, false))
         .toList();
   }
 
-  private record Source(PeerBlobs peers, String nodeId, Sha256 digest) implements BlobSource {
+  /**
+   * Returns a node that is still fetching a blob. Reading waits until the bytes have arrived there.
+   */
+  public BlobSource arrivingAt(String nodeId, Sha256 digest) {
+    return new Source(this, nodeId, digest, true);
+  }
+
+  private record Source(PeerBlobs peers, String nodeId, Sha256 digest, boolean arriving)
+      implements BlobSource {
     @Override
     public String name() {
       return "peer";
@@ -60,12 +70,18 @@ public final class PeerBlobs {
 
     @Override
     public ReadableByteChannel open(long offset, long length) throws IOException {
-      return peers.open(nodeId, digest, offset, length);
+      PeerBlobStream stream = peers.open(nodeId, digest, offset, length, arriving);
+      // The cache interrupts this if no bytes come for too long.
+      while (arriving && length > 0 && stream.isEmpty()) {
+        LockSupport.parkNanos(ARRIVAL_PAUSE.toNanos());
+        stream = peers.open(nodeId, digest, offset, length, true);
+      }
+      return stream;
     }
   }
 
-  private ReadableByteChannel open(String nodeId, Sha256 digest, long offset, long length)
-      throws IOException {
+  private PeerBlobStream open(
+      String nodeId, Sha256 digest, long offset, long length, boolean arriving) throws IOException {
     ClientCall<ReadCachedBlobRequest, ReadCachedBlobChunk> call;
     try {
       call =
@@ -83,6 +99,7 @@ public final class PeerBlobs {
           ReadCachedBlobRequest.newBuilder()
               .setChecksum(digest.hex())
               .setOffset(offset)
+              .setArriving(arriving)
               .setLength(Math.min(length, MAX_LENGTH))
               .build(),
           FIRST_ANSWER);

@@ -5,6 +5,7 @@ import dev.assetmanagerd.asset.AssetSettings;
 import dev.assetmanagerd.build.BuildSettings;
 import dev.assetmanagerd.garbage.GarbageOptions;
 import dev.assetmanagerd.lease.LeaseLimits;
+import dev.assetmanagerd.prefetch.PrefetchOptions;
 import dev.assetmanagerd.prepare.PrepareOptions;
 import dev.assetmanagerd.registry.AuditPolicy;
 import dev.assetmanagerd.storage.cache.BlobCacheOptions;
@@ -32,6 +33,7 @@ import java.util.Optional;
  * @param prepare how files are placed in VM directories
  * @param leases how long leases and sessions live
  * @param garbage garbage collection
+ * @param rollouts prefetching and signatures
  * @param backups where and when the leader makes backups
  * @param audit how long the audit trail is kept
  * @param security how connections are secured
@@ -50,6 +52,7 @@ public record NodeConfig(
     PrepareOptions prepare,
     LeaseLimits leases,
     GarbageOptions garbage,
+    Rollouts rollouts,
     Backups backups,
     AuditPolicy audit,
     Security security,
@@ -208,6 +211,14 @@ public record NodeConfig(
   public record Scrub(long bytesPerSecond, Duration interval) {}
 
   /**
+   * Rolling out images.
+   *
+   * @param prefetch how this host prefetches
+   * @param signaturePolicy file of the policy; empty: no asset needs a signature
+   */
+  public record Rollouts(PrefetchOptions prefetch, Optional<Path> signaturePolicy) {}
+
+  /**
    * Backups.
    *
    * @param location where backups are stored; empty: no backups
@@ -293,6 +304,7 @@ public record NodeConfig(
         prepare,
         leases,
         garbage,
+        rollouts,
         backups,
         audit,
         security,

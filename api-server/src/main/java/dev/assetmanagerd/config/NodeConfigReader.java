@@ -5,6 +5,7 @@ import dev.assetmanagerd.asset.AssetSettings;
 import dev.assetmanagerd.build.BuildSettings;
 import dev.assetmanagerd.garbage.GarbageOptions;
 import dev.assetmanagerd.lease.LeaseLimits;
+import dev.assetmanagerd.prefetch.PrefetchOptions;
 import dev.assetmanagerd.process.ProgramVersion;
 import dev.assetmanagerd.registry.AuditPolicy;
 import dev.assetmanagerd.storage.cache.BlobCacheOptions;
@@ -83,7 +84,9 @@ final class NodeConfigReader {
             values.get(Options.GC_RATE_LIMIT),
             values.get(Options.GC_SWEEP_INTERVAL),
             values.get(Options.GC_ORPHAN_AGE),
-            values.get(Options.GC_UPLOAD_GRACE)),
+            values.get(Options.GC_UPLOAD_GRACE),
+            values.get(Options.UNDELETE_WINDOW)),
+        rollouts(),
         new NodeConfig.Backups(
             values.find(BackupOptions.BACKUP_LOCATION),
             values.get(BackupOptions.BACKUP_INTERVAL),
@@ -95,6 +98,19 @@ final class NodeConfigReader {
         builderd(),
         tracing(),
         metrics());
+  }
+
+  private NodeConfig.Rollouts rollouts() {
+    return new NodeConfig.Rollouts(
+        new PrefetchOptions(
+            values.find(RolloutOptions.NODE_LABELS).orElse(Map.of()),
+            values.get(RolloutOptions.PREFETCH_RATE),
+            (long)
+                (values.get(RolloutOptions.PREFETCH_CACHE_SHARE)
+                    * values.get(StorageOptions.MAX_CACHE_SIZE)),
+            values.get(StorageOptions.DOWNLOAD_TIMEOUT),
+            values.get(StorageOptions.CACHE_PEERS)),
+        values.find(RolloutOptions.SIGNATURE_POLICY_FILE));
   }
 
   private NodeConfig.Cluster cluster() {

@@ -180,6 +180,12 @@ final class Options {
           "10m",
           "How long an upload may take to register a blob that it has stored. After that, the blob"
               + " counts as an orphan, for example because the node has died.");
+  static final Option<Duration> UNDELETE_WINDOW =
+      Option.of(
+          "UNDELETE_WINDOW",
+          Durations.ZERO_OR_MORE,
+          "24h",
+          "How long a deleted or collected asset can be undeleted. Its blob stays that long. `0s`: blobs are deleted at once. Set the same on all nodes.");
 
   static final Option<TlsMode> TLS_MODE =
       Option.of(
@@ -383,7 +389,9 @@ final class Options {
                   GC_RATE_LIMIT,
                   GC_SWEEP_INTERVAL,
                   GC_ORPHAN_AGE,
-                  GC_UPLOAD_GRACE)),
+                  GC_UPLOAD_GRACE,
+                  UNDELETE_WINDOW)),
+          new OptionGroup("Rolling out images", RolloutOptions.ALL),
           new OptionGroup("Backups", BackupOptions.ALL),
           new OptionGroup("Audit trail", AuditOptions.ALL),
           new OptionGroup(

@@ -3,16 +3,19 @@ package dev.assetmanagerd.garbage;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.asset.AssetReads;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.garbage.v1.DeletedAsset;
 import dev.assetmanagerd.garbage.v1.ExplainAssetRequest;
 import dev.assetmanagerd.garbage.v1.ExplainAssetResponse;
 import dev.assetmanagerd.garbage.v1.ExplainAssetResponse.Kind;
 import dev.assetmanagerd.garbage.v1.ExplainAssetResponse.Reason;
 import dev.assetmanagerd.lease.v1.Lease;
 import dev.assetmanagerd.registry.BlobRef;
+import dev.assetmanagerd.registry.ChannelRows;
 import dev.assetmanagerd.registry.Idle;
 import dev.assetmanagerd.registry.LeaseQuery;
 import dev.assetmanagerd.registry.RegistryView;
@@ -44,21 +47,29 @@ final class Explanation {
   }
 
   CompletableFuture<ExplainAssetResponse> explain(CallScope scope, ExplainAssetRequest request) {
-    String id = Fields.id("asset_id", request.getAssetId());
+    String id = Fields.idOrChannel("asset_id", request.getAssetId());
     long seconds = Fields.seconds("max_age_seconds", request.getMaxAgeSeconds());
     long idleSeconds = seconds == 0 && !scope.anyAge() ? options.maxAge().toSeconds() : seconds;
-    return registry.read(scope, registry.deadline(), view -> explain(view, id, idleSeconds));
+    return registry.read(
+        scope,
+        registry.deadline(),
+        view -> explain(view, AssetReads.resolved(view, "asset_id", id), idleSeconds));
   }
 
   private ExplainAssetResponse explain(RegistryView view, String id, long idleSeconds) {
-    Asset asset =
-        view.asset(id)
-            .orElseThrow(
-                () -> ApiErrors.notFound("asset_id: there is no asset " + ApiErrors.quoted(id)));
+    Asset asset = view.asset(id).orElse(null);
+    if (asset == null) {
+      return view.deleted()
+          .find(id, 0)
+          .map(Explanation::deleted)
+          .orElseThrow(
+              () -> ApiErrors.notFound("asset_id: there is no asset " + ApiErrors.quoted(id)));
+    }
     ExplainAssetResponse.Builder response = ExplainAssetResponse.newBuilder().setAsset(asset);
     if (asset.getStatus() == AssetStatus.ASSET_STATUS_DELETING) {
       return response.addReasons(deleting(view, asset)).build();
     }
+    view.channels().holders(id).forEach(holder -> response.addReasons(inChannel(holder)));
     Holding holding = holding(view, id);
     if (holding.count() > 0) {
       response.addReasons(reason(Kind.KIND_LEASED, holding.text()));
@@ -88,6 +99,32 @@ final class Explanation {
       response.addReasons(reason(Kind.KIND_BLOB_SHARED, sharing));
     }
     return response.setCollectable(collectable).build();
+  }
+
+  private static ExplainAssetResponse deleted(DeletedAsset deleted) {
+    String how =
+        deleted.getCollected() ? "collected as garbage" : "deleted by " + deleted.getDeletedBy();
+    return ExplainAssetResponse.newBuilder()
+        .setAsset(deleted.getAsset())
+        .addReasons(
+            reason(
+                Kind.KIND_DELETED,
+                "it was %s at %s; it can be undeleted for another %s, and its blob stays until then"
+                    .formatted(
+                        how,
+                        Instant.ofEpochSecond(deleted.getDeletedAt()),
+                        Spans.text(deleted.getExpiresInSeconds()))))
+        .build();
+  }
+
+  private static Reason inChannel(ChannelRows.Holder holder) {
+    String how =
+        switch (holder.role()) {
+          case TARGET -> " points to it";
+          case NEXT -> " moves to it when the hosts are warm";
+          case EARLIER -> " keeps it for a rollback";
+        };
+    return reason(Kind.KIND_IN_CHANNEL, "channel " + holder.channel() + how);
   }
 
   private Reason deleting(RegistryView view, Asset asset) {

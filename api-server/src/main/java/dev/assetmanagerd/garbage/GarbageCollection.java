@@ -110,7 +110,7 @@ final class GarbageCollection {
     var unused = expireLeases(term, deadline);
     GarbageCollectResponse response =
         request.getDeleteUnreferenced()
-            ? mark(scope, term, idleSeconds, deadline)
+            ? mark(scope, term, idleSeconds, request.getNow(), deadline)
             : GarbageCollectResponse.getDefaultInstance();
     counters.collected(nanoClock.getAsLong() - start, clock.instant().getEpochSecond());
     return response;
@@ -134,7 +134,9 @@ final class GarbageCollection {
     List<Asset> found = candidates(idleSeconds, null, Integer.MAX_VALUE);
     while (!found.isEmpty() && leader.holds(term)) {
       DeletionMarked marked =
-          mark(term, found, idleSeconds, command -> command, null).outcome().getDeletionMarked();
+          mark(term, found, idleSeconds, false, command -> command, null)
+              .outcome()
+              .getDeletionMarked();
       assets += marked.getMarkedCount();
       bytes += marked.getBytesFreed();
       found = candidates(idleSeconds, last(found), Integer.MAX_VALUE);
@@ -174,7 +176,7 @@ final class GarbageCollection {
    * have become garbage since.
    */
   private GarbageCollectResponse mark(
-      CallScope scope, long term, long idleSeconds, Deadline deadline) {
+      CallScope scope, long term, long idleSeconds, boolean now, Deadline deadline) {
     GarbageCollectResponse.Builder response = GarbageCollectResponse.newBuilder();
     int bytes = 0;
     Asset after = null;
@@ -186,7 +188,8 @@ final class GarbageCollection {
         }
         int position = number;
         Committed committed =
-            mark(term, found, idleSeconds, command -> scope.keyed(command, position), deadline);
+            mark(
+                term, found, idleSeconds, now, command -> scope.keyed(command, position), deadline);
         scope.wrote(committed.index());
         DeletionMarked marked = committed.outcome().getDeletionMarked();
         if (marked.getMarkedCount() == 0 && marked.getRefusedCount() == 0) {
@@ -219,6 +222,7 @@ final class GarbageCollection {
       long term,
       List<Asset> found,
       long idleSeconds,
+      boolean now,
       UnaryOperator<Command.Builder> keyed,
       @Nullable Deadline deadline) {
     if (!found.isEmpty()) {
@@ -230,6 +234,7 @@ final class GarbageCollection {
                 MarkDeleting.newBuilder()
                     .addAllAssetIds(found.stream().map(Asset::getId).toList())
                     .setMinIdleSeconds(idleSeconds)
+                    .setUndeleteMillis(now ? 0 : options.undeleteWindow().toMillis())
                     .setReason(MarkDeleting.Reason.REASON_GARBAGE));
     Committed committed = propose(term, keyed.apply(command), deadline);
     DeletionMarked marked = committed.outcome().getDeletionMarked();

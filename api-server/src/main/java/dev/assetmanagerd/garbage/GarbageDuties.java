@@ -96,7 +96,8 @@ public final class GarbageDuties implements LeadershipListener, AutoCloseable {
             counters);
     this.service =
         GarbageServiceGrpc.bindService(
-            new GarbageService(new Explanation(calls, backend, options, clock), sweep));
+            new GarbageService(
+                new Explanation(calls, backend, options, clock), sweep, new DeletedAssets(calls)));
     Random chance = new Random();
     this.schedules =
         options.enabled()

@@ -15,6 +15,7 @@ import java.time.Duration;
  *     otherwise
  * @param uploadGrace how long a blob is protected while it is stored and registered. This does not
  *     limit the upload: a slower one reserves again
+ * @param undeleteWindow how long a deleted asset can be brought back; zero: not at all
  */
 public record GarbageOptions(
     boolean enabled,
@@ -23,4 +24,5 @@ public record GarbageOptions(
     int rateLimit,
     Duration sweepInterval,
     Duration orphanAge,
-    Duration uploadGrace) {}
+    Duration uploadGrace,
+    Duration undeleteWindow) {}

@@ -1,19 +1,28 @@
 package dev.assetmanagerd.garbage;
 
 import dev.assetmanagerd.call.Answers;
+import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.garbage.v1.ExplainAssetRequest;
 import dev.assetmanagerd.garbage.v1.ExplainAssetResponse;
 import dev.assetmanagerd.garbage.v1.GarbageServiceGrpc;
+import dev.assetmanagerd.garbage.v1.ListDeletedAssetsRequest;
+import dev.assetmanagerd.garbage.v1.ListDeletedAssetsResponse;
+import dev.assetmanagerd.garbage.v1.PurgeDeletedAssetsRequest;
+import dev.assetmanagerd.garbage.v1.PurgeDeletedAssetsResponse;
 import dev.assetmanagerd.garbage.v1.SweepOrphansRequest;
 import dev.assetmanagerd.garbage.v1.SweepOrphansResponse;
+import dev.assetmanagerd.garbage.v1.UndeleteAssetRequest;
+import dev.assetmanagerd.garbage.v1.UndeleteAssetResponse;
 import io.grpc.stub.StreamObserver;
 
 /** The calls about garbage, except the one that collects it. */
 final class GarbageService implements GarbageServiceGrpc.AsyncService {
   private final Explanation explanation;
   private final OrphanSweep sweep;
+  private final DeletedAssets deleted;
 
-  GarbageService(Explanation explanation, OrphanSweep sweep) {
+  GarbageService(Explanation explanation, OrphanSweep sweep, DeletedAssets deleted) {
+    this.deleted = deleted;
     this.explanation = explanation;
     this.sweep = sweep;
   }
@@ -28,5 +37,23 @@ final class GarbageService implements GarbageServiceGrpc.AsyncService {
   public void sweepOrphans(
       SweepOrphansRequest request, StreamObserver<SweepOrphansResponse> response) {
     Answers.answerBlocking(response, () -> sweep.run(request));
+  }
+
+  @Override
+  public void listDeletedAssets(
+      ListDeletedAssetsRequest request, StreamObserver<ListDeletedAssetsResponse> response) {
+    Answers.answer(request, response, deleted::list);
+  }
+
+  @Override
+  public void undeleteAsset(
+      UndeleteAssetRequest request, StreamObserver<UndeleteAssetResponse> response) {
+    Answers.answer(request, response, deleted::undelete);
+  }
+
+  @Override
+  public void purgeDeletedAssets(
+      PurgeDeletedAssetsRequest request, StreamObserver<PurgeDeletedAssetsResponse> response) {
+    Answers.answerBlocking(response, () -> deleted.purge(CallScope.current(), request));
   }
 }

@@ -8,6 +8,7 @@ import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.ForgetBlobs;
 import dev.assetmanagerd.log.v1.PurgeAssets;
+import dev.assetmanagerd.log.v1.PurgeDeleted;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.registry.BlobRef;
@@ -31,9 +32,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Carries out deletions on the leader: deletes condemned blobs, then purges the DELETING records.
- * These rows are the list of remaining work, so the next leader continues where the last one
- * stopped.
+ * Carries out deletions on the leader: purges assets that can no longer be undeleted, deletes
+ * condemned blobs, then purges the DELETING records. These rows are the list of remaining work, so
+ * the next leader continues where the last one stopped.
  *
  * <p>A command condemns a blob when nothing refers to it any more. From then on, the registry
  * refuses new records of it, and gives its location to no upload. So even a late deletion is safe,
@@ -149,13 +150,20 @@ final class Reaper implements AutoCloseable {
   /** Returns whether anything was done. Then there may be more to do. */
   @GuardedBy("this")
   private boolean runBatch(long term) throws BlobStoreUnavailableException {
+    boolean expired = registry.query(view -> view.deleted().anyExpired());
+    if (expired) {
+      var unused =
+          registry.propose(
+              term,
+              Command.newBuilder().setPurgeDeleted(PurgeDeleted.newBuilder().setLimit(BATCH)));
+    }
     int limit = Math.min(MAX_LOOKED_AT, BATCH + Math.max(waiting, failures.size()));
     BlobFailures failuresNow = failures;
     Work work = registry.query(view -> work(view, failuresNow, limit));
     waiting = work.waiting();
     purge(term, work.purgeable());
     int deleted = deleteBlobs(term, work.condemned());
-    return deleted > 0 || !work.purgeable().isEmpty();
+    return expired || deleted > 0 || !work.purgeable().isEmpty();
   }
 
   private static Work work(RegistryView view, BlobFailures failures, int limit) {

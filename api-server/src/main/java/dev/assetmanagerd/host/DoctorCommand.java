@@ -106,6 +106,9 @@ final class DoctorCommand implements Callable<Integer> {
                           notice)));
       all.add(doctor.examine(new Check("disk-sync", () -> HostChecks.syncLatency(config))));
       all.add(doctor.examine(new Check("tls", () -> tls(config, opened))));
+      if (config.rollouts().signaturePolicy().isPresent()) {
+        all.add(doctor.examine(new Check("signatures", () -> SignaturePolicies.check(config))));
+      }
       NodeChecks nodes = new NodeChecks(config, Optional.ofNullable(opened.get()), clock);
       all.addAll(doctor.examine(checks(config, jvmArguments(environment), nodes)));
       return new Findings(all);

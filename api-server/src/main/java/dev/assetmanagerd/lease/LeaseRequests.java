@@ -25,6 +25,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -63,7 +64,7 @@ final class LeaseRequests {
       AcquireAssetRequest request, Optional<String> sessionId, LeaseLimits limits) {
     AcquireAsset.Builder command =
         AcquireAsset.newBuilder()
-            .setAssetId(Fields.id("asset_id", request.getAssetId()))
+            .setAssetId(Fields.idOrChannel("asset_id", request.getAssetId()))
             .setAcquiredBy(holder(request.getAcquiredBy()));
     if (sessionId.isPresent()) {
       LeaseLimits.noTtlInSession("ttl_seconds", request.getTtlSeconds());
@@ -75,7 +76,12 @@ final class LeaseRequests {
   static AcquireLeases acquire(AcquireLeasesRequest request, LeaseLimits limits) {
     AcquireLeases.Builder command =
         AcquireLeases.newBuilder()
-            .addAllAssetIds(ids("asset_ids", request.getAssetIdsList(), LeaseLimits.MAX_ACQUIRED))
+            .addAllAssetIds(
+                ids(
+                    "asset_ids",
+                    request.getAssetIdsList(),
+                    LeaseLimits.MAX_ACQUIRED,
+                    Fields::idOrChannel))
             .setAcquiredBy(holder(request.getAcquiredBy()));
     if (request.getSessionId().isEmpty()) {
       return command
@@ -88,7 +94,7 @@ final class LeaseRequests {
 
   static RenewLeases renew(RenewLeasesRequest request, LeaseLimits limits) {
     return RenewLeases.newBuilder()
-        .addAllLeaseIds(ids("lease_ids", request.getLeaseIdsList(), MAX_LEASES))
+        .addAllLeaseIds(ids("lease_ids", request.getLeaseIdsList(), MAX_LEASES, Fields::id))
         .setTtlSeconds(limits.renewalSeconds("ttl_seconds", request.getTtlSeconds()))
         .build();
   }
@@ -109,7 +115,7 @@ final class LeaseRequests {
   static AttachLeases attach(AttachLeasesRequest request) {
     return AttachLeases.newBuilder()
         .setSessionId(Fields.id("session_id", request.getSessionId()))
-        .addAllLeaseIds(ids("lease_ids", request.getLeaseIdsList(), MAX_LEASES))
+        .addAllLeaseIds(ids("lease_ids", request.getLeaseIdsList(), MAX_LEASES, Fields::id))
         .build();
   }
 
@@ -160,14 +166,15 @@ final class LeaseRequests {
     return needed;
   }
 
-  private static List<String> ids(String field, List<String> ids, int max) {
+  private static List<String> ids(
+      String field, List<String> ids, int max, BiConsumer<String, String> check) {
     if (ids.isEmpty() || ids.size() > max) {
       throw ApiErrors.invalid(
           field, "has " + ids.size() + " entries; 1 to " + max + " are allowed");
     }
     Set<String> seen = new HashSet<>();
     for (String id : ids) {
-      Fields.id(field, id);
+      check.accept(field, id);
       if (!seen.add(id)) {
         throw ApiErrors.invalid(field, id, "is named twice");
       }

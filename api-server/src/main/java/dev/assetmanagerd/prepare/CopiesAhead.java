@@ -30,9 +30,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Decides which images have ready copies. An image gets them when a VM was prepared from it, or
- * when it has the label {@code prepare_ahead=true}. It loses them when it is deleted, when they
- * wait for a day, or when the disk is nearly full. Thread-safe.
+ * Decides which images have ready copies. An image gets them when a VM was prepared from it, when
+ * it is prefetched, or when it has the label {@code prepare_ahead=true}. It loses them when it is
+ * deleted, when they wait for a day, or when the disk is nearly full. Thread-safe.
  */
 public final class CopiesAhead implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(CopiesAhead.class);
@@ -108,6 +108,32 @@ public final class CopiesAhead implements AutoCloseable {
             keep(copies.get(), asset, target, count);
           });
     }
+  }
+
+  /**
+   * Makes the configured number of copies in each root, if VMs get copies of this asset. Blocks
+   * meanwhile.
+   */
+  public void make(Asset asset, LocalBlob file) throws IOException {
+    if (copies.isPresent() && options.mode(asset.getType()) == PlacementMode.COPY) {
+      for (Path root : copies.get().roots()) {
+        copies
+            .get()
+            .keep(
+                options.ahead(),
+                root,
+                new PlacementSource.OfFile(file.path(), asset.getChecksum()));
+      }
+    }
+  }
+
+  /** Number of ready copies of an asset. Blocks for I/O. */
+  public int count(Asset asset) {
+    return (int)
+        copies.stream()
+            .flatMap(ready -> ready.all().stream())
+            .filter(copy -> copy.content().equals(asset.getChecksum()))
+            .count();
   }
 
   private void keep(ReadyCopies ready, Asset asset, Path target, int count) {

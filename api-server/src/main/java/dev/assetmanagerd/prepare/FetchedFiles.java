@@ -1,7 +1,6 @@
 package dev.assetmanagerd.prepare;
 
 import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.asset.AssetFiles;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.storage.cache.LocalBlob;
@@ -48,7 +47,7 @@ final class FetchedFiles implements AutoCloseable {
    * @param executor may run a task on the submitting thread
    */
   static FetchedFiles hold(
-      AssetFiles source,
+      Source source,
       RootfsCompanion companions,
       List<Asset> assets,
       Deadline deadline,
@@ -136,6 +135,11 @@ final class FetchedFiles implements AutoCloseable {
     for (CompletableFuture<LocalBlob> file : files) {
       var unused = file.thenAccept(LocalBlob::close);
     }
+  }
+
+  /** Provides the file of an asset. */
+  interface Source {
+    LocalBlob hold(Asset asset, Duration timeout) throws IOException;
   }
 
   private interface Fetch<T> {

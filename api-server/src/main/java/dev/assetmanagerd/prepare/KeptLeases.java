@@ -1,5 +1,6 @@
 package dev.assetmanagerd.prepare;
 
+import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.CallScope;
@@ -36,19 +37,16 @@ final class KeptLeases {
   }
 
   /**
-   * Returns the command that takes the leases later; empty if the caller keeps none. May block to
-   * look up the session.
+   * Returns the command that takes the leases later, without its assets; empty if the caller keeps
+   * none. May block to look up the session.
    */
-  Optional<AcquireLeases> wanted(
-      CallScope scope, List<String> assetIds, String preparedFor, Deadline deadline) {
+  Optional<AcquireLeases> wanted(CallScope scope, String preparedFor, Deadline deadline) {
     if (scope.leaseTtl().isEmpty() && scope.sessionId().isEmpty()) {
       return Optional.empty();
     }
     AcquireLeases.Builder command =
         AcquireLeases.newBuilder()
-            .addAllAssetIds(assetIds)
             .setAcquiredBy(Fields.requiredText("prepared_for", preparedFor, Fields.MAX_NAME_CHARS));
-    checkHeader(assetIds);
     scope
         .leaseTtl()
         .ifPresent(
@@ -65,7 +63,22 @@ final class KeptLeases {
     return Optional.of(command.build());
   }
 
-  private static void checkHeader(List<String> assetIds) {
+  /**
+   * Returns the assets of an earlier call with the same idempotency key, if that call took leases.
+   * Its leases are the answer to this call, too, so the files must be of the same assets, even if a
+   * channel has moved since. Blocks.
+   */
+  Optional<List<String>> assetsOfFirstCall(CallScope scope, Deadline deadline) {
+    return registry
+        .replayed(scope, deadline)
+        .map(
+            outcome ->
+                outcome.getLeasesGranted().getAssetsList().stream().map(Asset::getId).toList());
+  }
+
+  /** Returns the command for these assets, if their leases fit into the header of the answer. */
+  static AcquireLeases on(AcquireLeases wanted, List<Asset> assets) {
+    List<String> assetIds = assets.stream().map(Asset::getId).toList();
     int chars = assetIds.stream().mapToInt(id -> id.length() + LEASE_ID_CHARS + 3).sum();
     if (chars > MAX_HEADER_CHARS) {
       throw ApiErrors.invalid(
@@ -76,6 +89,7 @@ final class KeptLeases {
               + MAX_HEADER_CHARS
               + "; prepare fewer assets at a time");
     }
+    return wanted.toBuilder().addAllAssetIds(assetIds).build();
   }
 
   /**

@@ -5,6 +5,8 @@ import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.AssetFiles;
+import dev.assetmanagerd.asset.AssetReads;
+import dev.assetmanagerd.asset.SignatureCheck;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
@@ -15,7 +17,9 @@ import dev.assetmanagerd.lease.WorkingLeases;
 import dev.assetmanagerd.log.v1.AcquireLeases;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
+import dev.assetmanagerd.registry.ChannelRows;
 import dev.assetmanagerd.storage.blob.BlobReader;
+import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.place.FileAccess;
 import dev.assetmanagerd.storage.place.FileOwner;
 import dev.assetmanagerd.storage.place.PlacedFile;
@@ -36,13 +40,17 @@ import java.nio.file.attribute.PosixFilePermission;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -64,6 +72,7 @@ public final class Preparation {
   private final Executor fetchers;
   private final Placement placement;
   private final CopiesAhead ahead;
+  private final SignatureCheck signatures;
   private final PrepareOptions options;
   private final FailPoints failPoints;
   private final PrepareCounters counters = new PrepareCounters();
@@ -88,8 +97,10 @@ public final class Preparation {
       Executor fetchers,
       Placement placement,
       CopiesAhead ahead,
+      SignatureCheck signatures,
       PrepareOptions options,
       FailPoints failPoints) {
+    this.signatures = signatures;
     this.registry = registry;
     this.working = working;
     this.kept = new KeptLeases(registry, leases);
@@ -149,15 +160,32 @@ public final class Preparation {
     FileAccess access = access(scope.prepare());
     Deadline fetchDeadline = fetchDeadline();
     Deadline deadline = registry.deadline();
-    Optional<AcquireLeases> wanted = kept.wanted(scope, ids, request.getPreparedFor(), deadline);
+    Optional<AcquireLeases> wanted = kept.wanted(scope, request.getPreparedFor(), deadline);
+    List<String> taken =
+        wanted.isPresent() && ids.stream().anyMatch(ChannelRows::isName)
+            ? kept.assetsOfFirstCall(scope, deadline).orElse(ids)
+            : ids;
     String purpose =
         request.getPreparedFor().isBlank() ? request.getTargetPath() : request.getPreparedFor();
     Map<String, String> fileNames;
-    // These leases protect the assets from being deleted.
-    try (WorkingLeases.Held held = working.take(scope, ids, purpose, deadline)) {
+    Map<String, String> channelAssets;
+    // These leases protect the assets from being deleted. Taking them is the only step that reads
+    // channels.
+    try (WorkingLeases.Held held = working.take(scope, taken, purpose, deadline)) {
+      channelAssets = channelAssets(ids, held.assets());
+      Optional<AcquireLeases> leases = wanted.map(terms -> KeptLeases.on(terms, held.assets()));
+      Set<String> signed = checkSigned(scope, held.assets(), deadline);
       failPoints.hit(FailPoint.PREPARE_AFTER_LEASES);
       try {
-        fileNames = place(scope, held.assets(), target, access, fetchDeadline);
+        fileNames =
+            place(
+                scope,
+                scope.prepare().resolved(channelAssets),
+                held.assets(),
+                signed,
+                target,
+                access,
+                fetchDeadline);
       } catch (IOException | RuntimeException e) {
         if (ApiErrors.isDataLoss(e)) {
           checkHeld(held);
@@ -167,11 +195,46 @@ public final class Preparation {
       scope.done();
       failPoints.hit(FailPoint.PREPARE_AFTER_PLACE);
       Answers.checkAwaited();
-      wanted.ifPresent(leases -> kept.take(scope, leases, registry.deadlineAfterTransfer()));
+      leases.ifPresent(command -> kept.take(scope, command, registry.deadlineAfterTransfer()));
     }
     Map<String, String> paths = new LinkedHashMap<>();
     fileNames.forEach((id, name) -> paths.put(id, target.resolve(name).toString()));
-    return PrepareAssetsResponse.newBuilder().putAllAssetPaths(paths).build();
+    return PrepareAssetsResponse.newBuilder()
+        .putAllAssetPaths(paths)
+        .putAllChannelAssets(channelAssets)
+        .build();
+  }
+
+  private static Map<String, String> channelAssets(List<String> named, List<Asset> assets) {
+    return IntStream.range(0, named.size())
+        .filter(i -> ChannelRows.isName(named.get(i)))
+        .boxed()
+        .collect(Collectors.toMap(named::get, i -> assets.get(i).getId()));
+  }
+
+  /** Refuses assets that lack a signature, and returns the ids of those that need one. */
+  private Set<String> checkSigned(CallScope scope, List<Asset> leased, Deadline deadline) {
+    if (signatures.policy().isEmpty()) {
+      return Set.of();
+    }
+    // The assets are read again, because a lease may be granted without their labels.
+    return RegistryAccess.await(
+        registry.readApplied(
+            scope.writeIndex().orElseThrow(),
+            view -> {
+              Set<String> signed = new HashSet<>();
+              for (Asset asset : leased) {
+                Asset labelled =
+                    asset.toBuilder()
+                        .putAllLabels(
+                            AssetReads.found(view, "asset_ids", asset.getId()).getLabelsMap())
+                        .build();
+                signatures.registered(view, "asset_ids", labelled);
+                signatures.policy().ruleFor(labelled).ifPresent(rule -> signed.add(asset.getId()));
+              }
+              return signed;
+            }),
+        deadline);
   }
 
   /** Missing bytes are no data loss if the asset was deleted by force despite its lease. */
@@ -248,9 +311,14 @@ public final class Preparation {
 
   /** Returns the file name of each asset id. */
   private Map<String, String> place(
-      CallScope scope, List<Asset> assets, Path target, FileAccess access, Deadline fetchDeadline)
+      CallScope scope,
+      PrepareHeaders headers,
+      List<Asset> assets,
+      Set<String> signed,
+      Path target,
+      FileAccess access,
+      Deadline fetchDeadline)
       throws IOException {
-    PrepareHeaders headers = scope.prepare();
     Map<String, String> names = new LinkedHashMap<>();
     Map<String, String> ownerOfName = new HashMap<>();
     for (Asset asset : assets) {
@@ -262,7 +330,15 @@ public final class Preparation {
     Map<String, Asset> images = new HashMap<>();
     scope.doing("the bytes of the assets are being fetched to this host");
     try (FetchedFiles fetched =
-        FetchedFiles.hold(files, companions, assets, fetchDeadline, fetchers)) {
+        FetchedFiles.hold(
+            (asset, timeout) ->
+                signed.contains(asset.getId())
+                    ? verified(asset, timeout)
+                    : files.hold(asset, timeout),
+            companions,
+            assets,
+            fetchDeadline,
+            fetchers)) {
       for (int i = 0; i < assets.size(); i++) {
         Asset asset = assets.get(i);
         String file = fileName(asset, headers);
@@ -293,6 +369,23 @@ public final class Preparation {
       }
     }
     return names;
+  }
+
+  /**
+   * A signature says nothing of bytes that nobody has compared with the checksum. Reading a local
+   * file goes on if the caller gives up, or no call would ever get a large one.
+   */
+  private LocalBlob verified(Asset asset, Duration timeout) throws IOException {
+    if (files.isCached(asset)) {
+      return files.hold(asset, timeout);
+    }
+    Context lasting = Context.current().fork();
+    Context callers = lasting.attach();
+    try {
+      return files.holdVerified(asset, options.fetchTimeout());
+    } finally {
+      lasting.detach(callers);
+    }
   }
 
   private static void claim(Map<String, String> ownerOfName, String name, Asset asset) {

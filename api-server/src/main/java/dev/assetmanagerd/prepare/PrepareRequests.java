@@ -14,7 +14,7 @@ import java.util.Set;
 final class PrepareRequests {
   private PrepareRequests() {}
 
-  /** Returns the asset ids of a valid request; throws otherwise. */
+  /** Returns the ids and channels of a valid request; throws otherwise. */
   static List<String> ids(PrepareAssetsRequest request) {
     List<String> ids = request.getAssetIdsList();
     if (ids.isEmpty() || ids.size() > LeaseLimits.MAX_ACQUIRED) {
@@ -24,7 +24,7 @@ final class PrepareRequests {
     }
     Set<String> seen = new HashSet<>();
     for (String id : ids) {
-      Fields.id("asset_ids", id);
+      Fields.idOrChannel("asset_ids", id);
       if (!seen.add(id)) {
         throw ApiErrors.invalid("asset_ids", id, "is named twice");
       }

@@ -9,6 +9,7 @@ import dev.assetmanagerd.asset.AssetSettings;
 import dev.assetmanagerd.asset.Deletion;
 import dev.assetmanagerd.asset.LocalCopies;
 import dev.assetmanagerd.asset.Registration;
+import dev.assetmanagerd.asset.SignatureCheck;
 import dev.assetmanagerd.asset.StoredContent;
 import dev.assetmanagerd.audit.v1.AuditServiceGrpc;
 import dev.assetmanagerd.build.BuildListing;
@@ -19,6 +20,7 @@ import dev.assetmanagerd.call.CallReads;
 import dev.assetmanagerd.call.CallThreads;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.cluster.AuditListing;
+import dev.assetmanagerd.cluster.NodeLinks;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.garbage.GarbageCounters;
 import dev.assetmanagerd.garbage.GarbageDuties;
@@ -76,6 +78,8 @@ public final class AssetModule implements AutoCloseable {
   private final CopiesAhead ahead;
   private final Preparation preparation;
   private final ImportService imports;
+  private final RolloutParts rollouts;
+  private final LeadershipRelay leadership = new LeadershipRelay();
   private final List<ServerServiceDefinition> services;
 
   /**
@@ -88,6 +92,7 @@ public final class AssetModule implements AutoCloseable {
    * @param transferSettings for uploads
    * @param placement where VM directories are allowed
    * @param builds lets calls wait for images that are being built; the caller closes it
+   * @param links to the other nodes
    * @param executor runs the work after a wait for the cluster, such as queries. It must not refuse
    *     tasks, and must not use the threads that serve calls, because some of these wait
    * @param clock wall time
@@ -102,6 +107,8 @@ public final class AssetModule implements AutoCloseable {
       TransferSettings transferSettings,
       Placement placement,
       Builds builds,
+      SignatureCheck signatures,
+      NodeLinks links,
       Executor executor,
       Clock clock,
       FailPoints failPoints) {
@@ -123,7 +130,17 @@ public final class AssetModule implements AutoCloseable {
             failPoints);
     this.transfers =
         new TransferModule(
-            nodeId, calls, assets, transferSettings, blobs, files, reads, timer, clock, failPoints);
+            nodeId,
+            calls,
+            assets,
+            transferSettings,
+            blobs,
+            files,
+            signatures,
+            reads,
+            timer,
+            clock,
+            failPoints);
     this.ahead = new CopiesAhead(placement.copies(), files, calls, config.prepare());
     this.preparation =
         new Preparation(
@@ -136,19 +153,24 @@ public final class AssetModule implements AutoCloseable {
             fetchers,
             placement,
             ahead,
+            signatures,
             config.prepare(),
             failPoints);
     StoredContent content = new StoredContent(copies.cache(), assets.fetchTimeout());
     Map<StorageBackend, BlobReader> readers = copies.readers(assets.backend(), blobs);
     this.imports = new ImportService(calls, assets, config.leases(), readers, content, clock);
+    this.rollouts =
+        new RolloutParts(config, calls, files, ahead, access, signatures, links, executor);
+    leadership.add(garbage);
+    leadership.add(rollouts.leadershipListener());
     AssetService service =
         new AssetService(
             transfers,
-            new Registration(calls, blobs, copies, content, assets),
+            new Registration(calls, blobs, copies, content, signatures, assets),
             new AssetReads(calls, files, assets.fetchTimeout(), localPaths, access),
             new AssetQueries(calls, builds, failPoints, executor),
             new Leasing(calls, config.leases()),
-            new Deletion(calls, garbage::reap, failPoints),
+            new Deletion(calls, config.garbage().undeleteWindow(), garbage::reap, failPoints),
             garbage,
             preparation,
             preparing,
@@ -163,7 +185,7 @@ public final class AssetModule implements AutoCloseable {
                     AuditServiceGrpc.bindService(new AuditListing(calls)),
                     ImportServiceGrpc.bindService(imports),
                     garbage.service()),
-                transfers.services().stream())
+                Stream.concat(transfers.services().stream(), rollouts.services().stream()))
             .toList();
   }
 
@@ -182,15 +204,23 @@ public final class AssetModule implements AutoCloseable {
         GarbageServiceGrpc.getSweepOrphansMethod().getFullMethodName());
   }
 
-  /** Must be told when this node starts and stops leading, because the leader collects garbage. */
+  /**
+   * Must be told when this node starts and stops leading, because the leader collects garbage and
+   * warms hosts.
+   */
   public LeadershipListener leadershipListener() {
-    return garbage;
+    return leadership;
   }
 
-  /** Adds metrics of the garbage collected and the assets prepared on this node. */
+  RolloutParts rollouts() {
+    return rollouts;
+  }
+
+  /** Adds metrics of the garbage collected and the assets prepared and prefetched on this node. */
   void show(Meters meters) {
     garbage.show(meters);
     preparation.show(meters);
+    rollouts.prefetcher().show(meters);
   }
 
   /** Counters of garbage collection on this node. */
@@ -220,6 +250,7 @@ public final class AssetModule implements AutoCloseable {
   /** Stops the work in the background. Drops times of access that are not stored yet. */
   @Override
   public void close() {
+    rollouts.close();
     access.close();
     garbage.close();
     transfers.close();

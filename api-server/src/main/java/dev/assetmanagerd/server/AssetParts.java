@@ -2,6 +2,7 @@ package dev.assetmanagerd.server;
 
 import dev.assetmanagerd.asset.LeaderRegistrar;
 import dev.assetmanagerd.asset.LocalCopies;
+import dev.assetmanagerd.asset.SignatureCheck;
 import dev.assetmanagerd.backup.BackupModule;
 import dev.assetmanagerd.backup.BackupOptions;
 import dev.assetmanagerd.backup.BackupPlace;
@@ -13,6 +14,7 @@ import dev.assetmanagerd.cluster.PeerBlobs;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.host.Backups;
 import dev.assetmanagerd.host.Closing;
+import dev.assetmanagerd.host.SignaturePolicies;
 import dev.assetmanagerd.host.StartException;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.process.ProgramVersion;
@@ -39,11 +41,14 @@ record AssetParts(NodeCache cache, BuildModule builds, AssetModule assets, Backu
     RaftNode raft = member.raft();
     NodeCache cache = NodeCache.open(config, raft, base.metrics(), parts);
     LocalCopies copies = cache.copies(new PeerBlobs(member.links(), System::nanoTime));
+    SignatureCheck signatures = SignaturePolicies.open(config, parts);
+    signatures.show(base.metrics().meters());
     ArtifactRegistrar registrar =
         new LeaderRegistrar(
             new RegistryAccess(raft, DEFAULT_DEADLINE, base.io()),
             base.store().blobs(),
             copies,
+            signatures,
             config.storage().assets());
     BuildModule builds = parts.add(builds(base, raft, registrar, failPoints, parts));
     member.leadership().add(builds.leadershipListener());
@@ -52,7 +57,7 @@ record AssetParts(NodeCache cache, BuildModule builds, AssetModule assets, Backu
         .defaultKernel()
         .map(kernel -> parts.add(new DefaultKernel(raft, base.store().blobs(), registrar, kernel)))
         .ifPresent(member.leadership()::add);
-    AssetModule assets = parts.add(assets(base, member, copies, builds, failPoints));
+    AssetModule assets = parts.add(assets(base, member, copies, builds, signatures, failPoints));
     member.leadership().add(assets.leadershipListener());
     cache.scrub(
         config, raft, base.store().blobs(), copies, member.leadership(), base.metrics(), parts);
@@ -83,6 +88,7 @@ record AssetParts(NodeCache cache, BuildModule builds, AssetModule assets, Backu
       NodeMember member,
       LocalCopies copies,
       BuildModule builds,
+      SignatureCheck signatures,
       FailPoints failPoints) {
     return new AssetModule(
         base.config(),
@@ -93,6 +99,8 @@ record AssetParts(NodeCache cache, BuildModule builds, AssetModule assets, Backu
         NodeParts.transferSettings(base.config(), base.store()),
         base.placement(),
         builds.builds(),
+        signatures,
+        member.links(),
         base.io(),
         Clock.systemUTC(),
         failPoints);

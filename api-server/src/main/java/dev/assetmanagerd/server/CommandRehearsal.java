@@ -30,6 +30,7 @@ public final class CommandRehearsal {
           "lease list -o yaml",
           "session list",
           "quota list",
+          "channel list",
           "audit list",
           "gc --dry-run",
           "cluster status",

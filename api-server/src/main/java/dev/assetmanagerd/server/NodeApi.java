@@ -91,10 +91,13 @@ final class NodeApi {
       AssetParts assets, ClusterParts cluster, CallPath path, Closing parts) {
     Stream<ServerServiceDefinition> others =
         Stream.concat(
-            cluster.services(assets.cache().streams()).stream(),
+            cluster
+                .services(assets.cache().streams(assets.assets().rollouts().prefetcher()))
+                .stream(),
             Stream.of(
                 WatchServiceGrpc.bindService(watches),
                 assets.backups().service(),
+                assets.assets().rollouts().hostService(),
                 Support.service(
                     member.options().nodeId(),
                     member.raft(),

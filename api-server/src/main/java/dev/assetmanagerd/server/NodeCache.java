@@ -9,6 +9,7 @@ import dev.assetmanagerd.config.StorageKind;
 import dev.assetmanagerd.garbage.Scrub;
 import dev.assetmanagerd.host.Closing;
 import dev.assetmanagerd.host.StartException;
+import dev.assetmanagerd.prefetch.Prefetcher;
 import dev.assetmanagerd.raft.RaftNode;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStore;
@@ -94,8 +95,8 @@ final class NodeCache {
   }
 
   /** The cached blobs that other nodes may read: none if this node does not read theirs. */
-  CachedBlobStreams streams() {
-    return new CachedBlobStreams(cache.filter(there -> askPeers));
+  CachedBlobStreams streams(Prefetcher prefetcher) {
+    return new CachedBlobStreams(cache.filter(there -> askPeers), prefetcher::expects);
   }
 
   /**

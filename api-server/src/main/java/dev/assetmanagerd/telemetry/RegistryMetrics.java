@@ -2,7 +2,10 @@ package dev.assetmanagerd.telemetry;
 
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.channel.v1.Channel;
+import dev.assetmanagerd.channel.v1.Warming;
 import dev.assetmanagerd.raft.RaftNode;
+import dev.assetmanagerd.registry.DeletedRows;
 import dev.assetmanagerd.registry.RegistryEvents;
 import dev.assetmanagerd.registry.RegistryException;
 import dev.assetmanagerd.registry.RegistryTotals;
@@ -13,6 +16,7 @@ import io.prometheus.metrics.model.snapshots.Labels;
 import io.prometheus.metrics.model.snapshots.MetricSnapshots;
 import java.time.Clock;
 import java.util.EnumMap;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import org.slf4j.Logger;
@@ -44,6 +48,8 @@ final class RegistryMetrics implements MultiCollector {
       assets(totals, families);
       events(totals.events(), families);
       unfinished(raft.query(RegistryView::unfinished), families);
+      channels(raft.query(view -> view.channels().all()), families);
+      deleted(raft.query(view -> view.deleted().total()), families);
     } catch (RegistryException e) {
       log.debug("no metrics of the registry", e);
     }
@@ -97,6 +103,35 @@ final class RegistryMetrics implements MultiCollector {
         "assetmanager_builds", builds, Labels.of("result", "completed"), events.buildsCompleted());
     families.counter(
         "assetmanager_builds", builds, Labels.of("result", "failed"), events.buildsFailed());
+  }
+
+  private static void channels(List<Channel> channels, Families families) {
+    for (Channel channel : channels) {
+      families.gauge(
+          "assetmanager_channel_revision",
+          "How often a channel has moved",
+          Labels.of("channel", channel.getName()),
+          channel.getCurrent().getRevision());
+    }
+    List<Warming> moves =
+        channels.stream().filter(Channel::hasWarming).map(Channel::getWarming).toList();
+    long waiting = moves.stream().filter(move -> move.getError().isEmpty()).count();
+    String help = "Channels whose last move waits for warm hosts, or was given up";
+    families.gauge("assetmanager_channels_warming", help, Labels.of("state", "waiting"), waiting);
+    families.gauge(
+        "assetmanager_channels_warming",
+        help,
+        Labels.of("state", "given_up"),
+        moves.size() - waiting);
+  }
+
+  private static void deleted(DeletedRows.Total deleted, Families families) {
+    families.gauge(
+        "assetmanager_deleted_assets", "Deleted assets that can be undeleted", deleted.assets());
+    families.gauge(
+        "assetmanager_deleted_bytes",
+        "Sizes of the deleted assets that can be undeleted",
+        deleted.bytes());
   }
 
   private void unfinished(Unfinished unfinished, Families families) {

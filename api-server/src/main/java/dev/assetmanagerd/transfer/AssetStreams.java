@@ -2,10 +2,8 @@ package dev.assetmanagerd.transfer;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.asset.AssetFiles;
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStat;
-import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -35,7 +33,6 @@ import java.util.Optional;
  */
 final class AssetStreams {
   private final AssetFiles files;
-  private final VerifiedFiles verified = new VerifiedFiles();
 
   AssetStreams(AssetFiles files) {
     this.files = files;
@@ -61,11 +58,7 @@ final class AssetStreams {
       if (length == asset.getSizeBytes() || asset.getChecksum().isEmpty()) {
         return store.open(asset.getLocation(), offset, length);
       }
-      LocalBlob file = files.hold(asset, timeout);
-      if (!files.isVerified(asset) && !isRight(file, asset, timeout)) {
-        throw wrong(asset);
-      }
-      return ofFile(file, offset);
+      return ofFile(files.holdVerified(asset, timeout), offset);
     } catch (NoSuchFileException e) {
       throw AssetFiles.missing(asset);
     }
@@ -76,25 +69,7 @@ final class AssetStreams {
     if (stat.digest().isPresent()
         && !asset.getChecksum().isEmpty()
         && !stat.digest().get().hex().equals(asset.getChecksum())) {
-      throw wrong(asset);
-    }
-  }
-
-  /** Returns the error for an asset whose stored bytes are wrong. */
-  static RuntimeException wrong(Asset asset) {
-    return ApiErrors.dataLoss(
-        "asset " + asset.getId() + ": the bytes in storage do not have its checksum");
-  }
-
-  private boolean isRight(LocalBlob file, Asset asset, Duration timeout) throws IOException {
-    boolean right = false;
-    try {
-      right = verified.isRight(file.path(), new Sha256(asset.getChecksum()), timeout);
-      return right;
-    } finally {
-      if (!right) {
-        file.close();
-      }
+      throw AssetFiles.wrong(asset);
     }
   }
 

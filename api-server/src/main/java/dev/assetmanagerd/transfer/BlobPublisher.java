@@ -1,7 +1,9 @@
 package dev.assetmanagerd.transfer;
 
+import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.asset.SignatureCheck;
 import dev.assetmanagerd.build.BuildLabels;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
@@ -12,6 +14,7 @@ import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.RegisterAsset;
 import dev.assetmanagerd.log.v1.Rejection;
 import dev.assetmanagerd.log.v1.ReserveBlob;
+import dev.assetmanagerd.log.v1.UploadState;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.storage.blob.BlobReader;
@@ -48,6 +51,7 @@ final class BlobPublisher {
   private final RegistryAccess registry;
   private final BlobReader reader;
   private final BlobWriter writer;
+  private final SignatureCheck signatures;
 
   private final Duration reservation;
   private final FailPoints failPoints;
@@ -59,8 +63,10 @@ final class BlobPublisher {
       RegistryAccess registry,
       BlobReader reader,
       BlobWriter writer,
+      SignatureCheck signatures,
       Duration reservation,
       FailPoints failPoints) {
+    this.signatures = signatures;
     this.registry = registry;
     this.reader = reader;
     this.writer = writer;
@@ -136,24 +142,38 @@ final class BlobPublisher {
    * Blocks until the asset is registered.
    *
    * @param wanted valid, without location and checksum
+   * @param signature empty for none
    * @param bytes complete and verified; the file stays in place
    * @param room the quota reservation that the asset uses
    */
-  Asset publish(CallScope scope, Asset wanted, SpooledFile bytes, QuotaRoom room)
+  Asset publish(
+      CallScope scope, Asset wanted, ByteString signature, SpooledFile bytes, QuotaRoom room)
       throws IOException {
-    return publish(scope, wanted, spooled(bytes), "", room);
+    return publish(scope, wanted, signature, spooled(bytes), "", room);
   }
 
   /**
    * Publishes a resumable upload, which ends with this. Its room in quotas is reserved under its
    * id.
    */
-  Asset publish(CallScope scope, Asset wanted, Content bytes, String uploadId) throws IOException {
-    return publish(scope, wanted, bytes, uploadId, QuotaRoom.UNLIMITED);
+  Asset publish(CallScope scope, Asset wanted, Content bytes, UploadState upload)
+      throws IOException {
+    return publish(
+        scope,
+        wanted,
+        OpenUploads.metadata(upload).getSignature(),
+        bytes,
+        upload.getId(),
+        QuotaRoom.UNLIMITED);
   }
 
   private Asset publish(
-      CallScope scope, Asset wanted, Content bytes, String uploadId, QuotaRoom room)
+      CallScope scope,
+      Asset wanted,
+      ByteString signature,
+      Content bytes,
+      String uploadId,
+      QuotaRoom room)
       throws IOException {
     Deadline deadline = registry.deadlineAfterTransfer();
     Asset complete =
@@ -167,6 +187,7 @@ final class BlobPublisher {
     }
     checkId(complete, deadline);
     Asset asset = BuildLabels.addTo(complete, registry, deadline);
+    signatures.complete(asset, signature);
     // Limits the pauses between attempts. The time that the store needs does not count.
     long patienceMillis = deadline.timeRemaining(TimeUnit.MILLISECONDS);
     long pauseMillis = FIRST_PAUSE_MILLIS;
@@ -175,7 +196,7 @@ final class BlobPublisher {
       if (Context.current().isCancelled()) {
         throw ApiErrors.cancelled("the client gave up before the asset was registered");
       }
-      Outcome outcome = putAndRegister(scope, asset, once, uploadId, room);
+      Outcome outcome = putAndRegister(scope, asset, signature, once, uploadId, room);
       if (!isWorthRetrying(outcome.getRejection().getRule()) || patienceMillis <= pauseMillis) {
         return RegistryAccess.accepted(outcome).getAssetRegistered().getAsset();
       }
@@ -207,7 +228,12 @@ final class BlobPublisher {
   }
 
   private Outcome putAndRegister(
-      CallScope scope, Asset asset, Content bytes, String uploadId, QuotaRoom room)
+      CallScope scope,
+      Asset asset,
+      ByteString signature,
+      Content bytes,
+      String uploadId,
+      QuotaRoom room)
       throws IOException {
     BlobReserved reserved = reserve(scope, asset, registry.deadlineAfterTransfer());
     failPoints.hit(FailPoint.UPLOAD_AFTER_RESERVE);
@@ -221,6 +247,7 @@ final class BlobPublisher {
                     .setAsset(asset.toBuilder().setLocation(reserved.getLocation()))
                     .setReservationId(reserved.getReservationId())
                     .setUploadId(uploadId)
+                    .setSignature(signature)
                     .setQuotaReservationId(room.id()));
     Outcome outcome =
         registry.proposeRawAndWait(scope, scope.keyed(command), registry.deadlineAfterTransfer());

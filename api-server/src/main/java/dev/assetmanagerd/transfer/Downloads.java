@@ -3,6 +3,7 @@ package dev.assetmanagerd.transfer;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.asset.AssetFiles;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
@@ -91,7 +92,7 @@ final class Downloads {
       CallScope scope,
       DownloadAssetRequest request,
       ServerCallStreamObserver<DownloadAssetResponse> response) {
-    String id = Fields.id("id", request.getId());
+    String id = Fields.idOrChannel("id", request.getId());
     notNegative("offset", request.getOffset());
     notNegative("length", request.getLength());
     if (!permits.tryAcquire()) {
@@ -205,7 +206,7 @@ final class Downloads {
       if (hashed) {
         digest.update(buffer.duplicate());
         if (left == 0 && !digest.finish().hex().equals(asset.getChecksum())) {
-          throw AssetStreams.wrong(asset);
+          throw AssetFiles.wrong(asset);
         }
       }
       // The buffer is not touched again, so it need not be copied.

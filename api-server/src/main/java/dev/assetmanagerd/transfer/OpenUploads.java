@@ -6,6 +6,7 @@ import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.asset.AssetRequests;
 import dev.assetmanagerd.asset.AssetSettings;
+import dev.assetmanagerd.asset.SignatureCheck;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
@@ -48,9 +49,15 @@ final class OpenUploads {
   private final AssetSettings assets;
   private final TransferSettings settings;
   private final QuotaRooms quotas;
+  private final SignatureCheck signatures;
 
   OpenUploads(
-      RegistryAccess registry, AssetSettings assets, TransferSettings settings, QuotaRooms quotas) {
+      RegistryAccess registry,
+      AssetSettings assets,
+      TransferSettings settings,
+      QuotaRooms quotas,
+      SignatureCheck signatures) {
+    this.signatures = signatures;
     this.registry = registry;
     this.assets = assets;
     this.settings = settings;
@@ -68,6 +75,11 @@ final class OpenUploads {
     UploadAssetMetadata metadata = request.getMetadata();
     Asset wanted = AssetRequests.upload(metadata, assets);
     String checksum = Fields.optionalChecksum("checksum", request.getChecksum());
+    signatures.announced(wanted, metadata.getSignature());
+    if (!checksum.isEmpty()) {
+      signatures.complete(
+          wanted.toBuilder().setChecksum(checksum).build(), metadata.getSignature());
+    }
     Deadline deadline = registry.deadline();
     Optional<DirectUploads> direct =
         request.getDirect()

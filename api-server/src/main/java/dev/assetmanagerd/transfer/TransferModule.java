@@ -4,6 +4,7 @@ import dev.assetmanagerd.api.v1.UploadAssetRequest;
 import dev.assetmanagerd.api.v1.UploadAssetResponse;
 import dev.assetmanagerd.asset.AssetFiles;
 import dev.assetmanagerd.asset.AssetSettings;
+import dev.assetmanagerd.asset.SignatureCheck;
 import dev.assetmanagerd.call.CallReads;
 import dev.assetmanagerd.call.CallThreads;
 import dev.assetmanagerd.call.RegistryAccess;
@@ -50,6 +51,7 @@ public final class TransferModule implements AutoCloseable {
       TransferSettings settings,
       BlobStore blobs,
       AssetFiles files,
+      SignatureCheck signatures,
       CallReads reads,
       ScheduledExecutorService timer,
       Clock clock,
@@ -60,11 +62,12 @@ public final class TransferModule implements AutoCloseable {
     this.downloadThreads = CallThreads.upTo(MAX_DOWNLOADS, "asset-download-%d");
     this.completing = CallThreads.waiting(limits.maxRunning(), "asset-complete-%d");
     BlobPublisher publisher =
-        new BlobPublisher(registry, blobs, blobs, limits.reservation(), failPoints);
+        new BlobPublisher(registry, blobs, blobs, signatures, limits.reservation(), failPoints);
     QuotaRooms quotas = new QuotaRooms(registry, timer, new Ulids(new SecureRandom()), clock);
     this.uploads =
-        new Uploads(assets, limits, nodeId, blobs, publisher, quotas, spoolWriters, timer);
-    OpenUploads openUploads = new OpenUploads(registry, assets, settings, quotas);
+        new Uploads(
+            assets, limits, nodeId, blobs, publisher, quotas, signatures, spoolWriters, timer);
+    OpenUploads openUploads = new OpenUploads(registry, assets, settings, quotas, signatures);
     UploadCompletion.Spools spools = limit -> Spool.open(blobs, nodeId, limit, spoolWriters);
     this.writes =
         new UploadWrites(

@@ -22,6 +22,7 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
   private final Uploads uploads;
   private final CallScope scope;
   private @Nullable Asset wanted;
+  private ByteString signature = ByteString.EMPTY;
   private @Nullable Spool spool;
   private QuotaRoom room = QuotaRoom.UNLIMITED;
 
@@ -44,6 +45,7 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
       throw ApiErrors.invalid("metadata", "came twice; it is the first message and no other");
     }
     wanted = uploads.validate(metadata).toBuilder().setSizeBytes(metadata.getSizeBytes()).build();
+    signature = metadata.getSignature();
     room = uploads.openRoom(scope, wanted);
     spool = uploads.openSpool();
   }
@@ -86,7 +88,7 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
           "is " + expectedChecksum + ", but the bytes of the stream have " + checksum);
     }
     return UploadAssetResponse.newBuilder()
-        .setAsset(uploads.publish(scope, wanted, bytes, room))
+        .setAsset(uploads.publish(scope, wanted, signature, bytes, room))
         .build();
   }
 

@@ -170,7 +170,7 @@ final class UploadCompletion {
             "upload_id: the store gave other bytes of the upload than were written to it; abort it"
                 + " where completing it again ends the same");
       }
-      return publisher.publish(scope, wanted(upload), publisher.spooled(bytes), upload.getId());
+      return publisher.publish(scope, wanted(upload), publisher.spooled(bytes), upload);
     }
   }
 
@@ -218,7 +218,7 @@ final class UploadCompletion {
           scope,
           wanted(upload).toBuilder().setSizeBytes(announced).build(),
           new Stored(taken, digest),
-          upload.getId());
+          upload);
     }
   }
 

@@ -1,11 +1,14 @@
 package dev.assetmanagerd.transfer;
 
+import com.google.protobuf.ByteString;
+import com.google.protobuf.BytesValue;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.api.v1.UploadAssetRequest;
 import dev.assetmanagerd.api.v1.UploadAssetResponse;
 import dev.assetmanagerd.asset.AssetRequests;
 import dev.assetmanagerd.asset.AssetSettings;
+import dev.assetmanagerd.asset.SignatureCheck;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.storage.blob.BlobWriter;
@@ -24,6 +27,7 @@ final class Uploads implements AutoCloseable {
   private final BlobWriter blobs;
   private final BlobPublisher publisher;
   private final QuotaRooms quotas;
+  private final SignatureCheck signatures;
   private final Executor executor;
   private final InboundStreams streams;
 
@@ -34,8 +38,10 @@ final class Uploads implements AutoCloseable {
       BlobWriter blobs,
       BlobPublisher publisher,
       QuotaRooms quotas,
+      SignatureCheck signatures,
       Executor executor,
       ScheduledExecutorService scheduler) {
+    this.signatures = signatures;
     this.settings = settings;
     this.nodeId = nodeId;
     this.blobs = blobs;
@@ -60,7 +66,9 @@ final class Uploads implements AutoCloseable {
 
   /** Returns the asset to create; throws if the metadata is invalid. */
   Asset validate(UploadAssetMetadata metadata) {
-    return AssetRequests.upload(metadata, settings);
+    Asset wanted = AssetRequests.upload(metadata, settings);
+    signatures.announced(wanted, metadata.getSignature());
+    return wanted;
   }
 
   /** Reserves room in quotas; throws if there is none. */
@@ -73,14 +81,20 @@ final class Uploads implements AutoCloseable {
   }
 
   /** Stores complete, verified bytes as a blob and registers the asset. Blocks. */
-  Asset publish(CallScope scope, Asset wanted, SpooledFile bytes, QuotaRoom room)
+  Asset publish(
+      CallScope scope, Asset wanted, ByteString signature, SpooledFile bytes, QuotaRoom room)
       throws IOException {
-    scope.asksFor(
+    Asset complete =
         wanted.toBuilder()
             .setSizeBytes(bytes.sizeBytes())
             .setChecksum(bytes.digest().hex())
-            .build());
-    return publisher.publish(scope, wanted, bytes, room);
+            .build();
+    if (signature.isEmpty()) {
+      scope.asksFor(complete); // as programs without signatures do
+    } else {
+      scope.asksFor(complete, BytesValue.of(signature));
+    }
+    return publisher.publish(scope, wanted, signature, bytes, room);
   }
 
   /** Number of running uploads. */

@@ -38,6 +38,10 @@ record ChangeFilter(
     return (kinds.isEmpty() || kinds.contains(change.getKind()))
         && (type == AssetType.ASSET_TYPE_UNSPECIFIED || type == asset.getType())
         && (ids.isEmpty() || ids.contains(asset.getId()))
-        && asset.getLabelsMap().entrySet().containsAll(labels.entrySet());
+        && (matches(asset.getLabelsMap()) || matches(change.getLabels().getBeforeMap()));
+  }
+
+  private boolean matches(Map<String, String> present) {
+    return present.entrySet().containsAll(labels.entrySet());
   }
 }

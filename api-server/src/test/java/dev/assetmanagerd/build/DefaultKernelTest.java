@@ -9,6 +9,7 @@ import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.AssetSettings;
 import dev.assetmanagerd.asset.LeaderRegistrar;
 import dev.assetmanagerd.asset.LocalCopies;
+import dev.assetmanagerd.asset.SignatureCheck;
 import dev.assetmanagerd.call.LocalRegistry;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.log.v1.Command;
@@ -43,6 +44,7 @@ class DefaultKernelTest {
             new RegistryAccess(registry, Duration.ofSeconds(10), Runnable::run),
             blobs,
             LocalCopies.none(),
+            SignatureCheck.none(),
             new AssetSettings(
                 StorageBackend.STORAGE_BACKEND_LOCAL, 10L << 30, Duration.ofMinutes(30)));
     kernel = new DefaultKernel(registry, blobs, registrar, "vmlinux");

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.cli;
 
+import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc.AssetManagerServiceBlockingStub;
 import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc;
 import dev.assetmanagerd.cluster.v1.GetClusterStatusRequest;
 import dev.assetmanagerd.cluster.v1.GetClusterStatusResponse;
@@ -15,6 +16,7 @@ import io.grpc.Status;
 import io.grpc.stub.StreamObserver;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -31,8 +33,17 @@ public final class CliFixture implements AutoCloseable {
     return new CliFixture(ServiceFixture.in(directory, new ClusterAsWritten()));
   }
 
+  /** A node with other options, named without their prefix. */
+  static CliFixture with(Path directory, Map<String, String> options) {
+    return new CliFixture(ServiceFixture.with(directory, options, store -> store));
+  }
+
   public int port() {
     return service.port();
+  }
+
+  AssetManagerServiceBlockingStub stub() {
+    return service.stub();
   }
 
   public Path blobDirectory() {

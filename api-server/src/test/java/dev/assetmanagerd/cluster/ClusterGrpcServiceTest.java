@@ -65,7 +65,9 @@ class ClusterGrpcServiceTest {
   void start() throws IOException {
     registry = new LocalRegistry(directory.resolve("registry.db"));
     n2Server =
-        serve(new NodeGrpcService(n2, new CachedBlobStreams(Optional.empty()), n2.aloneChecked()));
+        serve(
+            new NodeGrpcService(
+                n2, new CachedBlobStreams(Optional.empty(), digest -> false), n2.aloneChecked()));
     PeerSpec self = new PeerSpec("n1", "127.0.0.1:11", "127.0.0.1:12");
     PeerSpec other = new PeerSpec("n2", "127.0.0.1:21", "127.0.0.1:" + n2Server.getPort());
     PeerSpec down = new PeerSpec("n3", "127.0.0.1:31", "127.0.0.1:1");

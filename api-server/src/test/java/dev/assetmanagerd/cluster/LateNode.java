@@ -20,7 +20,8 @@ final class LateNode extends NodeServiceGrpc.NodeServiceImplBase {
   }
 
   private NodeGrpcService service() {
-    return new NodeGrpcService(node, new CachedBlobStreams(Optional.empty()), check.get());
+    return new NodeGrpcService(
+        node, new CachedBlobStreams(Optional.empty(), digest -> false), check.get());
   }
 
   @Override

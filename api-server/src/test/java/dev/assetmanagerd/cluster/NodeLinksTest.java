@@ -200,7 +200,10 @@ class NodeLinksTest {
     return NettyServerBuilder.forAddress(
             new InetSocketAddress(InetAddress.getLoopbackAddress(), onPort))
         .addService(
-            new NodeGrpcService(node, new CachedBlobStreams(Optional.empty()), node.aloneChecked()))
+            new NodeGrpcService(
+                node,
+                new CachedBlobStreams(Optional.empty(), digest -> false),
+                node.aloneChecked()))
         .addService(new Members())
         .build()
         .start();

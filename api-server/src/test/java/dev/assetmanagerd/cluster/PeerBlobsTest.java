@@ -127,13 +127,13 @@ class PeerBlobsTest {
   @Test
   void readersGetTheWholeBlobAndIdleOnesAreDisconnected(@TempDir Path temp) throws Exception {
     try (BlobCache cache = filled(temp)) {
-      streams = Optional.of(new CachedBlobStreams(Optional.of(cache)));
+      streams = Optional.of(new CachedBlobStreams(Optional.of(cache), expected -> false));
       try (ReadableByteChannel channel = open()) {
         assertThat(Hashing.sha256(channel)).isEqualTo(new Hashing.Content(SIZE, digest));
       }
 
       CachedBlobStreams impatient =
-          new CachedBlobStreams(Optional.of(cache), Duration.ofMillis(1500));
+          new CachedBlobStreams(Optional.of(cache), expected -> false, Duration.ofMillis(1500));
       streams = Optional.of(impatient);
       try (ReadableByteChannel channel = open()) {
         assertThat(impatient.running()).isEqualTo(1);

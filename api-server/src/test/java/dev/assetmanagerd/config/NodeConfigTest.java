@@ -10,6 +10,7 @@ import dev.assetmanagerd.asset.AssetSettings;
 import dev.assetmanagerd.build.BuildSettings;
 import dev.assetmanagerd.garbage.GarbageOptions;
 import dev.assetmanagerd.lease.LeaseLimits;
+import dev.assetmanagerd.prefetch.PrefetchOptions;
 import dev.assetmanagerd.registry.AuditPolicy;
 import dev.assetmanagerd.storage.cache.BlobCacheOptions;
 import dev.assetmanagerd.storage.http.HttpSourceOptions;
@@ -142,6 +143,11 @@ class NodeConfigTest {
     all.put("GC_SWEEP_INTERVAL", "6h");
     all.put("GC_ORPHAN_AGE", "48h");
     all.put("GC_UPLOAD_GRACE", "22m");
+    all.put("UNDELETE_WINDOW", "36h");
+    all.put("NODE_LABELS", "zone=a, rack=7");
+    all.put("PREFETCH_RATE", "10 MB");
+    all.put("PREFETCH_CACHE_SHARE", "0.25");
+    all.put("SIGNATURE_POLICY_FILE", "/etc/signers");
     all.put("BACKUP_LOCATION", "file:///d/backups");
     all.put("BACKUP_INTERVAL", "23h");
     all.put("BACKUP_KEEP", "24");
@@ -266,7 +272,16 @@ class NodeConfigTest {
                     250,
                     Duration.ofHours(6),
                     Duration.ofHours(48),
-                    Duration.ofMinutes(22)),
+                    Duration.ofMinutes(22),
+                    Duration.ofHours(36)),
+                new NodeConfig.Rollouts(
+                    new PrefetchOptions(
+                        Map.of("zone", "a", "rack", "7"),
+                        10_000_000,
+                        10,
+                        Duration.ofSeconds(14),
+                        false),
+                    Optional.of(Path.of("/etc/signers"))),
                 new NodeConfig.Backups(
                     Optional.of(
                         new BackupLocation(

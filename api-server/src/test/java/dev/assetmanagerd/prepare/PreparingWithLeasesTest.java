@@ -17,6 +17,7 @@ import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.AssetFiles;
 import dev.assetmanagerd.asset.LocalCopies;
+import dev.assetmanagerd.asset.SignatureCheck;
 import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.RegistryAccess;
@@ -303,6 +304,7 @@ class PreparingWithLeasesTest {
         Runnable::run,
         new Placement(List.of(service.vmRoot), Clock.systemUTC()),
         new CopiesAhead(Optional.empty(), files, registry, config.prepare()),
+        SignatureCheck.none(),
         config.prepare(),
         failPoints);
   }

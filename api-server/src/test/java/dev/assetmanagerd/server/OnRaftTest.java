@@ -20,8 +20,10 @@ import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.api.v1.UploadAssetRequest;
 import dev.assetmanagerd.api.v1.UploadAssetResponse;
 import dev.assetmanagerd.asset.LocalCopies;
+import dev.assetmanagerd.asset.SignatureCheck;
 import dev.assetmanagerd.build.TestBuilds;
 import dev.assetmanagerd.call.CallInterceptor;
+import dev.assetmanagerd.cluster.NodeLinks;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.RaiseFormatLevel;
 import dev.assetmanagerd.node.v1.ProposeRequest;
@@ -43,6 +45,7 @@ import dev.assetmanagerd.registry.FormatLevels;
 import dev.assetmanagerd.s3server.FreePorts;
 import dev.assetmanagerd.storage.blob.SharedDirectoryBlobStore;
 import dev.assetmanagerd.storage.place.Placement;
+import dev.assetmanagerd.tls.ChannelSecurity;
 import dev.assetmanagerd.transfer.TransferSettings;
 import io.grpc.Deadline;
 import io.grpc.ManagedChannel;
@@ -297,6 +300,8 @@ class OnRaftTest {
                   ServiceFixture.UPLOAD_LIMITS),
               new Placement(List.of(directory.resolve("jail")), Clock.systemUTC()),
               TestBuilds.waiters(raft, false),
+              SignatureCheck.none(),
+              new NodeLinks(List.of(), ChannelSecurity.PLAIN),
               executor,
               Clock.systemUTC(),
               FailPoints.off());

@@ -16,13 +16,18 @@ import dev.assetmanagerd.api.v1.UploadAssetRequest;
 import dev.assetmanagerd.api.v1.UploadAssetResponse;
 import dev.assetmanagerd.asset.AccessTracker;
 import dev.assetmanagerd.asset.LocalCopies;
+import dev.assetmanagerd.asset.SignatureCheck;
 import dev.assetmanagerd.build.Builds;
 import dev.assetmanagerd.build.TestBuilds;
 import dev.assetmanagerd.call.CallInterceptor;
 import dev.assetmanagerd.call.LocalRegistry;
+import dev.assetmanagerd.cluster.NodeLinks;
 import dev.assetmanagerd.config.ConfigText;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.host.Closing;
+import dev.assetmanagerd.host.SignaturePolicies;
+import dev.assetmanagerd.host.StartException;
 import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
 import dev.assetmanagerd.lease.v1.LeaseServiceGrpc.LeaseServiceBlockingStub;
 import dev.assetmanagerd.process.FailPoints;
@@ -30,6 +35,7 @@ import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.SharedDirectoryBlobStore;
 import dev.assetmanagerd.storage.place.Placement;
 import dev.assetmanagerd.storage.place.ReadyCopies;
+import dev.assetmanagerd.tls.ChannelSecurity;
 import dev.assetmanagerd.transfer.TransferSettings;
 import dev.assetmanagerd.transfer.UploadLimits;
 import io.grpc.BindableService;
@@ -103,6 +109,7 @@ public final class ServiceFixture implements AutoCloseable {
   private final ExecutorService executor = Executors.newCachedThreadPool();
   private final Server server;
   private final ManagedChannel channel;
+  private final Closing parts = new Closing();
 
   public static ServiceFixture in(Path directory) {
     return with(directory, Map.of(), store -> store);
@@ -242,6 +249,8 @@ public final class ServiceFixture implements AutoCloseable {
                     blobs.parts(), Optional.empty(), UPLOAD_TTL, PART_BYTES, UPLOAD_LIMITS)),
             new Placement(List.of(vmRoot), Clock.systemUTC(), copies),
             builds,
+            signatures(config(options)),
+            new NodeLinks(List.of(), ChannelSecurity.PLAIN),
             executor,
             new RegistryClock(),
             failPoints);
@@ -263,11 +272,23 @@ public final class ServiceFixture implements AutoCloseable {
     channel = NettyChannelBuilder.forAddress("127.0.0.1", server.getPort()).usePlaintext().build();
   }
 
-  /** The configuration of a node that accepts assets up to 1 MiB unless the options say more. */
+  private SignatureCheck signatures(NodeConfig config) throws IOException {
+    try {
+      return SignaturePolicies.open(config, parts);
+    } catch (StartException e) {
+      throw new IOException(e.getMessage(), e);
+    }
+  }
+
+  /**
+   * The configuration of a node that accepts assets up to 1 MiB and deletes for good, unless the
+   * options say otherwise.
+   */
   public static NodeConfig config(Map<String, String> options) {
     Map<String, String> environment = new HashMap<>();
     environment.put(ConfigText.variable("TLS_MODE"), "disabled");
     environment.put(ConfigText.variable("MAX_ASSET_SIZE"), "1048576");
+    environment.put(ConfigText.variable("UNDELETE_WINDOW"), "0s");
     options.forEach((name, value) -> environment.put(ConfigText.variable(name), value));
     try {
       return NodeConfig.read(environment);
@@ -469,6 +490,7 @@ public final class ServiceFixture implements AutoCloseable {
     }
     server.shutdownNow();
     module.close();
+    parts.close();
     copies.close();
     builds.close();
     executor.shutdownNow();

@@ -13,6 +13,7 @@ import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.AssetSettings;
+import dev.assetmanagerd.asset.SignatureCheck;
 import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.CallReads;
 import dev.assetmanagerd.call.CallScope;
@@ -129,9 +130,14 @@ class CompletingAtTwoNodesTest {
         registry,
         assets,
         settings,
-        new OpenUploads(registry, assets, settings, quotas),
+        new OpenUploads(registry, assets, settings, quotas, SignatureCheck.none()),
         new BlobPublisher(
-            registry, first.blobs, first.blobs, Duration.ofMinutes(1), FailPoints.off()),
+            registry,
+            first.blobs,
+            first.blobs,
+            SignatureCheck.none(),
+            Duration.ofMinutes(1),
+            FailPoints.off()),
         limit -> Spool.open(first.blobs, "n2", limit, timer),
         new CallReads(timer),
         FailPoints.off());

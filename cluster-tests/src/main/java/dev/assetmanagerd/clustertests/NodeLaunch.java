@@ -87,6 +87,7 @@ final class NodeLaunch {
     settings.put("OTEL_ENABLED", "false");
     settings.put("OTEL_PROMETHEUS_PORT", Integer.toString(node.metricsPort()));
     settings.put("BUILDERD_ENABLED", "false");
+    settings.put("UNDELETE_WINDOW", "0s"); // many tests wait for deleted blobs to go
     settings.putAll(options.settings());
     Map<String, String> environment = new TreeMap<>();
     environment.put("MALLOC_ARENA_MAX", "2"); // as the launcher does

@@ -40,6 +40,10 @@ final class Applier {
   private final ReleaseCommands releases;
   private final SessionCommands sessions;
   private final DeletionCommands deletion;
+  private final UndeleteCommands undeletes;
+  private final ChannelCommands channels;
+  private final LabelCommands labels;
+  private final SignatureRows signatures;
   private final BlobCommands blobs;
   private final BuildCommands builds;
   private final BuildSteps buildSteps;
@@ -68,14 +72,18 @@ final class Applier {
     this.leases = new LeaseCommands(sql, leaseBook);
     this.releases = new ReleaseCommands(sql, leaseBook);
     this.sessions = new SessionCommands(sql, leaseBook);
-    this.deletion = new DeletionCommands(sql, quotaBook, tally);
+    this.changes = new ChangeCapture(sql);
+    this.undeletes = new UndeleteCommands(sql, assets, quotaBook);
+    this.deletion = new DeletionCommands(sql, quotaBook, undeletes, changes, tally);
+    this.channels = new ChannelCommands(sql, changes);
+    this.labels = new LabelCommands(sql, quotaBook, changes);
+    this.signatures = new SignatureRows(sql);
     this.imports = new ImportCommands(sql, assets, leaseBook);
     this.backups = new BackupCommands(sql);
     this.members = new MemberNotes(sql);
     this.replies = new Replies(sql);
     this.audit = new AuditTrail(sql);
     this.migrations = new Migrations(sql);
-    this.changes = new ChangeCapture(sql);
     reload();
   }
 
@@ -193,12 +201,12 @@ final class Applier {
     if (tooHigh.isPresent()) {
       return tooHigh.get();
     }
+    String caller = command.getOrigin().getCaller();
     return switch (command.getKindCase()) {
-      case REGISTER_ASSET ->
-          assets.register(command.getRegisterAsset(), command.getOrigin().getCaller(), time);
+      case REGISTER_ASSET -> assets.register(command.getRegisterAsset(), caller, time);
       case ACQUIRE_ASSET -> leases.acquire(command.getAcquireAsset(), time);
       case RELEASE_ASSET -> releases.release(command.getReleaseAsset(), time);
-      case MARK_DELETING -> deletion.mark(command.getMarkDeleting(), time);
+      case MARK_DELETING -> deletion.mark(command.getMarkDeleting(), caller, time);
       case PURGE_ASSETS -> deletion.purge(command.getPurgeAssets(), time);
       case EXPIRE_LEASES -> releases.expire(command.getExpireLeases(), time);
       case TOUCH_ASSETS -> assets.touch(command.getTouchAssets(), time);
@@ -233,6 +241,14 @@ final class Applier {
       case DELETE_QUOTA -> quotas.delete(command.getDeleteQuota());
       case RESERVE_QUOTA -> quotas.reserve(command.getReserveQuota(), time);
       case RELEASE_QUOTA -> quotas.release(command.getReleaseQuota(), time);
+      case MOVE_CHANNEL -> channels.move(command.getMoveChannel(), caller, time);
+      case ROLL_BACK_CHANNEL -> channels.rollBack(command.getRollBackChannel(), caller, time);
+      case END_WARMING -> channels.endWarming(command.getEndWarming(), time);
+      case DELETE_CHANNEL -> channels.delete(command.getDeleteChannel());
+      case CHANGE_LABELS -> labels.change(command.getChangeLabels(), time);
+      case UNDELETE_ASSET -> undeletes.undelete(command.getUndeleteAsset(), time);
+      case PURGE_DELETED -> undeletes.purge(command.getPurgeDeleted(), time);
+      case ADD_SIGNATURE -> signatures.add(command.getAddSignature());
       default -> throw new IllegalStateException("the entry was not checked");
     };
   }

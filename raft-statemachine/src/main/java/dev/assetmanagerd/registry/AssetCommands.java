@@ -21,8 +21,6 @@ final class AssetCommands {
         created_by, created_at, last_accessed_at, lease_count, build_id, source_image)
       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, 0, ?, ?)
       """;
-  private static final String INSERT_LABEL =
-      "INSERT INTO asset_labels (asset_id, key, value, created_at, type) VALUES (?, ?, ?, ?, ?)";
   private static final String HEAL =
       "UPDATE assets SET status = 2, location = ? WHERE id = ? AND status = 4";
   private static final String TOUCH =
@@ -89,6 +87,10 @@ final class AssetCommands {
       if (!uploadId.isEmpty()) {
         uploads.complete(uploadId, outcome.getAssetRegistered().getAsset().getId(), time);
       }
+      if (!command.getSignature().isEmpty()) {
+        new SignatureRows(sql)
+            .add(outcome.getAssetRegistered().getAsset().getId(), command.getSignature());
+      }
       completeBuilds(outcome.getAssetRegistered().getAsset(), time);
     }
     return outcome;
@@ -149,10 +151,14 @@ final class AssetCommands {
     return registered(asset, false);
   }
 
-  /** Writes an asset of another registry, after all checks. It has no owner here. */
-  void restore(Asset asset, EntryTime time) {
+  /**
+   * Writes an imported or undeleted asset, after all checks.
+   *
+   * @param owner empty for none
+   */
+  void restore(Asset asset, String owner, EntryTime time) {
     insert(asset, time);
-    quotas.added(asset, "", time);
+    quotas.added(asset, owner, time);
     completeBuilds(asset, time);
   }
 
@@ -214,7 +220,13 @@ final class AssetCommands {
               "asset.id",
               "the asset \"" + holder.getId() + "\" is being deleted");
     }
-    if (!content(holder, uploaded).equals(content(wanted, uploaded))) {
+    // A script that registers its assets at each run must outlast a change of their labels.
+    boolean relabelled = LabelRows.revision(sql, holder.getId(), time.formatLevel()) > 0;
+    Asset compared =
+        relabelled
+            ? wanted.toBuilder().clearLabels().putAllLabels(holder.getLabelsMap()).build()
+            : wanted;
+    if (!content(holder, uploaded).equals(content(compared, uploaded))) {
       return Outcomes.rejected(
           Rule.RULE_ASSET_EXISTS,
           "asset.id",
@@ -330,16 +342,6 @@ final class AssetCommands {
         asset.getSourceImage());
     AssetUse.begin(sql, asset.getId(), time);
     tally.assetAdded(asset.getTypeValue(), asset.getStatusValue(), asset.getSizeBytes());
-    asset
-        .getLabelsMap()
-        .forEach(
-            (key, value) ->
-                sql.updateOne(
-                    INSERT_LABEL,
-                    asset.getId(),
-                    key,
-                    value,
-                    asset.getCreatedAt(),
-                    asset.getTypeValue()));
+    LabelRows.insert(sql, asset);
   }
 }

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.registry;
 
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
@@ -34,6 +35,13 @@ final class AssetRows {
             sql.each(
                 LABELS_BY_ID, row -> asset.putLabels(row.text(1), row.text(2)), asset.getId()));
     return found;
+  }
+
+  /** An asset that is not DELETING, with its labels. */
+  static Optional<Asset> findUndeleted(Sql sql, String id) {
+    return find(sql, id)
+        .map(Asset.Builder::build)
+        .filter(asset -> asset.getStatus() != AssetStatus.ASSET_STATUS_DELETING);
   }
 
   /** The assets of these ids that exist, with their labels. */

@@ -1,7 +1,10 @@
 package dev.assetmanagerd.registry;
 
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.channel.v1.Channel;
 import dev.assetmanagerd.importer.v1.ImportResult;
 import dev.assetmanagerd.importer.v1.ImportResult.Verdict;
+import dev.assetmanagerd.label.v1.Edit;
 import dev.assetmanagerd.log.v1.AuditedChange;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.DeletionMarked;
@@ -65,7 +68,11 @@ final class AuditRules {
               ? null
               : done(outcome.getAssetRegistered().getAsset().getId());
       case LEASE_GRANTED ->
-          done(command.getAcquireAsset().getAssetId(), outcome.getLeaseGranted().getLeaseId());
+          to(
+              granted(
+                  List.of(command.getAcquireAsset().getAssetId()),
+                  List.of(outcome.getLeaseGranted().getAsset()),
+                  List.of(outcome.getLeaseGranted().getLeaseId())));
       case LEASE_RELEASED ->
           outcome.getLeaseReleased().hasAsset()
               ? done(
@@ -75,8 +82,9 @@ final class AuditRules {
       case DELETION_MARKED -> marked(outcome.getDeletionMarked());
       case LEASES_GRANTED ->
           doneToAny(
-              joined(
+              granted(
                   command.getAcquireLeases().getAssetIdsList(),
+                  outcome.getLeasesGranted().getAssetsList(),
                   outcome.getLeasesGranted().getLeaseIdsList()));
       case LEASES_RELEASED -> doneToAny(outcome.getLeasesReleased().getLeaseIdsList());
       case LEASES_ATTACHED ->
@@ -96,6 +104,8 @@ final class AuditRules {
           outcome.getUploadClosed().getClosed()
               ? done(command.getCloseUpload().getUploadId())
               : null;
+      case CHANNEL_CHANGED -> channel(outcome.getChannelChanged().getChannel());
+      case DELETED_PURGED -> doneToAny(outcome.getDeletedPurged().getAssetIdsList());
       case QUOTA_RESERVED -> null;
       case OPERATION_NOTED ->
           to(command.getClusterOperation().getNodeIdsList())
@@ -104,6 +114,21 @@ final class AuditRules {
       case LEASES_IMPORTED -> doneToAny(imported(command, outcome.getLeasesImported()));
       default -> to(wanted(command));
     };
+  }
+
+  /** The assets as they were named, the leases, and the assets that channels stood for. */
+  private static List<String> granted(List<String> named, List<Asset> assets, List<String> leases) {
+    return joined(
+        joined(named, leases),
+        assets.stream().map(Asset::getId).filter(id -> !named.contains(id)).toList());
+  }
+
+  private static AuditedChange.Builder channel(Channel channel) {
+    return done(
+        channel.getName(),
+        channel.hasWarming()
+            ? channel.getWarming().getAssetId()
+            : channel.getCurrent().getAssetId());
   }
 
   private static AuditedChange.Builder done(String... ids) {
@@ -176,6 +201,17 @@ final class AuditRules {
       case FORGET_BACKUP -> named(command.getForgetBackup().getBackupId());
       case SET_QUOTA -> named(QuotaRow.Key.of(command.getSetQuota().getSubject()).id());
       case DELETE_QUOTA -> named(QuotaRow.Key.of(command.getDeleteQuota().getSubject()).id());
+      case MOVE_CHANNEL ->
+          joined(
+              named(command.getMoveChannel().getName()),
+              named(command.getMoveChannel().getAssetId()));
+      case ROLL_BACK_CHANNEL -> named(command.getRollBackChannel().getName());
+      case DELETE_CHANNEL -> named(command.getDeleteChannel().getName());
+      case CHANGE_LABELS ->
+          command.getChangeLabels().getEditsList().stream().map(Edit::getAssetId).toList();
+      case UNDELETE_ASSET -> named(command.getUndeleteAsset().getAssetId());
+      case PURGE_DELETED -> named(command.getPurgeDeleted().getAssetId());
+      case ADD_SIGNATURE -> named(command.getAddSignature().getAssetId());
       default -> List.of();
     };
   }

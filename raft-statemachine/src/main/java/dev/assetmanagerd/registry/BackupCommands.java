@@ -165,7 +165,7 @@ final class BackupCommands {
       sql.updateOne(backup.hasFile() ? FORGETTING : REMOVE, backup.id());
       tended.addBackupIds(backup.id());
     }
-    KeptBlobs.Released released = kept.release(limit, time.clockMillis());
+    KeptBlobs.Released released = kept.release(limit, time);
     return Outcome.newBuilder()
         .setBackupsTended(
             tended

@@ -2,8 +2,10 @@ package dev.assetmanagerd.registry;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.channel.v1.Channel;
 import dev.assetmanagerd.watch.v1.BuildDetail;
 import dev.assetmanagerd.watch.v1.Change;
+import dev.assetmanagerd.watch.v1.LabelsDetail;
 import dev.assetmanagerd.watch.v1.LeaseDetail;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -13,10 +15,12 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Notes what commands do to assets, leases and builds, for those who watch. Every replica notes the
- * same.
+ * Notes what commands do to assets, leases, builds and channels, for those who watch. Every replica
+ * notes the same.
  *
  * <p>Temporary triggers report the rows, so no command can forget to, and the file stays as it is.
+ * Commands report channels and labels themselves, because a trigger cannot tell what a whole
+ * command did to them.
  */
 final class ChangeCapture {
   /** The changes of one entry are given up beyond this: they would not fit into the history. */
@@ -46,7 +50,11 @@ final class ChangeCapture {
 
   private final Sql sql;
   private final List<Noted> ofCommand = new ArrayList<>();
+  private final List<Change.Builder> reported = new ArrayList<>();
   private final List<Change> ofEntry = new ArrayList<>();
+
+  /** Assets that the command has purged together with marking them. */
+  private final Map<String, Asset> purged = new HashMap<>();
 
   /** Saves two queries for each lease. */
   private final Map<String, Asset> assets = new HashMap<>();
@@ -103,17 +111,55 @@ final class ChangeCapture {
             .formatted(name, event, name, columns));
   }
 
+  void channel(Change.Action action, Channel channel) {
+    Change.Builder change =
+        Change.newBuilder()
+            .setKind(Change.Kind.KIND_CHANNEL)
+            .setAction(action)
+            .setId(channel.getName())
+            .setChannel(channel);
+    asset(
+            channel.hasCurrent()
+                ? channel.getCurrent().getAssetId()
+                : channel.getWarming().getAssetId())
+        .ifPresent(change::setAsset);
+    reported.add(change);
+  }
+
+  /** Call this when the asset has its new labels. */
+  void relabelled(Asset before) {
+    assets.remove(before.getId());
+    reported.add(
+        Change.newBuilder()
+            .setKind(Change.Kind.KIND_ASSET)
+            .setAction(Change.Action.ACTION_CHANGED)
+            .setId(before.getId())
+            .setAsset(asset(before.getId()).orElseThrow())
+            .setLabels(LabelsDetail.newBuilder().putAllBefore(before.getLabelsMap())));
+  }
+
+  /** Call this before purging an asset that the same command has changed. */
+  void purging(String assetId) {
+    asset(assetId).ifPresent(asset -> purged.put(assetId, asset));
+  }
+
   /** Call this after each command, while its assets are as it left them. */
   void endCommand(long index, long wallMillis) {
     ofCommand.sort(ORDER);
-    for (Noted noted : ofCommand) {
-      ofEntry.add(
-          change(noted)
-              .setPosition(index + "." + (ofEntry.size() + 1))
-              .setTimeMillis(wallMillis)
-              .build());
-    }
+    ofCommand.forEach(noted -> add(change(noted), index, wallMillis));
+    reported.forEach(change -> add(change, index, wallMillis));
+    forgetCommand();
+  }
+
+  private void add(Change.Builder change, long index, long wallMillis) {
+    ofEntry.add(
+        change.setPosition(index + "." + (ofEntry.size() + 1)).setTimeMillis(wallMillis).build());
+  }
+
+  private void forgetCommand() {
     ofCommand.clear();
+    reported.clear();
+    purged.clear();
   }
 
   private Change.Builder change(Noted noted) {
@@ -137,7 +183,7 @@ final class ChangeCapture {
   }
 
   private Optional<Asset> asset(String id) {
-    Asset cached = assets.get(id);
+    Asset cached = assets.getOrDefault(id, purged.get(id));
     if (cached != null) {
       return Optional.of(cached);
     }
@@ -162,7 +208,7 @@ final class ChangeCapture {
   }
 
   void beginEntry() {
-    ofCommand.clear();
+    forgetCommand();
     ofEntry.clear();
     overflown = false;
   }

@@ -29,6 +29,10 @@ final class Collectable {
 
   private static final String PAGE_ON_BOTH_CLOCKS = PAGE.formatted(AssetUse.IDLE);
 
+  private static final String PAGE_OUTSIDE_CHANNELS =
+      PAGE.formatted(
+          AssetUse.IDLE + " AND NOT EXISTS (SELECT 1 FROM channel_assets WHERE asset_id = a.id)");
+
   private Collectable() {}
 
   static List<Asset> page(
@@ -44,7 +48,7 @@ final class Collectable {
                 clockMillis,
                 limit)
             : sql.list(
-                PAGE_ON_BOTH_CLOCKS,
+                formatLevel < LevelFourSchema.LEVEL ? PAGE_ON_BOTH_CLOCKS : PAGE_OUTSIDE_CHANNELS,
                 AssetRows::fromRow,
                 afterId,
                 AssetUse.fully(idle, clockMillis),

@@ -2,7 +2,6 @@ package dev.assetmanagerd.registry;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
-import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.log.v1.AssetsPurged;
 import dev.assetmanagerd.log.v1.DeletionMarked;
 import dev.assetmanagerd.log.v1.DeletionMarked.Refusal;
@@ -29,8 +28,13 @@ final class DeletionCommands {
   private final KeptBlobs kept;
   private final QuotaBook quotas;
   private final Tally tally;
+  private final UndeleteCommands undeletes;
+  private final ChangeCapture changes;
 
-  DeletionCommands(Sql sql, QuotaBook quotas, Tally tally) {
+  DeletionCommands(
+      Sql sql, QuotaBook quotas, UndeleteCommands undeletes, ChangeCapture changes, Tally tally) {
+    this.undeletes = undeletes;
+    this.changes = changes;
     this.sql = sql;
     this.blobs = new BlobRows(sql);
     this.kept = new KeptBlobs(sql);
@@ -47,13 +51,17 @@ final class DeletionCommands {
    * refer to it, it is kept for that instead. What is at an HTTP address is nobody's to delete
    * here: of it, the record alone goes.
    */
-  Outcome mark(MarkDeleting command, EntryTime time) {
+  Outcome mark(MarkDeleting command, String caller, EntryTime time) {
+    if (command.getUndeleteMillis() < 0) {
+      return Outcomes.invalid("undelete_millis", command.getUndeleteMillis() + " is negative");
+    }
     if (command.getMinIdleSeconds() < 0) {
       return Outcomes.invalid("min_idle_seconds", command.getMinIdleSeconds() + " is negative");
     }
-    DeletionMarked.Builder marked = DeletionMarked.newBuilder();
+    DeletionMarked.Builder marked =
+        DeletionMarked.newBuilder().setKept(command.getUndeleteMillis() > 0);
     for (String id : command.getAssetIdsList()) {
-      mark(id, command, time, marked);
+      mark(id, command, caller, time, marked);
     }
     return Outcome.newBuilder().setDeletionMarked(marked).build();
   }
@@ -79,7 +87,11 @@ final class DeletionCommands {
   }
 
   private void mark(
-      String id, MarkDeleting command, EntryTime time, DeletionMarked.Builder marked) {
+      String id,
+      MarkDeleting command,
+      String caller,
+      EntryTime time,
+      DeletionMarked.Builder marked) {
     Optional<Asset.Builder> found = AssetRows.find(sql, id);
     if (found.isEmpty()) {
       marked.addRefused(refusal(id, Why.WHY_NOT_FOUND));
@@ -88,6 +100,11 @@ final class DeletionCommands {
     Asset.Builder asset = found.get();
     if (asset.getStatus() == AssetStatus.ASSET_STATUS_DELETING) {
       marked.addRefused(refusal(id, Why.WHY_DELETING));
+      return;
+    }
+    Optional<String> channel = channelOf(id, command, time);
+    if (channel.isPresent()) {
+      marked.addRefused(refusal(id, Why.WHY_IN_CHANNEL).setChannel(channel.get()));
       return;
     }
     int holding = holding(asset, time);
@@ -109,27 +126,39 @@ final class DeletionCommands {
         AssetStatus.ASSET_STATUS_DELETING_VALUE,
         asset.getSizeBytes());
     quotas.gone(asset, time);
-    if (condemned(asset, time)) {
+    boolean freed =
+        marked.getKept()
+            ? setAside(asset.build(), command, caller, time)
+            : kept.condemnUnlessNeeded(asset.getBackendValue(), asset.getLocation(), time);
+    if (freed) {
       marked.setBytesFreed(Math.addExact(marked.getBytesFreed(), asset.getSizeBytes()));
     }
     marked.addMarked(asset.setStatus(AssetStatus.ASSET_STATUS_DELETING).setReferenceCount(0));
   }
 
-  /** Whether the blob goes with the asset, which has just been marked. */
-  private boolean condemned(Asset.Builder asset, EntryTime time) {
-    int backend = asset.getBackendValue();
-    String location = asset.getLocation();
-    if (backend == StorageBackend.STORAGE_BACKEND_HTTP_VALUE || blobs.used(backend, location)) {
-      return false;
-    }
-    // Whoever has reserved it may come to nothing, and then it must not be swept up.
-    boolean needed =
-        kept.keepForBackups(backend, location, time.formatLevel())
-            || blobs.reserved(backend, location, time.clockMillis());
-    if (!needed) {
-      blobs.condemn(backend, location);
-    }
-    return !needed;
+  /**
+   * Purges a marked asset at once, and keeps it for undeleting. Returns whether its blob goes when
+   * that time is over.
+   */
+  private boolean setAside(Asset asset, MarkDeleting command, String caller, EntryTime time) {
+    undeletes.keep(asset, command, caller, time);
+    changes.purging(asset.getId());
+    sql.updateOne(PURGE, asset.getId());
+    tally.assetRemoved(
+        asset.getTypeValue(), AssetStatus.ASSET_STATUS_DELETING_VALUE, asset.getSizeBytes());
+    return kept.goesWithDeleted(asset.getBackendValue(), asset.getLocation(), time);
+  }
+
+  /** An operator may delete an earlier target, such as a broken image. A collection may not. */
+  private Optional<String> channelOf(String id, MarkDeleting command, EntryTime time) {
+    return new ChannelRows(sql, time.formatLevel())
+        .holders(id).stream()
+            .filter(
+                holder ->
+                    holder.role() != ChannelRows.Role.EARLIER
+                        || command.getReason() == MarkDeleting.Reason.REASON_GARBAGE)
+            .map(ChannelRows.Holder::channel)
+            .findFirst();
   }
 
   private int holding(Asset.Builder asset, EntryTime time) {

@@ -21,7 +21,7 @@ public final class FormatLevels {
   public static final int BASE = 2;
 
   /** The highest level that this program supports. */
-  public static final int HIGHEST = 3;
+  public static final int HIGHEST = 4;
 
   /** The first level that records the caller of a command. */
   private static final int ORIGIN = 3;
@@ -74,6 +74,15 @@ public final class FormatLevels {
             RELEASE_QUOTA,
             CLUSTER_OPERATION ->
             needed.put(kind, 3);
+        case MOVE_CHANNEL,
+            ROLL_BACK_CHANNEL,
+            END_WARMING,
+            DELETE_CHANNEL,
+            CHANGE_LABELS,
+            UNDELETE_ASSET,
+            PURGE_DELETED,
+            ADD_SIGNATURE ->
+            needed.put(kind, LevelFourSchema.LEVEL);
         case KIND_NOT_SET -> {
           // unknown kinds are not in the map either
         }
@@ -93,6 +102,10 @@ public final class FormatLevels {
     if (command.hasOrigin() || QuotaBook.isNeededBy(command)) {
       kind = Math.max(kind, ORIGIN);
     }
+    if (command.getMarkDeleting().getUndeleteMillis() != 0
+        || !command.getRegisterAsset().getSignature().isEmpty()) {
+      kind = Math.max(kind, LevelFourSchema.LEVEL);
+    }
     return command.hasRaiseFormatLevel()
         ? Math.max(kind, command.getRaiseFormatLevel().getLevel())
         : kind;
@@ -103,9 +116,14 @@ public final class FormatLevels {
    * with an older program would refuse the whole command because of them.
    */
   public static Command fitted(Command command, int level) {
-    return command.hasOrigin() && level < ORIGIN
-        ? command.toBuilder().clearOrigin().build()
-        : command;
+    if (level >= LevelFourSchema.LEVEL) {
+      return command;
+    }
+    Command.Builder fitted = command.toBuilder();
+    if (command.hasMarkDeleting()) {
+      fitted.getMarkDeletingBuilder().clearUndeleteMillis();
+    }
+    return (level < ORIGIN ? fitted.clearOrigin() : fitted).build();
   }
 
   /** The lowest level that has all these commands. */

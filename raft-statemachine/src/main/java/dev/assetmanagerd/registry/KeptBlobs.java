@@ -1,6 +1,7 @@
 package dev.assetmanagerd.registry;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.api.v1.StorageBackend;
 import java.util.List;
 
 /**
@@ -61,19 +62,50 @@ final class KeptBlobs {
   }
 
   /**
-   * Whether the blob is kept, or the same location in the {@linkplain BlobRows#sibling sibling}
-   * backend.
+   * Whether the blob is kept for a backup or a deleted asset, or the same location in the
+   * {@linkplain BlobRows#sibling sibling} backend.
    */
   boolean isKept(int backend, String location, int formatLevel) {
     return formatLevel >= BackupSchema.LEVEL
-        && sql.first(KEPT, row -> true, location, backend, BlobRows.sibling(backend)).isPresent();
+        && (sql.first(KEPT, row -> true, location, backend, BlobRows.sibling(backend)).isPresent()
+            || new DeletedRows(sql, formatLevel, 0).holds(backend, location));
+  }
+
+  /**
+   * Decides on a blob that has just lost an asset. Returns whether it is condemned. Bytes on the
+   * web are never deleted.
+   */
+  @CanIgnoreReturnValue
+  boolean condemnUnlessNeeded(int backend, String location, EntryTime time) {
+    if (isOfOthers(backend, location) || new DeletedRows(sql, time).holds(backend, location)) {
+      return false;
+    }
+    // Whoever has reserved it may come to nothing, and then it must not be swept up.
+    boolean needed =
+        keepForBackups(backend, location, time.formatLevel())
+            || blobs.reserved(backend, location, time.clockMillis());
+    if (!needed) {
+      blobs.condemn(backend, location);
+    }
+    return !needed;
+  }
+
+  /** Whether only deleted assets keep a blob from being condemned. */
+  boolean goesWithDeleted(int backend, String location, EntryTime time) {
+    return !isOfOthers(backend, location)
+        && sql.first(LAST_BACKUP, row -> true).isEmpty()
+        && !blobs.reserved(backend, location, time.clockMillis());
+  }
+
+  private boolean isOfOthers(int backend, String location) {
+    return backend == StorageBackend.STORAGE_BACKEND_HTTP_VALUE || blobs.used(backend, location);
   }
 
   /**
    * Releases blobs that no backup can need any more. Condemns them unless an asset or an upload
    * uses them.
    */
-  Released release(int limit, long clockMillis) {
+  Released release(int limit, EntryTime time) {
     long first = sql.first(FIRST_BACKUP, row -> row.integer(1)).orElse(Long.MAX_VALUE);
     List<Kept> unneeded =
         sql.list(UNNEEDED, row -> new Kept(row.text(1), row.small(2)), first, limit + 1);
@@ -82,7 +114,7 @@ final class KeptBlobs {
     int condemned = 0;
     for (Kept blob : some) {
       sql.updateOne(RELEASE, blob.location(), blob.backend());
-      if (isFree(blob, clockMillis)) {
+      if (isFree(blob, time)) {
         blobs.condemn(blob.backend(), blob.location());
         condemned++;
       }
@@ -90,9 +122,9 @@ final class KeptBlobs {
     return new Released(some.size(), condemned, more);
   }
 
-  private boolean isFree(Kept blob, long clockMillis) {
-    return !blobs.needed(blob.backend(), blob.location(), clockMillis)
+  private boolean isFree(Kept blob, EntryTime time) {
+    return !blobs.needed(blob.backend(), blob.location(), time.clockMillis())
         && !blobs.condemned(blob.backend(), blob.location())
-        && !isKept(blob.backend(), blob.location(), BackupSchema.LEVEL);
+        && !isKept(blob.backend(), blob.location(), time.formatLevel());
   }
 }

@@ -17,6 +17,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Taking leases, and keeping those that live by themselves. */
@@ -47,8 +48,12 @@ final class LeaseCommands {
     if (refused != null) {
       return refused;
     }
-    Optional<Asset.Builder> found = AssetRows.find(sql, command.getAssetId());
-    refused = unavailable(found, "asset_id", command.getAssetId());
+    ChannelRows channels = new ChannelRows(sql, time.formatLevel());
+    Optional<Asset.Builder> found = AssetRows.find(sql, channels.resolve(command.getAssetId()));
+    refused =
+        found.isEmpty()
+            ? channels.notFound("asset_id", command.getAssetId())
+            : unavailable(found.get(), "asset_id");
     if (refused != null) {
       return refused;
     }
@@ -74,11 +79,20 @@ final class LeaseCommands {
       return refused;
     }
     List<Asset.Builder> assets = new ArrayList<>(command.getAssetIdsCount());
-    for (int i = 0; i < command.getAssetIdsCount(); i++) {
-      Optional<Asset.Builder> found = AssetRows.find(sql, command.getAssetIds(i));
-      refused = unavailable(found, "asset_ids[" + i + "]", command.getAssetIds(i));
+    ChannelRows channels = new ChannelRows(sql, time.formatLevel());
+    Set<String> named = new HashSet<>();
+    for (String reference : command.getAssetIdsList()) {
+      String field = "asset_ids[" + assets.size() + "]";
+      String id = channels.resolve(reference);
+      Optional<Asset.Builder> found = AssetRows.find(sql, id);
+      refused =
+          found.isEmpty() ? channels.notFound(field, reference) : unavailable(found.get(), field);
       if (refused != null) {
         return refused;
+      }
+      if (!named.add(id)) {
+        return Outcomes.invalid(
+            field, "the asset \"" + id + "\" is named twice, through a channel");
       }
       assets.add(found.orElseThrow());
     }
@@ -193,17 +207,13 @@ final class LeaseCommands {
         : SessionCommands.full(session.get(), count);
   }
 
-  private static @Nullable Outcome unavailable(
-      Optional<Asset.Builder> asset, String field, String id) {
-    if (asset.isEmpty()) {
-      return Outcomes.assetNotFound(field, id);
-    }
-    AssetStatus status = asset.get().getStatus();
+  private static @Nullable Outcome unavailable(Asset.Builder asset, String field) {
+    AssetStatus status = asset.getStatus();
     if (status != AssetStatus.ASSET_STATUS_AVAILABLE) {
       return Outcomes.rejected(
           Rule.RULE_ASSET_NOT_AVAILABLE,
           field,
-          "the asset \"" + id + "\" is " + status + ", not AVAILABLE");
+          "the asset \"" + asset.getId() + "\" is " + status + ", not AVAILABLE");
     }
     return null;
   }

@@ -2,10 +2,7 @@ package dev.assetmanagerd.registry;
 
 import java.util.List;
 
-/**
- * The migrations from format level 2 to 3, in order. New ones are added at the end until level 3 is
- * released; after that, nothing here may change.
- */
+/** The migrations from format level 2 to 3, in order. Nothing here may change. */
 final class LevelThreeSchema {
   static final List<List<String>> STEPS =
       List.of(

@@ -32,7 +32,7 @@ import java.util.Map;
  * are purged.
  */
 final class Listing {
-  /** Maximum number of labels in a query, and more than an asset can have. */
+  /** Maximum number of labels in a query, and of an asset. */
   static final int LABELS_MAX = 64;
 
   /**

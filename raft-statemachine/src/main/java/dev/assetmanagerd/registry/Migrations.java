@@ -220,7 +220,8 @@ final class Migrations {
       List.of(FIRST, LEASES_AND_REPLIES, BlobSchema.STEP, UploadSchema.STEP, CHECKSUMS);
 
   /** The migrations to each level, from the level below. */
-  private static final Map<Integer, List<List<String>>> RAISING = Map.of(3, LevelThreeSchema.STEPS);
+  private static final Map<Integer, List<List<String>>> RAISING =
+      Map.of(3, LevelThreeSchema.STEPS, 4, LevelFourSchema.STEPS);
 
   private final Sql sql;
 

@@ -6,6 +6,7 @@ import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.QuotaClaim;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -90,9 +91,55 @@ final class QuotaBook {
   /** No longer counts an asset that was marked as DELETING. */
   void gone(Asset.Builder asset, EntryTime time) {
     if (time.formatLevel() >= QuotaSchema.LEVEL) {
-      String owner = sql.first(OWNER, row -> row.text(1), asset.getId()).orElse("");
-      count(owner, asset.getLabelsMap(), -asset.getSizeBytes(), -1);
+      count(owner(asset.getId()), asset.getLabelsMap(), -asset.getSizeBytes(), -1);
     }
+  }
+
+  /** The caller who created an asset; empty for none. */
+  String owner(String assetId) {
+    return sql.first(OWNER, row -> row.text(1), assetId).orElse("");
+  }
+
+  /**
+   * Counts assets under their new labels, or returns the reason not to and changes nothing. Only
+   * the sum matters, so a label can move from one asset to another while its quota is full.
+   */
+  @Nullable Outcome relabel(List<LabelCommands.Relabelled> assets, EntryTime time) {
+    Map<QuotaRow, QuotaRow.Amount> growth = new LinkedHashMap<>();
+    for (LabelCommands.Relabelled asset : assets) {
+      long bytes = asset.before().getSizeBytes();
+      rows.about("", asset.before().getLabelsMap())
+          .forEach(
+              quota -> growth.merge(quota, new QuotaRow.Amount(-bytes, -1), QuotaRow.Amount::plus));
+      rows.about("", asset.after().getLabelsMap())
+          .forEach(
+              quota -> growth.merge(quota, new QuotaRow.Amount(bytes, 1), QuotaRow.Amount::plus));
+    }
+    for (Map.Entry<QuotaRow, QuotaRow.Amount> entry : growth.entrySet()) {
+      QuotaRow quota = entry.getKey();
+      QuotaRow.Amount more = entry.getValue();
+      QuotaRow.Amount needed = more.plus(rows.reserved(quota.key(), "", time.clockMillis()));
+      if ((more.assets() > 0
+              && quota.maxAssets() > 0
+              && needed.assets() > quota.maxAssets() - quota.usedAssets())
+          || (more.bytes() > 0
+              && quota.maxBytes() > 0
+              && needed.bytes() > quota.maxBytes() - quota.usedBytes())) {
+        return exceeded(
+            "the quota of %s has no room for %d more assets and %d more bytes"
+                .formatted(quota.key(), Math.max(0, more.assets()), Math.max(0, more.bytes())));
+      }
+    }
+    growth.forEach(
+        (quota, more) ->
+            sql.updateOne(
+                COUNT,
+                more.bytes(),
+                more.assets(),
+                quota.key().kind(),
+                quota.key().name(),
+                quota.key().value()));
+    return null;
   }
 
   private void count(String owner, Map<String, String> labels, long bytes, int assets) {

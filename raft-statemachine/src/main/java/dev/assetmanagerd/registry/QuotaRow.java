@@ -80,5 +80,9 @@ record QuotaRow(Key key, long maxBytes, long maxAssets, long usedBytes, long use
   }
 
   /** An amount of a quota. */
-  record Amount(long bytes, long assets) {}
+  record Amount(long bytes, long assets) {
+    Amount plus(Amount other) {
+      return new Amount(bytes + other.bytes, assets + other.assets);
+    }
+  }
 }

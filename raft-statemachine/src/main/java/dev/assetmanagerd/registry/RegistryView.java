@@ -1,5 +1,6 @@
 package dev.assetmanagerd.registry;
 
+import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.lease.v1.Lease;
@@ -49,7 +50,7 @@ public final class RegistryView {
   private static final String IDS =
       """
       SELECT DISTINCT id
-      FROM (SELECT id FROM assets UNION ALL SELECT id FROM leases UNION ALL SELECT id FROM sessions)
+      FROM (SELECT id FROM assets UNION ALL SELECT id FROM leases UNION ALL SELECT id FROM sessions%s)
       WHERE id >= ?1 AND id < ?1 || char(127) AND substr(id, -length(?2)) = ?2 LIMIT ?3
       """;
   private static final String CHECKSUM = "SELECT 1 FROM assets WHERE checksum = ? LIMIT 1";
@@ -106,6 +107,28 @@ public final class RegistryView {
     return new Survey(open());
   }
 
+  /** The channels. Valid as long as this view. */
+  public ChannelRows channels() {
+    return new ChannelRows(open(), formatLevel());
+  }
+
+  /** The assets that can be undeleted. Valid as long as this view. */
+  public DeletedRows deleted() {
+    return new DeletedRows(open(), formatLevel(), progress.clusterTimeMillis());
+  }
+
+  /** How often the labels of an asset have changed. */
+  public long labelRevision(String assetId) {
+    return LabelRows.revision(open(), assetId, formatLevel());
+  }
+
+  /** The signatures of an asset, in the order in which they were added. */
+  public List<ByteString> signatures(String assetId) {
+    return formatLevel() < LevelFourSchema.LEVEL
+        ? List.of()
+        : new SignatureRows(open()).of(assetId);
+  }
+
   /** The last log entry in this view. */
   public LogPosition applied() {
     return progress.applied();
@@ -148,9 +171,9 @@ public final class RegistryView {
   }
 
   /**
-   * Idle AVAILABLE and ERROR assets without a lease, sorted by id. Reads the assets in this order
-   * until it has found enough, so a call that finds few may read many. If each call continues after
-   * the last result, a whole collection reads all assets once.
+   * Idle AVAILABLE and ERROR assets without a lease or a channel, sorted by id. Reads the assets in
+   * this order until it has found enough, so a call that finds few may read many. If each call
+   * continues after the last result, a whole collection reads all assets once.
    *
    * <p>Dry runs use this, too. A real run first ends expired leases, which counts as use. So an
    * asset with an expired lease is only included if no idle time is required.
@@ -239,9 +262,13 @@ public final class RegistryView {
     return formatLevel() >= 3 && open().first(ANY_IMPORT, row -> true).isPresent();
   }
 
-  /** The ids of assets, leases and sessions that begin and end like this. */
+  /**
+   * The ids of assets, deleted ones too, and of leases and sessions that begin and end like this.
+   */
   public List<String> ids(String prefix, String suffix, int limit) {
-    return open().list(IDS, row -> row.text(1), prefix, suffix, limit);
+    String deleted =
+        formatLevel() < LevelFourSchema.LEVEL ? "" : " UNION ALL SELECT id FROM deleted_assets";
+    return open().list(IDS.formatted(deleted), row -> row.text(1), prefix, suffix, limit);
   }
 
   /** Whether there is an asset with these bytes. */
@@ -253,6 +280,8 @@ public final class RegistryView {
   public boolean hasDeadlines() {
     return open().first(DEADLINE, row -> true).isPresent()
         || new UploadRows(sql).any()
+        || deleted().firstEnd().isPresent()
+        || !channels().warming().isEmpty()
         || (formatLevel() >= QuotaSchema.LEVEL && new QuotaRows(sql).anyReserved())
         || new BlobQueries(sql).hasDeadlines(progress.clusterTimeMillis());
   }
@@ -284,8 +313,8 @@ public final class RegistryView {
 
   /**
    * The given locations that no asset and no live reservation refers to, and that are neither
-   * condemned nor kept for a backup, in the given order. Includes locations of deleted blobs, in
-   * case a file appears there again.
+   * condemned nor kept for a backup or a deleted asset, in the given order. Includes locations of
+   * deleted blobs, in case a file appears there again.
    *
    * @param locations a page of a store's listing; each is looked up
    */
@@ -423,7 +452,8 @@ public final class RegistryView {
   public List<Quota> quotas() {
     return formatLevel() < QuotaSchema.LEVEL
         ? List.of()
-        : new QuotaRows(open()).all(progress.clusterTimeMillis());
+        : new QuotaRows(open())
+            .all(progress.clusterTimeMillis()).stream().map(deleted()::addedTo).toList();
   }
 
   /**

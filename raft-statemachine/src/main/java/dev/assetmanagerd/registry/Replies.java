@@ -1,13 +1,10 @@
 package dev.assetmanagerd.registry;
 
 import com.google.protobuf.ByteString;
-import com.google.protobuf.CodedOutputStream;
-import com.google.protobuf.InvalidProtocolBufferException;
 import dev.assetmanagerd.log.v1.DeletionMarked;
 import dev.assetmanagerd.log.v1.IdempotencyKey;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
-import java.io.IOException;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -61,7 +58,9 @@ final class Replies {
           "idempotency.key",
           "the idempotency key \"" + key.getKey() + "\" was used for another request");
     }
-    return found.get().decoded().toBuilder().setReplayed(true).build();
+    return StoredMessages.decoded(Outcome.parser(), found.get().outcome().toByteArray()).toBuilder()
+        .setReplayed(true)
+        .build();
   }
 
   /** Remembers the outcome of a command, except rejections and deletions that found nothing. */
@@ -71,7 +70,7 @@ final class Replies {
           RECORD,
           key.getKey(),
           key.getFingerprint().toByteArray(),
-          encoded(outcome),
+          StoredMessages.encoded(outcome),
           time.clockMillis());
     }
   }
@@ -97,27 +96,5 @@ final class Replies {
     sql.update(FORGET, clockMillis - KEPT_MILLIS, limit);
   }
 
-  /** Sorts the entries of maps, so that all replicas store the same bytes. */
-  private static byte[] encoded(Outcome outcome) {
-    byte[] bytes = new byte[outcome.getSerializedSize()];
-    CodedOutputStream out = CodedOutputStream.newInstance(bytes);
-    out.useDeterministicSerialization();
-    try {
-      outcome.writeTo(out);
-    } catch (IOException e) {
-      throw new IllegalStateException("writing to an array cannot fail", e);
-    }
-    out.checkNoSpaceLeft();
-    return bytes;
-  }
-
-  private record Reply(ByteString fingerprint, ByteString outcome) {
-    Outcome decoded() {
-      try {
-        return Outcome.parseFrom(outcome);
-      } catch (InvalidProtocolBufferException e) {
-        throw new RegistryException("a recorded outcome cannot be read", e);
-      }
-    }
-  }
+  private record Reply(ByteString fingerprint, ByteString outcome) {}
 }

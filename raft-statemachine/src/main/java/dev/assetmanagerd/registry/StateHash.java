@@ -88,7 +88,36 @@ final class StateHash {
     if (Migrations.level(sql) >= 3) {
       hash.levelThree(sql);
     }
+    if (Migrations.level(sql) >= LevelFourSchema.LEVEL) {
+      hash.levelFour(sql);
+    }
     return hash.finish();
+  }
+
+  private void levelFour(Sql sql) {
+    table(sql, "channels", "SELECT name, type, channel FROM channels ORDER BY name", "TIB");
+    table(
+        sql, "channel_moves", "SELECT name, move FROM channel_moves ORDER BY name, revision", "TB");
+    table(
+        sql,
+        "channel_assets",
+        "SELECT name, role, asset_id FROM channel_assets ORDER BY name, role, asset_id",
+        "TIT");
+    table(
+        sql,
+        "label_revisions",
+        "SELECT asset_id, revision FROM label_revisions ORDER BY asset_id",
+        "TI");
+    table(
+        sql,
+        "asset_signatures",
+        "SELECT asset_id, signature FROM asset_signatures ORDER BY asset_id, number",
+        "TB");
+    table(
+        sql,
+        "deleted_assets",
+        "SELECT number, expires_at, record FROM deleted_assets ORDER BY number",
+        "IIB");
   }
 
   private void levelThree(Sql sql) {

@@ -145,7 +145,16 @@ final class HistoryRunner implements AutoCloseable {
               model.backups.texts());
           equal(
               "quotas",
-              view.quotas().stream().map(Summaries::quota).sorted().toList(),
+              view.quotas().stream()
+                  .map(
+                      q ->
+                          Summaries.quota(q)
+                              + " deleted "
+                              + q.getDeletedBytes()
+                              + " in "
+                              + q.getDeletedAssets())
+                  .sorted()
+                  .toList(),
               model.quotas.texts());
           equal(
               "condemned blobs",
@@ -158,8 +167,31 @@ final class HistoryRunner implements AutoCloseable {
                           "asset",
                           Summaries.asset(view.asset(id).orElseThrow()),
                           model.assets.text(id)));
+          compareRollouts(view, model);
           return view;
         });
+  }
+
+  private static void compareRollouts(RegistryView view, Model model) {
+    ChannelRows channels = view.channels();
+    equal(
+        "channels",
+        channels.all().stream()
+            .map(c -> Summaries.channel(c, channels.history(c.getName())))
+            .toList(),
+        model.channels.texts());
+    equal(
+        "deleted assets",
+        view.deleted().page(Long.MAX_VALUE, 1000).stream()
+            .map(d -> d.getNumber() + " " + d.getAsset().getId() + " " + d.getExpiresInSeconds())
+            .toList(),
+        model.deleted.texts());
+    for (String id : model.assets.byId.keySet()) {
+      equal("revision of " + id, view.labelRevision(id), model.labels.revision(id));
+      equal(
+          "signatures of " + id, view.signatures(id), List.copyOf(model.assets.signatures.get(id)));
+      equal("channels of " + id, !channels.holders(id).isEmpty(), model.channels.keeps(id, true));
+    }
   }
 
   private static List<String> uploads(RegistryView view) {

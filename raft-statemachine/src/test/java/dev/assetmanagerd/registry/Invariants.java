@@ -13,6 +13,8 @@ final class Invariants {
   /** The same for tables of a higher level. */
   private static final Map<String, String> LEVEL_THREE = new LinkedHashMap<>();
 
+  private static final Map<String, String> LEVEL_FOUR = new LinkedHashMap<>();
+
   static {
     CHEAP.put(
         "an asset counts other leases than it has",
@@ -73,6 +75,12 @@ final class Invariants {
             + " WHEN 2 THEN o.owner GLOB q.name || '*'"
             + " ELSE EXISTS (SELECT 1 FROM asset_labels AS l"
             + " WHERE l.asset_id = a.id AND l.key = q.name AND l.value = q.value) END)");
+    LEVEL_FOUR.put(
+        "a channel points to an asset that is deleted",
+        "SELECT name FROM channel_assets WHERE role < 3 AND asset_id NOT IN (SELECT id FROM assets WHERE status <> 3)");
+    LEVEL_FOUR.put(
+        "a blob that is to be deleted is needed by a deleted asset",
+        "SELECT id FROM deleted_assets JOIN blob_tombstones USING (location, backend) WHERE state = 1");
     THOROUGH.put("a row refers to one that does not exist", "PRAGMA foreign_key_check");
   }
 
@@ -94,6 +102,9 @@ final class Invariants {
     check(sql, THOROUGH);
     if (Migrations.level(sql) >= 3) {
       check(sql, LEVEL_THREE);
+    }
+    if (Migrations.level(sql) >= 4) {
+      check(sql, LEVEL_FOUR);
     }
   }
 

@@ -26,6 +26,9 @@ final class Model {
   final ModelBackups backups = new ModelBackups(this);
   final ModelAudit audit = new ModelAudit(this);
   final ModelQuotas quotas = new ModelQuotas(this);
+  final ModelChannels channels = new ModelChannels(this);
+  final ModelLabels labels = new ModelLabels(this);
+  final ModelDeleted deleted = new ModelDeleted(this);
   private final ModelImports imports = new ModelImports(this);
 
   /** The cluster clock. */
@@ -131,6 +134,15 @@ final class Model {
       case RESERVE_QUOTA -> quotas.reserve(command.getReserveQuota());
       case RELEASE_QUOTA -> released(command.getReleaseQuota().getReservationId());
       case RAISE_FORMAT_LEVEL -> raise(command.getRaiseFormatLevel().getLevel());
+      case MOVE_CHANNEL -> channels.move(command.getMoveChannel(), command.getOrigin().getCaller());
+      case ROLL_BACK_CHANNEL ->
+          channels.rollBack(command.getRollBackChannel(), command.getOrigin().getCaller());
+      case END_WARMING -> channels.end(command.getEndWarming());
+      case DELETE_CHANNEL -> channels.delete(command.getDeleteChannel().getName());
+      case CHANGE_LABELS -> labels.change(command.getChangeLabels());
+      case UNDELETE_ASSET -> deleted.undelete(command.getUndeleteAsset());
+      case PURGE_DELETED -> deleted.purge(command.getPurgeDeleted());
+      case ADD_SIGNATURE -> assets.sign(command.getAddSignature());
       default -> leases.decide(command);
     };
   }

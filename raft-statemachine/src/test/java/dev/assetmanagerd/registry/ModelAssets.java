@@ -1,7 +1,11 @@
 package dev.assetmanagerd.registry;
 
+import com.google.common.collect.LinkedHashMultimap;
+import com.google.common.collect.SetMultimap;
+import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.log.v1.AddSignature;
 import dev.assetmanagerd.log.v1.MarkDeleting;
 import dev.assetmanagerd.log.v1.NoteBlobs;
 import dev.assetmanagerd.log.v1.PurgeAssets;
@@ -28,6 +32,8 @@ final class ModelAssets {
 
   /** The cluster clock at the last use of each asset. */
   private final Map<String, Long> usedAt = new HashMap<>();
+
+  final SetMultimap<String, ByteString> signatures = LinkedHashMultimap.create();
 
   final ModelBlobs blobs;
   private final Model model;
@@ -109,6 +115,9 @@ final class ModelAssets {
     if (!command.getUploadId().isEmpty()) {
       model.uploads.became(command.getUploadId(), wanted.getId());
     }
+    if (!command.getSignature().isEmpty()) {
+      signatures.put(wanted.getId(), command.getSignature());
+    }
     Asset.Builder now = existing(wanted.getId());
     if (now.getStatus() == AVAILABLE) {
       use(wanted.getId());
@@ -135,7 +144,8 @@ final class ModelAssets {
             && (upload || holder.getLocation().equals(wanted.getLocation()))
             && holder.getSizeBytes() == wanted.getSizeBytes()
             && holder.getChecksum().equals(wanted.getChecksum())
-            && holder.getLabelsMap().equals(wanted.getLabelsMap())
+            && (holder.getLabelsMap().equals(wanted.getLabelsMap())
+                || model.labels.revision(holder.getId()) > 0)
             && holder.getBuildId().equals(wanted.getBuildId())
             && holder.getSourceImage().equals(wanted.getSourceImage());
     return same ? null : Model.no(Rule.RULE_ASSET_EXISTS, "asset.id");
@@ -171,7 +181,22 @@ final class ModelAssets {
     return "touched " + touched;
   }
 
+  String sign(AddSignature command) {
+    Asset.Builder asset = byId.get(command.getAssetId());
+    if (command.getSignature().isEmpty()) {
+      return Model.no(Rule.RULE_INVALID, "signature");
+    }
+    if (asset == null || asset.getStatus() == DELETING) {
+      return Model.no(Rule.RULE_ASSET_NOT_FOUND, "asset_id");
+    }
+    signatures.put(asset.getId(), command.getSignature());
+    return "signed";
+  }
+
   String mark(MarkDeleting command) {
+    if (command.getUndeleteMillis() < 0) {
+      return Model.no(Rule.RULE_INVALID, "undelete_millis");
+    }
     if (command.getMinIdleSeconds() < 0) {
       return Model.no(Rule.RULE_INVALID, "min_idle_seconds");
     }
@@ -186,9 +211,18 @@ final class ModelAssets {
       }
       Asset.Builder asset = existing(id);
       model.leases.endAll(id);
+      boolean kept = command.getUndeleteMillis() > 0;
+      if (kept) {
+        model.deleted.add(asset.build(), command.getUndeleteMillis());
+      }
       asset.setStatus(DELETING);
       marked.add(text(id));
-      if (blobs.condemnUnlessNeeded(asset.getLocation())) {
+      if (kept) {
+        forget(id);
+      }
+      if (kept
+          ? blobs.goesLater(asset.getLocation())
+          : blobs.condemnUnlessNeeded(asset.getLocation())) {
         freed += asset.getSizeBytes();
       }
     }
@@ -202,6 +236,9 @@ final class ModelAssets {
     }
     if (asset.getStatus() == DELETING) {
       return "WHY_DELETING 0";
+    }
+    if (model.channels.keeps(id, command.getReason() == MarkDeleting.Reason.REASON_GARBAGE)) {
+      return "WHY_IN_CHANNEL 0";
     }
     int holding = model.leases.holding(id);
     if (holding > 0 && !command.getEndLeases()) {
@@ -219,14 +256,20 @@ final class ModelAssets {
     for (String id : command.getAssetIdsList()) {
       Asset.Builder asset = byId.get(id);
       if (asset != null && asset.getStatus() == DELETING) {
-        byId.remove(id);
-        usedAt.remove(id);
-        model.quotas.owners.remove(id);
+        forget(id);
         blobs.deleted(asset.getLocation());
         purged.add(id);
       }
     }
     return "purged " + purged;
+  }
+
+  private void forget(String id) {
+    byId.remove(id);
+    usedAt.remove(id);
+    signatures.removeAll(id);
+    model.labels.revisions.remove(id);
+    model.quotas.owners.remove(id);
   }
 
   String note(NoteBlobs command) {

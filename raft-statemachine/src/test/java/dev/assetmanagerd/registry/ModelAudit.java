@@ -86,6 +86,7 @@ final class ModelAudit {
       case RESERVE_QUOTA -> false;
       case REGISTER_ASSET -> !outcome.endsWith(" existed");
       case MARK_DELETING -> !outcome.startsWith("marked [] not []");
+      case PURGE_DELETED -> !outcome.startsWith("purged deleted []");
       case RELEASE_LEASES -> !outcome.startsWith("released []");
       case ATTACH_LEASES -> !outcome.startsWith("attached []");
       case REQUEST_BUILD -> outcome.endsWith(" created");

@@ -46,7 +46,7 @@ final class ModelBackups {
     }
   }
 
-  private List<Backup.Builder> active() {
+  List<Backup.Builder> active() {
     return byId.values().stream()
         .filter(backup -> backup.getState() != State.STATE_FORGETTING)
         .sorted(Comparator.comparingLong(Backup.Builder::getNumber))

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.registry;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.log.v1.CondemnBlobs;
@@ -152,11 +153,17 @@ final class ModelBlobs {
   }
 
   /** Blobs that a backup may need are kept instead. */
+  @CanIgnoreReturnValue
   boolean condemnUnlessNeeded(String location) {
-    if (used(location) || model.backups.keep(location)) {
+    if (used(location) || model.deleted.needs(location) || model.backups.keep(location)) {
       return false;
     }
     return condemnUnlessUsed(location);
+  }
+
+  /** Whether only deleted assets need the blob. */
+  boolean goesLater(String location) {
+    return !used(location) && !reserved(location) && model.backups.active().isEmpty();
   }
 
   /** The asset now has its bytes at another location. */
@@ -167,7 +174,7 @@ final class ModelBlobs {
   }
 
   boolean condemnUnlessUsed(String location) {
-    if (used(location) || reserved(location)) {
+    if (used(location) || reserved(location) || model.deleted.needs(location)) {
       return false;
     }
     condemned.add(location);
@@ -203,7 +210,11 @@ final class ModelBlobs {
     }
     List<String> added = new ArrayList<>();
     for (String location : c.getLocationsList()) {
-      boolean free = !recorded(location) && !reserved(location) && !model.backups.isKept(location);
+      boolean free =
+          !recorded(location)
+              && !reserved(location)
+              && !model.backups.isKept(location)
+              && !model.deleted.needs(location);
       if (free && condemned.add(location)) {
         added.add(location);
       }

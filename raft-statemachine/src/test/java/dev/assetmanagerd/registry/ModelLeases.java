@@ -139,17 +139,19 @@ final class ModelLeases {
     return session != null && session.until > model.clock ? session : null;
   }
 
-  private @Nullable String assetRefused(String assetId, String field) {
-    var asset = model.assets.byId.get(assetId);
+  private @Nullable String assetRefused(String reference, String field) {
+    var asset = model.assets.byId.get(model.channels.id(reference));
     if (asset == null) {
-      return Model.no(Rule.RULE_ASSET_NOT_FOUND, field);
+      return Model.no(
+          reference.contains("/") ? Rule.RULE_CHANNEL_NOT_FOUND : Rule.RULE_ASSET_NOT_FOUND, field);
     }
     return asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE
         ? null
         : Model.no(Rule.RULE_ASSET_NOT_AVAILABLE, field);
   }
 
-  private String grant(String id, String assetId, String holder, long ttl, String session) {
+  private String grant(String id, String reference, String holder, long ttl, String session) {
+    String assetId = model.channels.id(reference);
     Lease lease =
         new Lease(id, assetId, holder, ttl, ttl == 0 ? 0 : model.clock + ttl * 1000, session);
     lease.acquiredAt = model.wall;
@@ -186,8 +188,13 @@ final class ModelLeases {
       return Model.no(Rule.RULE_INVALID, "lease_ids");
     }
     String refused = lifeRefused(c.getTtlSeconds(), c.getSessionId());
+    List<String> ids = c.getAssetIdsList().stream().map(model.channels::id).toList();
     for (int i = 0; i < count && refused == null; i++) {
-      refused = assetRefused(c.getAssetIds(i), "asset_ids[" + i + "]");
+      String field = "asset_ids[" + i + "]";
+      refused =
+          ids.indexOf(ids.get(i)) < i
+              ? Model.no(Rule.RULE_INVALID, field)
+              : assetRefused(c.getAssetIds(i), field);
     }
     if (refused != null) {
       return refused;

@@ -13,8 +13,10 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.LongSummaryStatistics;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** Quotas in plain maps. Sums are computed for each question. */
@@ -94,6 +96,36 @@ final class ModelQuotas {
   boolean fits(Asset asset, String caller, String reservation) {
     return about(caller, asset.getLabelsMap()).stream()
         .allMatch(limit -> fits(limit, reservation, asset.getSizeBytes()));
+  }
+
+  /** Returns a test of whether a quota has grown since this call, and is now beyond its limit. */
+  BooleanSupplier watchGrowth() {
+    List<BooleanSupplier> tests = new ArrayList<>();
+    for (Limit limit : limits.values()) {
+      long free = freeBytes(limit, "");
+      int assets = used(limit).size();
+      tests.add(() -> limit.bytes > 0 && freeBytes(limit, "") < Math.min(0, free));
+      tests.add(
+          () ->
+              limit.assets > 0
+                  && used(limit).size()
+                      > Math.max(assets, limit.assets - reserved(limit, "").size()));
+    }
+    return () -> tests.stream().anyMatch(BooleanSupplier::getAsBoolean);
+  }
+
+  /** Each quota, with the deleted assets that it would count, in any order. */
+  List<String> texts() {
+    List<String> texts = new ArrayList<>();
+    for (Limit limit : limits.values()) {
+      LongSummaryStatistics sizes =
+          model.deleted.entries.values().stream()
+              .filter(entry -> limit.isAbout(entry.owner(), entry.asset().getLabelsMap()))
+              .mapToLong(entry -> entry.asset().getSizeBytes())
+              .summaryStatistics();
+      texts.add(text(limit) + " deleted " + sizes.getSum() + " in " + sizes.getCount());
+    }
+    return texts.stream().sorted().toList();
   }
 
   private long take(Collection<Limit> some, String id, long least, long wanted, long expiresAt) {
@@ -209,13 +241,6 @@ final class ModelQuotas {
       return Model.no(Rule.RULE_INVALID, "subject");
     }
     return subject.getCaller().isEmpty() ? Model.no(Rule.RULE_INVALID, "subject.caller") : null;
-  }
-
-  /** In any order. */
-  List<String> texts() {
-    List<String> texts = new ArrayList<>();
-    limits.values().forEach(limit -> texts.add(text(limit)));
-    return texts.stream().sorted().toList();
   }
 
   private String text(Limit limit) {

@@ -50,16 +50,18 @@ final class RandomCommands {
   private final Random random;
   private final List<Supplier<Command.Builder>> kinds = new ArrayList<>();
   private final RandomQuotas quotas;
+  private final RandomRollouts rollouts;
 
   RandomCommands(Random random) {
     this.random = random;
     RandomImports imports = new RandomImports(random);
     RandomBackups backups = new RandomBackups(random);
     quotas = new RandomQuotas(random);
+    rollouts = new RandomRollouts(random, this::assetId);
     often(16, this::register);
     often(12, this::acquire);
     often(5, this::release);
-    often(3, this::mark);
+    often(6, this::mark);
     often(3, () -> Commands.purge(assetId(), assetId(), assetId()).toBuilder());
     often(3, () -> Commands.expire(random.nextInt(6)).toBuilder());
     often(2, () -> Commands.touch(assetId(), assetId()).toBuilder());
@@ -94,6 +96,14 @@ final class RandomCommands {
     often(2, quotas::delete);
     often(4, quotas::reserve);
     often(1, quotas::release);
+    often(7, rollouts::move);
+    often(2, rollouts::endWarming);
+    often(3, rollouts::rollBack);
+    often(1, rollouts::deleteChannel);
+    often(5, rollouts::changeLabels);
+    often(5, rollouts::undelete);
+    often(2, rollouts::purge);
+    often(1, rollouts::sign);
   }
 
   private void often(int weight, Supplier<Command.Builder> kind) {
@@ -145,7 +155,7 @@ final class RandomCommands {
     }
     return Command.newBuilder()
         .setOrigin(Origin.newBuilder().setCaller(quotas.caller()))
-        .setRegisterAsset(register.setAsset(asset));
+        .setRegisterAsset(register.setAsset(asset).setSignature(rollouts.signature()));
   }
 
   private Asset.Builder asset(int number, int content) {
@@ -173,7 +183,7 @@ final class RandomCommands {
   private Command.Builder acquire() {
     AcquireAsset.Builder acquire =
         AcquireAsset.newBuilder()
-            .setAssetId(assetId())
+            .setAssetId(rollouts.reference())
             .setLeaseId(random.nextInt(40) == 0 ? "" : leaseId())
             .setAcquiredBy(holder());
     if (random.nextInt(3) == 0) {
@@ -188,7 +198,7 @@ final class RandomCommands {
   private Command.Builder acquireLeases() {
     AcquireLeases.Builder acquire = AcquireLeases.newBuilder().setAcquiredBy(holder());
     for (int i = 1 + random.nextInt(random.nextInt(8) == 0 ? 1 : 3); i > 0; i--) {
-      acquire.addAssetIds(assetId()).addLeaseIds(leaseId());
+      acquire.addAssetIds(rollouts.reference()).addLeaseIds(leaseId());
     }
     if (random.nextInt(30) == 0) {
       acquire.addLeaseIds(leaseId());
@@ -258,12 +268,15 @@ final class RandomCommands {
   }
 
   private Command.Builder mark() {
+    List<String> ids = some(this::assetId);
     return Command.newBuilder()
         .setMarkDeleting(
             MarkDeleting.newBuilder()
-                .addAllAssetIds(some(this::assetId))
+                .addAllAssetIds(ids)
                 .setMinIdleSeconds(random.nextInt(3) == 0 ? random.nextInt(400) - 20 : 0)
-                .setEndLeases(random.nextInt(3) == 0));
+                .setEndLeases(random.nextInt(3) == 0)
+                .setReasonValue(random.nextInt(3))
+                .setUndeleteMillis(rollouts.undeleteMillis(ids)));
   }
 
   private Command.Builder reserve() {

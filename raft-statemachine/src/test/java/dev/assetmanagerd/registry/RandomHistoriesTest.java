@@ -131,6 +131,8 @@ class RandomHistoriesTest {
                 Rule.RULE_SESSION_FULL,
                 Rule.RULE_TOO_MANY_UPLOADS,
                 Rule.RULE_TOO_MANY_BACKUPS,
+                Rule.RULE_TOO_MANY_CHANNELS,
+                Rule.RULE_TOO_MANY_SIGNATURES,
                 Rule.RULE_TOO_MANY_QUOTAS))) {
       assertThat(details.keySet()).contains(rule.name());
     }

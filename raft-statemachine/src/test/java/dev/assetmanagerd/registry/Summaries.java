@@ -1,6 +1,10 @@
 package dev.assetmanagerd.registry;
 
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.channel.v1.Channel;
+import dev.assetmanagerd.channel.v1.Move;
+import dev.assetmanagerd.channel.v1.Note;
+import dev.assetmanagerd.channel.v1.Warming;
 import dev.assetmanagerd.importer.v1.ImportResult;
 import dev.assetmanagerd.lease.v1.Lease;
 import dev.assetmanagerd.lease.v1.Session;
@@ -13,6 +17,7 @@ import dev.assetmanagerd.log.v1.UploadState;
 import dev.assetmanagerd.quota.v1.Quota;
 import dev.assetmanagerd.quota.v1.Subject;
 import java.util.List;
+import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /** The part of an outcome that the {@link Model} predicts, as text. */
@@ -143,12 +148,56 @@ final class Summaries {
       case QUOTA_RESERVED -> "room for " + o.getQuotaReserved().getReservedBytes();
       case QUOTA_RELEASED -> "room released";
       case MEMBER_NOTED -> "member noted " + o.getMemberNoted().getAdded();
+      case CHANNEL_CHANGED -> "channel " + channel(o.getChannelChanged().getChannel());
+      case CHANNEL_DELETED -> "channel deleted";
+      case LABELS_CHANGED -> "labels " + o.getLabelsChanged().getRevisionsList();
+      case ASSET_UNDELETED -> "undeleted " + asset(o.getAssetUndeleted().getAsset());
+      case DELETED_PURGED ->
+          "purged deleted "
+              + o.getDeletedPurged().getAssetIdsList()
+              + more(o.getDeletedPurged().getMore());
+      case SIGNATURE_ADDED -> "signed";
       default -> throw new AssertionError("no summary of " + o);
     };
   }
 
   private static String result(ImportResult result) {
     return result.getVerdict() + " " + result.getReason();
+  }
+
+  static String channel(Channel channel) {
+    Warming warming = channel.getWarming();
+    return "%s keep=%d at %s next %s %s %s asked=%d until=%d given up=%b"
+        .formatted(
+            channel.getName(),
+            channel.getKeep(),
+            move(channel.getCurrent()),
+            warming.getAssetId(),
+            warming.getHosts(),
+            note(warming.getNote()),
+            warming.getAskedAt(),
+            warming.getDeadlineMillis(),
+            !warming.getError().isEmpty());
+  }
+
+  static String channel(Channel channel, List<Move> history) {
+    return channel(channel) + " " + texts(history, Summaries::move);
+  }
+
+  private static String move(Move move) {
+    return "%d %s %.4s %d %s restored=%d previous=%d"
+        .formatted(
+            move.getRevision(),
+            move.getAssetId(),
+            move.getChecksum(),
+            move.getMovedAt(),
+            note(move.getNote()),
+            move.getRestoredRevision(),
+            move.getPreviousRevision());
+  }
+
+  private static String note(Note note) {
+    return note.getCaller() + "/" + note.getMovedBy() + "/" + note.getReason();
   }
 
   static String backup(Backup backup) {
@@ -209,7 +258,8 @@ final class Summaries {
         asset.getStatus().name(),
         asset.getLocation(),
         "leases=" + asset.getReferenceCount(),
-        "used=" + asset.getLastAccessedAt());
+        "used=" + asset.getLastAccessedAt(),
+        new TreeMap<>(asset.getLabelsMap()).toString());
   }
 
   static String lease(Lease lease) {

@@ -6,10 +6,12 @@ import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
@@ -169,7 +171,7 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     LocalBlob held = held(there.get());
     try {
       FileChannel channel = files.openToRead(digest).position(offset);
-      return Optional.of(new CachedBlob(there.get().sizeBytes, channel, held));
+      return Optional.of(new CachedBlob(there.get().sizeBytes, channel, held::close));
     } catch (NoSuchFileException e) {
       held.close();
       return Optional.empty();
@@ -177,6 +179,42 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
       held.close();
       throw e;
     }
+  }
+
+  /**
+   * Opens the file of a blob that is being fetched, if a range of it has arrived. Its bytes are not
+   * verified.
+   *
+   * @param offset where to begin
+   * @param length how many bytes the caller reads at most
+   */
+  public Optional<CachedBlob> openArriving(Sha256 digest, long offset, long length)
+      throws IOException {
+    PartialBlob partial = flights.of(digest).map(flight -> flight.partial).orElse(null);
+    if (partial == null || partial.position() < Math.min(offset + length, partial.sizeBytes())) {
+      return Optional.empty();
+    }
+    try {
+      FileChannel channel =
+          FileChannel.open(partial.path(), StandardOpenOption.READ).position(offset);
+      return Optional.of(new CachedBlob(partial.sizeBytes(), channel, () -> {}));
+    } catch (NoSuchFileException e) {
+      return Optional.empty(); // the fetch has just ended
+    }
+  }
+
+  @Override
+  public boolean has(Sha256 digest) {
+    return contents.peek(digest).isPresent();
+  }
+
+  @Override
+  public OptionalLong arrivedBytes(Sha256 digest) {
+    Optional<Flight> fetch = flights.of(digest);
+    return fetch.isEmpty()
+        ? OptionalLong.empty()
+        : OptionalLong.of(
+            fetch.map(flight -> flight.partial).map(PartialBlob::position).orElse(0L));
   }
 
   @Override

@@ -4,18 +4,18 @@ import java.io.IOException;
 import java.nio.channels.FileChannel;
 
 /**
- * A verified file of a cache, opened for reading. It is not evicted until this is closed. Closing
- * twice does nothing.
+ * A file of a cache, opened for reading. It is not evicted until this is closed. Closing twice does
+ * nothing.
  */
 public final class CachedBlob implements AutoCloseable {
   private final long sizeBytes;
   private final FileChannel channel;
-  private final LocalBlob held;
+  private final Runnable release;
 
-  CachedBlob(long sizeBytes, FileChannel channel, LocalBlob held) {
+  CachedBlob(long sizeBytes, FileChannel channel, Runnable release) {
     this.sizeBytes = sizeBytes;
     this.channel = channel;
-    this.held = held;
+    this.release = release;
   }
 
   /** Returns the size of the whole blob. */
@@ -33,7 +33,7 @@ public final class CachedBlob implements AutoCloseable {
     try {
       channel.close();
     } finally {
-      held.close();
+      release.run();
     }
   }
 }

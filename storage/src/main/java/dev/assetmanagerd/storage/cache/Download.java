@@ -119,6 +119,7 @@ final class Download {
     if (blob == null) {
       blob = new PartialBlob(files.newPartial(flight.sizeBytes), flight.sizeBytes);
       partial = blob;
+      flight.partial = blob;
     }
     if (flight.isOver()) {
       throw new InterruptedException(); // system calls may have lost the interrupt
@@ -172,6 +173,7 @@ final class Download {
 
   private void discard() {
     if (partial != null) {
+      flight.partial = null;
       files.discard(partial.path());
       partial = null;
     }

@@ -31,6 +31,9 @@ final class Flight {
   /** Written under the lock, read without it. */
   private volatile boolean ending;
 
+  /** The file that the bytes arrive in, for other nodes to read. */
+  volatile @Nullable PartialBlob partial;
+
   Flight(Sha256 digest, long sizeBytes, CacheContents contents) {
     this.digest = digest;
     this.sizeBytes = sizeBytes;

@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.ExecutionException;
@@ -95,6 +96,11 @@ final class Flights implements AutoCloseable {
    */
   private static boolean isWorthAnother(@Nullable Throwable failure) {
     return !(failure instanceof CacheFullException || failure instanceof WrongBytesException);
+  }
+
+  /** Returns the running or waiting fetch of a blob. */
+  synchronized Optional<Flight> of(Sha256 digest) {
+    return Optional.ofNullable(flights.get(digest));
   }
 
   private long left(long deadlineNanos) {

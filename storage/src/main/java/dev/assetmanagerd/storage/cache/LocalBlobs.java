@@ -4,6 +4,7 @@ import dev.assetmanagerd.storage.blob.Sha256;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.function.BooleanSupplier;
 
 /** Provides blobs as files on this host. Thread-safe; blocks for I/O. */
@@ -52,4 +53,10 @@ public interface LocalBlobs {
    * @return false if it was damaged; true if it is right or not here
    */
   boolean verify(Sha256 digest) throws IOException;
+
+  /** Whether the blob is here. This does not count as a use. */
+  boolean has(Sha256 digest);
+
+  /** How many bytes of a blob have arrived; empty if it is not being fetched. */
+  OptionalLong arrivedBytes(Sha256 digest);
 }

@@ -7,13 +7,13 @@ import java.nio.file.Path;
 
 /**
  * An unfinished download, with the digest of the bytes it has so far. If a source fails, the next
- * one continues from there. For one thread.
+ * one continues from there. One thread writes, any thread may read.
  */
 final class PartialBlob {
   private final Path path;
   private final long sizeBytes;
   private final Hashing.Digester digester = Hashing.newDigester();
-  private long position;
+  private volatile long position;
 
   /**
    * @param path of the file, which already has its final size
@@ -39,8 +39,9 @@ final class PartialBlob {
 
   /** Adds the next bytes of the file to the digest. */
   void digest(ByteBuffer bytes) {
-    position += bytes.remaining();
+    long end = position + bytes.remaining();
     digester.update(bytes);
+    position = end;
   }
 
   /** Returns the digest of the complete file. Call it once. */

@@ -1,4 +1,4 @@
-package dev.assetmanagerd.transfer;
+package dev.assetmanagerd.asset;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;

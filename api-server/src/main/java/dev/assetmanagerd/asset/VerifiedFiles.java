@@ -1,4 +1,4 @@
-package dev.assetmanagerd.transfer;
+package dev.assetmanagerd.asset;
 
 import dev.assetmanagerd.call.CallReads;
 import dev.assetmanagerd.storage.blob.Hashing;
@@ -24,9 +24,8 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Remembers which files of a store have been verified, so that a range can be sent without reading
- * the whole file each time. Files that have changed since are read again. Thread-safe; blocks for
- * I/O.
+ * Remembers which files of a store have been verified, so that they need not be read for each range
+ * or each VM. Files that have changed since are read again. Thread-safe; blocks for I/O.
  */
 final class VerifiedFiles {
   /** Takes a few MB. Forgotten files are read again. */

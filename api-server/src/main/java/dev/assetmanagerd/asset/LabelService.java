@@ -1,0 +1,129 @@
+package dev.assetmanagerd.asset;
+
+import dev.assetmanagerd.call.Answers;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.label.v1.ChangeLabelsRequest;
+import dev.assetmanagerd.label.v1.ChangeLabelsResponse;
+import dev.assetmanagerd.label.v1.Edit;
+import dev.assetmanagerd.label.v1.GetLabelsRequest;
+import dev.assetmanagerd.label.v1.GetLabelsResponse;
+import dev.assetmanagerd.label.v1.LabelServiceGrpc;
+import dev.assetmanagerd.log.v1.ChangeLabels;
+import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.registry.LabelCommands;
+import dev.assetmanagerd.registry.RegistryView;
+import io.grpc.Deadline;
+import io.grpc.stub.StreamObserver;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
+
+/** Reads and changes the labels of assets. */
+public final class LabelService implements LabelServiceGrpc.AsyncService {
+  private static final int MAX_EDITS = 16;
+
+  /** A command must fit into a batch that a follower sends to the leader. */
+  private static final int MAX_REQUEST_BYTES = 512 << 10;
+
+  private final RegistryAccess registry;
+  private final SignatureCheck signatures;
+
+  public LabelService(RegistryAccess registry, SignatureCheck signatures) {
+    this.registry = registry;
+    this.signatures = signatures;
+  }
+
+  @Override
+  public void getLabels(GetLabelsRequest request, StreamObserver<GetLabelsResponse> response) {
+    Answers.answer(request, response, this::get);
+  }
+
+  private CompletableFuture<GetLabelsResponse> get(CallScope scope, GetLabelsRequest request) {
+    String id = Fields.id("asset_id", request.getAssetId());
+    return registry.read(
+        scope,
+        registry.deadline(),
+        view ->
+            GetLabelsResponse.newBuilder()
+                .putAllLabels(AssetReads.found(view, "asset_id", id).getLabelsMap())
+                .setRevision(view.labelRevision(id))
+                .build());
+  }
+
+  @Override
+  public void changeLabels(
+      ChangeLabelsRequest request, StreamObserver<ChangeLabelsResponse> response) {
+    Answers.answerBlocking(response, () -> change(CallScope.current(), request));
+  }
+
+  private ChangeLabelsResponse change(CallScope scope, ChangeLabelsRequest request) {
+    List<Edit> edits = edits(request);
+    Deadline deadline = registry.deadline();
+    if (!signatures.policy().isEmpty() && registry.replayed(scope, deadline).isEmpty()) {
+      var unused = registry.readLinearizableAndWait(deadline, view -> checkSigned(view, edits));
+    }
+    Command.Builder command =
+        Command.newBuilder().setChangeLabels(ChangeLabels.newBuilder().addAllEdits(edits));
+    return ChangeLabelsResponse.newBuilder()
+        .addAllRevisions(
+            registry
+                .proposeAndWait(scope, scope.keyed(command), deadline)
+                .getLabelsChanged()
+                .getRevisionsList())
+        .build();
+  }
+
+  /** A new label, such as default=true, must not send VMs to an asset that no host prepares. */
+  private List<Edit> checkSigned(RegistryView view, List<Edit> edits) {
+    for (Edit edit : edits) {
+      view.asset(edit.getAssetId())
+          .filter(asset -> edit.getSetCount() > 0)
+          .ifPresent(
+              asset -> signatures.registered(view, "edits", LabelCommands.edited(asset, edit)));
+    }
+    return edits;
+  }
+
+  private static List<Edit> edits(ChangeLabelsRequest request) {
+    if (request.getEditsCount() < 1 || request.getEditsCount() > MAX_EDITS) {
+      throw ApiErrors.invalid(
+          "edits",
+          "has " + request.getEditsCount() + " entries; 1 to " + MAX_EDITS + " are allowed");
+    }
+    if (request.getSerializedSize() > MAX_REQUEST_BYTES) {
+      throw ApiErrors.invalid(
+          "edits",
+          "have "
+              + request.getSerializedSize()
+              + " bytes; at most "
+              + MAX_REQUEST_BYTES
+              + " are allowed");
+    }
+    return IntStream.range(0, request.getEditsCount())
+        .mapToObj(i -> edit("edits[" + i + "].", request.getEdits(i)))
+        .toList();
+  }
+
+  /** Copies the known fields, because the log refuses others. */
+  private static Edit edit(String field, Edit edit) {
+    Edit.Builder valid =
+        Edit.newBuilder()
+            .setAssetId(Fields.id(field + "asset_id", edit.getAssetId()))
+            .putAllSet(Fields.labels(field + "set", edit.getSetMap()))
+            .putAllExpectedLabels(
+                Fields.labels(field + "expected_labels", edit.getExpectedLabelsMap()));
+    for (String key : edit.getRemoveList()) {
+      if (edit.containsSet(key)) {
+        throw ApiErrors.invalid(field + "remove", key, "is also set");
+      }
+      valid.addRemove(Fields.requiredText(field + "remove", key, Fields.MAX_LABEL_KEY_CHARS));
+    }
+    if (edit.hasExpectedRevision()) {
+      valid.setExpectedRevision(edit.getExpectedRevision());
+    }
+    return valid.build();
+  }
+}

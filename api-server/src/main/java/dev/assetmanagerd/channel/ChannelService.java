@@ -1,0 +1,198 @@
+package dev.assetmanagerd.channel;
+
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.asset.SignatureCheck;
+import dev.assetmanagerd.call.Answers;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.channel.v1.Channel;
+import dev.assetmanagerd.channel.v1.ChannelServiceGrpc;
+import dev.assetmanagerd.channel.v1.DeleteChannelRequest;
+import dev.assetmanagerd.channel.v1.DeleteChannelResponse;
+import dev.assetmanagerd.channel.v1.GetChannelRequest;
+import dev.assetmanagerd.channel.v1.GetChannelResponse;
+import dev.assetmanagerd.channel.v1.ListChannelsRequest;
+import dev.assetmanagerd.channel.v1.ListChannelsResponse;
+import dev.assetmanagerd.channel.v1.Move;
+import dev.assetmanagerd.channel.v1.MoveChannelRequest;
+import dev.assetmanagerd.channel.v1.MoveChannelResponse;
+import dev.assetmanagerd.channel.v1.Note;
+import dev.assetmanagerd.channel.v1.RollBackChannelRequest;
+import dev.assetmanagerd.channel.v1.RollBackChannelResponse;
+import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.DeleteChannel;
+import dev.assetmanagerd.log.v1.MoveChannel;
+import dev.assetmanagerd.log.v1.RollBackChannel;
+import dev.assetmanagerd.prefetch.Fleet;
+import dev.assetmanagerd.registry.RegistryView;
+import io.grpc.Deadline;
+import io.grpc.stub.StreamObserver;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+
+/** Moves, reads and deletes channels. */
+public final class ChannelService implements ChannelServiceGrpc.AsyncService {
+  private static final Duration DEFAULT_WARM_TIMEOUT = Duration.ofHours(1);
+
+  private final RegistryAccess registry;
+  private final Fleet fleet;
+  private final SignatureCheck signatures;
+
+  public ChannelService(RegistryAccess registry, Fleet fleet, SignatureCheck signatures) {
+    this.registry = registry;
+    this.fleet = fleet;
+    this.signatures = signatures;
+  }
+
+  @Override
+  public void moveChannel(
+      MoveChannelRequest request, StreamObserver<MoveChannelResponse> response) {
+    Answers.answerBlocking(
+        response, () -> MoveChannelResponse.newBuilder().setChannel(move(request)).build());
+  }
+
+  private Channel move(MoveChannelRequest request) {
+    MoveChannel.Builder move =
+        MoveChannel.newBuilder()
+            .setName(Fields.channel("name", request.getName()))
+            .setAssetId(Fields.idOrChannel("asset_id", request.getAssetId()))
+            .setNote(note(request.getNote()));
+    if (request.hasExpectedRevision()) {
+      move.setExpectedRevision(request.getExpectedRevision());
+    }
+    if (request.hasKeep()) {
+      move.setKeep(request.getKeep());
+    }
+    if (request.hasWarm()) {
+      var unused = fleet.selector("warm.hosts", request.getWarm().getHosts());
+      long seconds = Fields.seconds("warm.timeout_seconds", request.getWarm().getTimeoutSeconds());
+      move.setWarmHosts(request.getWarm().getHosts())
+          .setWarmMillis(
+              seconds == 0 ? DEFAULT_WARM_TIMEOUT.toMillis() : TimeUnit.SECONDS.toMillis(seconds));
+    }
+    return change(
+        Command.newBuilder().setMoveChannel(move),
+        "asset_id",
+        view -> Optional.of(view.channels().resolve(move.getAssetId())));
+  }
+
+  @Override
+  public void rollBackChannel(
+      RollBackChannelRequest request, StreamObserver<RollBackChannelResponse> response) {
+    Answers.answerBlocking(
+        response, () -> RollBackChannelResponse.newBuilder().setChannel(rollBack(request)).build());
+  }
+
+  private Channel rollBack(RollBackChannelRequest request) {
+    RollBackChannel.Builder back =
+        RollBackChannel.newBuilder()
+            .setName(Fields.channel("name", request.getName()))
+            .setToRevision(request.getToRevision())
+            .setNote(note(request.getNote()));
+    if (request.hasExpectedRevision()) {
+      back.setExpectedRevision(request.getExpectedRevision());
+    }
+    return change(
+        Command.newBuilder().setRollBackChannel(back),
+        "to_revision",
+        view ->
+            view.channels()
+                .find(back.getName())
+                .flatMap(channel -> view.channels().rollbackTarget(channel, back.getToRevision()))
+                .map(Move::getAssetId));
+  }
+
+  /**
+   * Proposes a move, unless hosts would refuse to prepare its target. The registry checks all other
+   * rules.
+   *
+   * @param target finds the id of the asset that the channel would point to
+   */
+  private Channel change(
+      Command.Builder command, String field, Function<RegistryView, Optional<String>> target) {
+    CallScope scope = CallScope.current();
+    Deadline deadline = registry.deadline();
+    if (!signatures.policy().isEmpty() && registry.replayed(scope, deadline).isEmpty()) {
+      var unused =
+          registry.readLinearizableAndWait(
+              deadline,
+              view -> {
+                Optional<Asset> asset = target.apply(view).flatMap(view::asset);
+                asset.ifPresent(found -> signatures.registered(view, field, found));
+                return asset;
+              });
+    }
+    return registry
+        .proposeAndWait(scope, scope.keyed(command), deadline)
+        .getChannelChanged()
+        .getChannel();
+  }
+
+  private static Note note(Note note) {
+    return Note.newBuilder()
+        .setMovedBy(Fields.text("note.moved_by", note.getMovedBy(), Fields.MAX_NAME_CHARS))
+        .setReason(Fields.text("note.reason", note.getReason(), Fields.MAX_NAME_CHARS))
+        .build();
+  }
+
+  @Override
+  public void getChannel(GetChannelRequest request, StreamObserver<GetChannelResponse> response) {
+    Answers.answer(request, response, this::get);
+  }
+
+  private CompletableFuture<GetChannelResponse> get(CallScope scope, GetChannelRequest request) {
+    String name = Fields.channel("name", request.getName());
+    return registry.read(
+        scope,
+        registry.deadline(),
+        view ->
+            GetChannelResponse.newBuilder()
+                .setChannel(
+                    view.channels()
+                        .find(name)
+                        .orElseThrow(
+                            () ->
+                                ApiErrors.notFound(
+                                    "name: there is no channel " + ApiErrors.quoted(name))))
+                .addAllHistory(view.channels().history(name))
+                .build());
+  }
+
+  @Override
+  public void listChannels(
+      ListChannelsRequest request, StreamObserver<ListChannelsResponse> response) {
+    Answers.answer(
+        request,
+        response,
+        (scope, asked) ->
+            registry.read(
+                scope,
+                registry.deadline(),
+                view ->
+                    ListChannelsResponse.newBuilder()
+                        .addAllChannels(view.channels().all())
+                        .build()));
+  }
+
+  @Override
+  public void deleteChannel(
+      DeleteChannelRequest request, StreamObserver<DeleteChannelResponse> response) {
+    Answers.answer(request, response, this::delete);
+  }
+
+  private CompletableFuture<DeleteChannelResponse> delete(
+      CallScope scope, DeleteChannelRequest request) {
+    Command.Builder command =
+        Command.newBuilder()
+            .setDeleteChannel(
+                DeleteChannel.newBuilder().setName(Fields.channel("name", request.getName())));
+    return registry
+        .propose(scope, scope.keyed(command), registry.deadline())
+        .thenApply(outcome -> DeleteChannelResponse.getDefaultInstance());
+  }
+}

@@ -1,0 +1,165 @@
+package dev.assetmanagerd.channel;
+
+import com.google.common.base.Ascii;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.CallThreads;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.channel.v1.Channel;
+import dev.assetmanagerd.channel.v1.Warming;
+import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.EndWarming;
+import dev.assetmanagerd.prefetch.Fleet;
+import dev.assetmanagerd.prefetch.HostSelector;
+import dev.assetmanagerd.prefetch.v1.Host;
+import dev.assetmanagerd.raft.LeadershipListener;
+import dev.assetmanagerd.registry.RegistryView;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * On the leader, warms the hosts for channels that wait for it, and then moves these channels. The
+ * waiting moves are in the registry, so the next leader continues. Thread-safe.
+ */
+public final class ChannelWarming implements LeadershipListener, AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(ChannelWarming.class);
+
+  private static final Duration INTERVAL = Duration.ofMillis(500);
+
+  /** Pause before a host whose prefetch failed, or which has restarted, is asked again. */
+  private static final Duration RETRY_PAUSE = Duration.ofSeconds(5);
+
+  private static final Set<Host.State> STUCK =
+      Set.of(Host.State.STATE_ABSENT, Host.State.STATE_FAILED);
+  private static final int MAX_ERROR_CHARS = 1024;
+  private static final long NOT_LEADING = -1;
+
+  private final RegistryAccess registry;
+  private final Fleet fleet;
+  private final ScheduledExecutorService thread = CallThreads.timer("channel-warming");
+
+  /** When the hosts were last told to fetch, on the cluster clock. Used by the thread alone. */
+  private final Map<Channel, Long> begunAt = new HashMap<>();
+
+  private volatile long leadingTerm = NOT_LEADING;
+
+  /** A move that waits, as of one moment. */
+  private record Waiting(Channel channel, Asset asset, long clockMillis) {}
+
+  public ChannelWarming(RegistryAccess registry, Fleet fleet) {
+    this.registry = registry;
+    this.fleet = fleet;
+    var unused =
+        thread.scheduleWithFixedDelay(
+            this::look, INTERVAL.toMillis(), INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
+  }
+
+  @Override
+  public void onLeaderReady(long term) {
+    leadingTerm = term;
+  }
+
+  @Override
+  public void onLeadershipLost() {
+    leadingTerm = NOT_LEADING;
+  }
+
+  private void look() {
+    long term = leadingTerm;
+    try {
+      List<Waiting> moves =
+          term == NOT_LEADING ? List.of() : registry.readLocal(ChannelWarming::waiting);
+      begunAt.keySet().retainAll(moves.stream().map(Waiting::channel).collect(Collectors.toSet()));
+      for (Waiting move : moves) {
+        if (leadingTerm == term) {
+          advance(move, term);
+        }
+      }
+    } catch (RuntimeException e) {
+      log.warn("cannot warm the hosts of a channel now; trying again: {}", e.toString());
+    }
+  }
+
+  private static List<Waiting> waiting(RegistryView view) {
+    return view.channels().warming().stream()
+        .map(
+            channel ->
+                new Waiting(
+                    channel,
+                    view.asset(channel.getWarming().getAssetId()).orElseThrow(),
+                    view.clusterTimeMillis()))
+        .toList();
+  }
+
+  private void advance(Waiting move, long term) {
+    Warming warming = move.channel().getWarming();
+    HostSelector selector = HostSelector.parse(warming.getHosts());
+    List<Host> hosts = fleet.locate(move.asset(), selector);
+    List<Host> cold =
+        hosts.stream().filter(host -> host.getState() != Host.State.STATE_PRESENT).toList();
+    Long begun = begunAt.get(move.channel());
+    if (hosts.isEmpty()) {
+      end(move, "no host matches \"" + warming.getHosts() + "\"", term);
+    } else if (begun != null && cold.isEmpty()) {
+      end(move, "", term);
+    } else if (!cold.isEmpty() && move.clockMillis() >= warming.getDeadlineMillis()) {
+      end(
+          move,
+          "the time ran out: "
+              + cold.stream().map(ChannelWarming::inWords).collect(Collectors.joining("; ")),
+          term);
+    } else if (begun == null
+        || (move.clockMillis() - begun >= RETRY_PAUSE.toMillis()
+            && cold.stream().map(Host::getState).anyMatch(STUCK::contains))) {
+      // Hosts that have the bytes are told, too, because they may lack ready copies.
+      var unused = fleet.prefetch(move.asset(), selector);
+      begunAt.put(move.channel(), move.clockMillis());
+    }
+  }
+
+  private static String inWords(Host host) {
+    String state = host.getState().name().substring("STATE_".length()).toLowerCase(Locale.ROOT);
+    return host.getNodeId()
+        + " "
+        + state
+        + (host.getError().isEmpty() ? "" : " (" + host.getError() + ")");
+  }
+
+  /** A rejection means that somebody has moved the channel meanwhile, or that the term is over. */
+  private void end(Waiting move, String error, long term) {
+    Warming warming = move.channel().getWarming();
+    Command.Builder command =
+        Command.newBuilder()
+            .setOnlyInTerm(term)
+            .setEndWarming(
+                EndWarming.newBuilder()
+                    .setName(move.channel().getName())
+                    .setAssetId(warming.getAssetId())
+                    .setDeadlineMillis(warming.getDeadlineMillis())
+                    .setError(Ascii.truncate(error, MAX_ERROR_CHARS, "…")));
+    if (!registry
+        .proposeRawAndWait(CallScope.ofThisNode(), command, registry.deadline())
+        .hasRejection()) {
+      log.info(
+          "channel {} has stopped waiting for asset {}: {}",
+          move.channel().getName(),
+          warming.getAssetId(),
+          error.isEmpty() ? "the hosts are warm" : error);
+    }
+  }
+
+  @Override
+  public void close() {
+    onLeadershipLost();
+    thread.shutdownNow();
+  }
+}

@@ -1,0 +1,173 @@
+package dev.assetmanagerd.prefetch;
+
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.cluster.NodeLinks;
+import dev.assetmanagerd.node.v1.BeginPrefetchRequest;
+import dev.assetmanagerd.node.v1.GetHoldingRequest;
+import dev.assetmanagerd.node.v1.HostServiceGrpc;
+import dev.assetmanagerd.prefetch.v1.Host;
+import io.grpc.Deadline;
+import io.grpc.MethodDescriptor;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+
+/**
+ * Asks all hosts what they have of an asset, and makes them fetch it. Keeps no state, so any node
+ * can do it.
+ *
+ * <p>Hosts that lack the bytes form a chain. The first reads from a node that has them, or from the
+ * store. Each other one reads from the one before it while the bytes arrive there. So the store
+ * sends them once, no host sends them twice, and the whole takes little longer than one download. A
+ * host only reads from hosts that began before it, so none waits for itself.
+ *
+ * <p>Thread-safe; blocks.
+ */
+public final class Fleet {
+  private static final Duration ANSWER_MAX = Duration.ofSeconds(3);
+
+  private final Prefetcher self;
+  private final NodeLinks links;
+  private final Executor executor;
+
+  /**
+   * @param self this host
+   * @param executor asks this host, whose disk may hang; must not refuse tasks
+   */
+  public Fleet(Prefetcher self, NodeLinks links, Executor executor) {
+    this.self = self;
+    this.links = links;
+    this.executor = executor;
+  }
+
+  /** Checks a selector of a request. */
+  public HostSelector selector(String field, String text) {
+    HostSelector selector;
+    try {
+      selector = HostSelector.parse(Fields.text(field, text, Fields.MAX_NAME_CHARS));
+    } catch (IllegalArgumentException e) {
+      throw ApiErrors.invalid(field, text, String.valueOf(e.getMessage()));
+    }
+    List<String> members = members();
+    for (String id : selector.nodeIds()) {
+      if (!members.contains(id)) {
+        throw ApiErrors.invalid(field, id, "is none of the members " + String.join(", ", members));
+      }
+    }
+    return selector;
+  }
+
+  private List<String> members() {
+    return Stream.concat(Stream.of(self.nodeId()), links.otherIds().stream()).sorted().toList();
+  }
+
+  /** What the chosen hosts have, by node id. */
+  public List<Host> locate(Asset asset, HostSelector selector) {
+    return all(asset).stream().filter(selector::chooses).toList();
+  }
+
+  private List<Host> all(Asset asset) {
+    GetHoldingRequest request = GetHoldingRequest.newBuilder().setAsset(asset).build();
+    List<CompletableFuture<Host>> answers =
+        members().stream()
+            .map(
+                id ->
+                    ask(
+                        id,
+                        HostServiceGrpc.getGetHoldingMethod(),
+                        request,
+                        () -> self.holding(asset)))
+            .toList();
+    return answers.stream().map(CompletableFuture::join).toList();
+  }
+
+  /** Makes the chosen hosts begin, and returns what they have then. */
+  public List<Host> prefetch(Asset asset, HostSelector selector) {
+    List<Host> all = all(asset);
+    Deque<String> chain = new ArrayDeque<>();
+    all.stream()
+        .filter(host -> isFetching(host, asset))
+        .forEach(host -> chain.push(host.getNodeId()));
+    List<Host> chosen = new ArrayList<>();
+    for (Host host : all) {
+      if (selector.chooses(host)) {
+        chosen.add(
+            host.getState() == Host.State.STATE_UNREACHABLE
+                ? host
+                : begin(host.getNodeId(), asset, chain));
+      }
+    }
+    return chosen;
+  }
+
+  private Host begin(String nodeId, Asset asset, Deque<String> chain) {
+    // A host that is in the chain has its sources already. Should its fetch have just failed, it
+    // must not wait for those behind it.
+    boolean inChain = chain.contains(nodeId);
+    List<String> upstream = inChain ? List.of() : List.copyOf(chain);
+    BeginPrefetchRequest request =
+        BeginPrefetchRequest.newBuilder().setAsset(asset).addAllUpstreamIds(upstream).build();
+    Host host =
+        ask(
+                nodeId,
+                HostServiceGrpc.getBeginPrefetchMethod(),
+                request,
+                () -> self.begin(asset, upstream))
+            .join();
+    if (!inChain && isFetching(host, asset)) {
+      chain.push(nodeId);
+    }
+    return host;
+  }
+
+  private static boolean isFetching(Host host, Asset asset) {
+    return host.getState() == Host.State.STATE_FETCHING
+        || (host.getState() == Host.State.STATE_QUEUED
+            && host.getPresentBytes() < asset.getSizeBytes());
+  }
+
+  /** Never fails. */
+  private <Q> CompletableFuture<Host> ask(
+      String nodeId, MethodDescriptor<Q, Host> method, Q request, Callable<Host> here) {
+    CompletableFuture<Host> answer =
+        nodeId.equals(self.nodeId())
+            ? CompletableFuture.supplyAsync(() -> called(here), executor)
+                .orTimeout(ANSWER_MAX.toMillis(), TimeUnit.MILLISECONDS)
+            : links.call(
+                nodeId,
+                method,
+                request,
+                Deadline.after(ANSWER_MAX.toMillis(), TimeUnit.MILLISECONDS));
+    return answer.exceptionally(
+        failure -> {
+          Throwable cause =
+              failure instanceof CompletionException && failure.getCause() != null
+                  ? failure.getCause()
+                  : failure;
+          return Host.newBuilder()
+              .setNodeId(nodeId)
+              .setState(Host.State.STATE_UNREACHABLE)
+              .setError(Objects.requireNonNullElse(cause.getMessage(), "no answer in time"))
+              .build();
+        });
+  }
+
+  private static Host called(Callable<Host> here) {
+    try {
+      return here.call();
+    } catch (Exception e) {
+      throw ApiErrors.of(e);
+    }
+  }
+}

@@ -1,0 +1,111 @@
+package dev.assetmanagerd.prefetch;
+
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.asset.AccessTracker;
+import dev.assetmanagerd.asset.AssetReads;
+import dev.assetmanagerd.call.Answers;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.node.v1.BeginPrefetchRequest;
+import dev.assetmanagerd.node.v1.GetHoldingRequest;
+import dev.assetmanagerd.node.v1.HostServiceGrpc;
+import dev.assetmanagerd.prefetch.v1.Host;
+import dev.assetmanagerd.prefetch.v1.LocateAssetRequest;
+import dev.assetmanagerd.prefetch.v1.LocateAssetResponse;
+import dev.assetmanagerd.prefetch.v1.PrefetchAssetRequest;
+import dev.assetmanagerd.prefetch.v1.PrefetchAssetResponse;
+import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
+import io.grpc.Deadline;
+import io.grpc.stub.StreamObserver;
+import java.util.List;
+
+/**
+ * Answers clients' calls about the hosts of an asset, and the calls that other nodes make for them.
+ */
+public final class PrefetchService
+    implements PrefetchServiceGrpc.AsyncService, HostServiceGrpc.AsyncService {
+  private final RegistryAccess registry;
+  private final Fleet fleet;
+  private final Prefetcher self;
+  private final AccessTracker access;
+
+  public PrefetchService(
+      RegistryAccess registry, Fleet fleet, Prefetcher self, AccessTracker access) {
+    this.registry = registry;
+    this.fleet = fleet;
+    this.self = self;
+    this.access = access;
+  }
+
+  @Override
+  public void prefetchAsset(
+      PrefetchAssetRequest request, StreamObserver<PrefetchAssetResponse> response) {
+    Answers.answerBlocking(response, () -> prefetch(request));
+  }
+
+  private PrefetchAssetResponse prefetch(PrefetchAssetRequest request) {
+    HostSelector selector = fleet.selector("hosts", request.getHosts());
+    Asset asset = asset(request.getAssetId());
+    if (asset.getStatus() != AssetStatus.ASSET_STATUS_AVAILABLE) {
+      throw ApiErrors.failedPrecondition(
+          "asset_id: asset "
+              + ApiErrors.quoted(asset.getId())
+              + " is "
+              + asset.getStatus()
+              + ", not AVAILABLE");
+    }
+    access.touched(asset.getId());
+    List<Host> hosts = fleet.prefetch(asset, selector);
+    if (hosts.isEmpty()) {
+      throw ApiErrors.failedPrecondition(
+          "hosts: no host matches " + ApiErrors.quoted(request.getHosts()) + "; see NODE_LABELS");
+    }
+    return PrefetchAssetResponse.newBuilder().setAsset(asset).addAllHosts(hosts).build();
+  }
+
+  @Override
+  public void locateAsset(
+      LocateAssetRequest request, StreamObserver<LocateAssetResponse> response) {
+    Answers.answerBlocking(response, () -> locate(request));
+  }
+
+  private LocateAssetResponse locate(LocateAssetRequest request) {
+    HostSelector selector = fleet.selector("hosts", request.getHosts());
+    Asset asset = asset(request.getAssetId());
+    return LocateAssetResponse.newBuilder()
+        .setAsset(asset)
+        .addAllHosts(fleet.locate(asset, selector))
+        .build();
+  }
+
+  private Asset asset(String given) {
+    String reference = Fields.idOrChannel("asset_id", given);
+    Deadline deadline = registry.deadline();
+    return RegistryAccess.await(
+        registry.read(
+            CallScope.current(), deadline, view -> AssetReads.found(view, "asset_id", reference)),
+        deadline);
+  }
+
+  @Override
+  public void getHolding(GetHoldingRequest request, StreamObserver<Host> response) {
+    Answers.answerBlocking(response, () -> self.holding(checked(request.getAsset())));
+  }
+
+  @Override
+  public void beginPrefetch(BeginPrefetchRequest request, StreamObserver<Host> response) {
+    Answers.answerBlocking(
+        response, () -> self.begin(checked(request.getAsset()), request.getUpstreamIdsList()));
+  }
+
+  private static Asset checked(Asset asset) {
+    Fields.requiredText("asset.location", asset.getLocation(), Fields.MAX_LOCATION_CHARS);
+    Fields.size("asset.size_bytes", asset.getSizeBytes(), Long.MAX_VALUE);
+    return asset.toBuilder()
+        .setChecksum(Fields.optionalChecksum("asset.checksum", asset.getChecksum()))
+        .build();
+  }
+}

@@ -1,0 +1,217 @@
+package dev.assetmanagerd.prefetch;
+
+import com.google.common.cache.CacheBuilder;
+import com.google.common.util.concurrent.RateLimiter;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.asset.AssetFiles;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.CallThreads;
+import dev.assetmanagerd.cluster.PeerBlobs;
+import dev.assetmanagerd.prefetch.v1.Host;
+import dev.assetmanagerd.prepare.CopiesAhead;
+import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.cache.BlobSource;
+import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.telemetry.Meters;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Prefetches assets to this host, one after the other, so that calls keep the cache's other
+ * threads. Thread-safe; blocks for I/O.
+ */
+public final class Prefetcher implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(Prefetcher.class);
+
+  private static final int MAX_JOBS = 64;
+  private static final Duration FAILURE_SHOWN = Duration.ofMinutes(10);
+  private static final int MAX_FAILURES = 1000;
+
+  /** How often a fetch that waits for the rate checks whether a call needs it. */
+  private static final Duration LOOK = Duration.ofMillis(100);
+
+  /** A running or queued prefetch. */
+  private static final class Job {
+    /** What it adds to the cache. */
+    final long bytes;
+
+    volatile Host.State state = Host.State.STATE_QUEUED;
+
+    Job(long bytes) {
+      this.bytes = bytes;
+    }
+  }
+
+  private final String nodeId;
+  private final AssetFiles files;
+  private final CopiesAhead copies;
+  private final PeerBlobs peers;
+  private final PrefetchOptions options;
+  private final RateLimiter rate;
+  private final ExecutorService thread = CallThreads.upTo(1, "asset-prefetch-%d");
+  private final LongAdder completed = new LongAdder();
+  private final LongAdder failed = new LongAdder();
+
+  /** By checksum, like the failures. */
+  private final Map<String, Job> jobs = new ConcurrentHashMap<>();
+
+  private final Map<String, String> failures =
+      CacheBuilder.newBuilder()
+          .expireAfterWrite(FAILURE_SHOWN)
+          .maximumSize(MAX_FAILURES)
+          .<String, String>build()
+          .asMap();
+
+  public Prefetcher(
+      String nodeId,
+      AssetFiles files,
+      CopiesAhead copies,
+      PeerBlobs peers,
+      PrefetchOptions options) {
+    this.nodeId = nodeId;
+    this.files = files;
+    this.copies = copies;
+    this.peers = peers;
+    this.options = options;
+    this.rate =
+        RateLimiter.create(
+            options.bytesPerSecond() == 0
+                ? Double.POSITIVE_INFINITY
+                : (double) options.bytesPerSecond());
+  }
+
+  /** Registers the metrics. */
+  public void show(Meters meters) {
+    String ended = "Prefetches to this host that have ended, by result";
+    meters.counter("assetmanager_prefetches", ended, completed::sum, "result", "completed");
+    meters.counter("assetmanager_prefetches", ended, failed::sum, "result", "failed");
+    meters.gauge(
+        "assetmanager_prefetches_active",
+        "Prefetches to this host that run or are queued",
+        jobs::size);
+  }
+
+  String nodeId() {
+    return nodeId;
+  }
+
+  /** Whether this host is fetching a blob ahead, or will. */
+  public boolean expects(Sha256 digest) {
+    Job job = jobs.get(digest.hex());
+    return job != null && job.state != Host.State.STATE_COPYING;
+  }
+
+  /** What this host has of an asset. */
+  Host holding(Asset asset) throws IOException {
+    // In this order, a fetch that ends meanwhile is not missed.
+    Job job = jobs.get(asset.getChecksum());
+    OptionalLong arrived = files.arrivedBytes(asset);
+    boolean here = files.isHere(asset);
+    String failure = failures.get(asset.getChecksum());
+    Host.Builder host =
+        Host.newBuilder()
+            .setNodeId(nodeId)
+            .putAllLabels(options.hostLabels())
+            .setPresentBytes(here ? asset.getSizeBytes() : arrived.orElse(0))
+            .setReadyCopies(copies.count(asset));
+    if (job != null) {
+      host.setState(job.state);
+    } else if (here) {
+      host.setState(Host.State.STATE_PRESENT);
+    } else if (arrived.isPresent()) {
+      host.setState(Host.State.STATE_FETCHING);
+    } else if (failure != null) {
+      host.setState(Host.State.STATE_FAILED).setError(failure);
+    } else {
+      host.setState(Host.State.STATE_ABSENT);
+    }
+    return host.build();
+  }
+
+  /**
+   * Queues a prefetch, unless there is one of the same bytes.
+   *
+   * @param upstream nodes that are fetching the bytes, too; they are read before all other sources
+   */
+  Host begin(Asset asset, List<String> upstream) throws IOException {
+    queue(
+        asset,
+        new Job(files.isHere(asset) || !files.isCached(asset) ? 0 : asset.getSizeBytes()),
+        upstream);
+    return holding(asset);
+  }
+
+  private synchronized void queue(Asset asset, Job job, List<String> upstream) {
+    if (jobs.containsKey(asset.getChecksum())) {
+      return;
+    }
+    long others = jobs.values().stream().mapToLong(other -> other.bytes).sum();
+    if (job.bytes > options.maxBytes() - others) {
+      fail(
+          asset,
+          "the asset has %d bytes and other prefetches %d, but PREFETCH_CACHE_SHARE allows %d"
+              .formatted(job.bytes, others, options.maxBytes()));
+    } else if (jobs.size() >= MAX_JOBS) {
+      fail(asset, MAX_JOBS + " prefetches are queued already");
+    } else {
+      failures.remove(asset.getChecksum());
+      jobs.put(asset.getChecksum(), job);
+      thread.execute(() -> run(asset, job, upstream));
+    }
+  }
+
+  private void run(Asset asset, Job job, List<String> upstream) {
+    job.state = Host.State.STATE_FETCHING;
+    try (LocalBlob file =
+        files.hold(asset, options.fetchTimeout(), usual -> sources(asset, upstream, usual))) {
+      job.state = Host.State.STATE_COPYING;
+      copies.make(asset, file);
+      completed.increment();
+    } catch (IOException | RuntimeException e) {
+      fail(asset, String.valueOf(ApiErrors.of(e).getStatus().getDescription()));
+    } finally {
+      jobs.remove(asset.getChecksum());
+    }
+  }
+
+  private List<BlobSource> sources(Asset asset, List<String> upstream, List<BlobSource> usual) {
+    Sha256 digest = new Sha256(asset.getChecksum());
+    return Stream.concat(
+            upstream.stream()
+                .filter(id -> options.fromPeers())
+                .map(id -> peers.arrivingAt(id, digest)),
+            usual.stream())
+        .<BlobSource>map(source -> new PacedSource(source, bytes -> pace(asset, bytes)))
+        .toList();
+  }
+
+  /** A call that needs the bytes joins this fetch, and must not be slowed down. */
+  private void pace(Asset asset, int bytes) {
+    while (!files.isAwaited(asset)
+        && !Thread.currentThread().isInterrupted()
+        && !rate.tryAcquire(bytes, LOOK)) {
+      LockSupport.parkNanos(LOOK.toNanos());
+    }
+  }
+
+  private void fail(Asset asset, String why) {
+    log.warn("asset {} is not prefetched: {}", asset.getId(), why);
+    failures.put(asset.getChecksum(), why);
+    failed.increment();
+  }
+
+  @Override
+  public void close() {
+    thread.shutdownNow();
+  }
+}

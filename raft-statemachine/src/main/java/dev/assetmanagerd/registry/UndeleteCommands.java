@@ -1,0 +1,121 @@
+package dev.assetmanagerd.registry;
+
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.log.v1.AssetUndeleted;
+import dev.assetmanagerd.log.v1.DeletedPurged;
+import dev.assetmanagerd.log.v1.DeletedRecord;
+import dev.assetmanagerd.log.v1.MarkDeleting;
+import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.PurgeDeleted;
+import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.log.v1.UndeleteAsset;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/** Keeps deleted assets for a time, brings them back, and purges them. */
+final class UndeleteCommands {
+  private static final String OTHER_BYTES =
+      "SELECT id FROM assets WHERE location = ? AND backend = ? AND status IN (2, 4) AND checksum <> ? ORDER BY id LIMIT 1";
+
+  private final Sql sql;
+  private final AssetCommands assets;
+  private final QuotaBook quotas;
+  private final KeptBlobs kept;
+  private final SignatureRows signatures;
+
+  UndeleteCommands(Sql sql, AssetCommands assets, QuotaBook quotas) {
+    this.sql = sql;
+    this.assets = assets;
+    this.quotas = quotas;
+    this.kept = new KeptBlobs(sql);
+    this.signatures = new SignatureRows(sql);
+  }
+
+  /** Records all that is needed to bring back an asset that is about to be purged. */
+  void keep(Asset asset, MarkDeleting command, String caller, EntryTime time) {
+    DeletedRecord record =
+        DeletedRecord.newBuilder()
+            .setAsset(asset.toBuilder().clearReferenceCount())
+            .setOwner(quotas.owner(asset.getId()))
+            .setLabelRevision(LabelRows.revision(sql, asset.getId(), time.formatLevel()))
+            .addAllSignatures(signatures.of(asset.getId()))
+            .setDeletedAt(time.wallSeconds())
+            .setDeletedBy(caller)
+            .setCollected(command.getReason() == MarkDeleting.Reason.REASON_GARBAGE)
+            .build();
+    new DeletedRows(sql, time).add(record, time.after(command.getUndeleteMillis()));
+  }
+
+  /** Counts as use, or the next collection would take the asset again. */
+  Outcome undelete(UndeleteAsset command, EntryTime time) {
+    String id = command.getAssetId();
+    DeletedRows rows = new DeletedRows(sql, time);
+    Optional<DeletedRows.Deletion> deletion = rows.deletion(id, command.getNumber());
+    if (deletion.isEmpty()) {
+      return Outcomes.rejected(
+          Rule.RULE_ASSET_NOT_FOUND,
+          "asset_id",
+          "no deleted asset that can still be undeleted has the id \"%s\"%s"
+              .formatted(
+                  id, command.getNumber() == 0 ? "" : " and the number " + command.getNumber()));
+    }
+    DeletedRecord record = deletion.get().record();
+    Asset asset =
+        record.getAsset().toBuilder()
+            .setLastAccessedAt(Math.max(record.getAsset().getLastAccessedAt(), time.wallSeconds()))
+            .build();
+    Outcome refusal = refusal(asset, record.getOwner(), time);
+    if (refusal != null) {
+      return refusal;
+    }
+    rows.remove(deletion.get());
+    assets.restore(asset, record.getOwner(), time);
+    LabelRows.setRevision(sql, id, record.getLabelRevision());
+    record.getSignaturesList().forEach(signature -> signatures.add(id, signature));
+    return Outcome.newBuilder()
+        .setAssetUndeleted(AssetUndeleted.newBuilder().setAsset(asset))
+        .build();
+  }
+
+  private @Nullable Outcome refusal(Asset asset, String owner, EntryTime time) {
+    if (AssetRows.find(sql, asset.getId()).isPresent()) {
+      return Outcomes.rejected(
+          Rule.RULE_ASSET_EXISTS,
+          "asset_id",
+          "another asset has the id \"" + asset.getId() + "\" now");
+    }
+    Optional<String> other =
+        sql.first(
+            OTHER_BYTES,
+            row -> row.text(1),
+            asset.getLocation(),
+            asset.getBackendValue(),
+            asset.getChecksum());
+    if (other.isPresent()) {
+      return Outcomes.rejected(
+          Rule.RULE_ASSET_NOT_AVAILABLE,
+          "asset_id",
+          "the bytes at \"%s\" were replaced by those of the asset \"%s\""
+              .formatted(asset.getLocation(), other.get()));
+    }
+    return quotas.refusal(asset, owner, "", time);
+  }
+
+  Outcome purge(PurgeDeleted command, EntryTime time) {
+    int limit = command.getLimit();
+    if (limit < 1) {
+      return Outcomes.invalid("limit", limit + " is not 1 or more");
+    }
+    DeletedRows rows = new DeletedRows(sql, time);
+    List<DeletedRows.Deletion> found = rows.toPurge(command, limit + 1L);
+    DeletedPurged.Builder purged = DeletedPurged.newBuilder().setMore(found.size() > limit);
+    for (DeletedRows.Deletion deletion : found.subList(0, Math.min(limit, found.size()))) {
+      Asset asset = deletion.record().getAsset();
+      rows.remove(deletion);
+      kept.condemnUnlessNeeded(asset.getBackendValue(), asset.getLocation(), time);
+      purged.addAssetIds(asset.getId());
+    }
+    return Outcome.newBuilder().setDeletedPurged(purged).build();
+  }
+}

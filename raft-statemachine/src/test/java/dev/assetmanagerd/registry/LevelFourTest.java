@@ -1,0 +1,154 @@
+package dev.assetmanagerd.registry;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.channel.v1.Move;
+import dev.assetmanagerd.label.v1.Edit;
+import dev.assetmanagerd.log.v1.AddSignature;
+import dev.assetmanagerd.log.v1.ChangeLabels;
+import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.MoveChannel;
+import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.log.v1.UndeleteAsset;
+import dev.assetmanagerd.watch.v1.Change;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What random histories do not reach: the step from level 3, limits, and what watchers see. */
+class LevelFourTest {
+  @TempDir Path directory;
+  private TestRegistry registry;
+
+  @BeforeEach
+  void open() {
+    registry = new TestRegistry(directory.resolve("registry.db"));
+    registry.apply(Commands.raiseFormatLevel(3), Commands.register("a"), Commands.register("b"));
+  }
+
+  @AfterEach
+  void close() {
+    registry.close();
+  }
+
+  private static Command move(String name, String assetId) {
+    return Command.newBuilder()
+        .setMoveChannel(MoveChannel.newBuilder().setName(name).setAssetId(assetId))
+        .build();
+  }
+
+  private static Command delete(String id) {
+    Command.Builder command = Commands.mark(0, true, id).toBuilder();
+    command.getMarkDeletingBuilder().setUndeleteMillis(1000);
+    return command.build();
+  }
+
+  private static Command sign(int number) {
+    return Command.newBuilder()
+        .setAddSignature(
+            AddSignature.newBuilder()
+                .setAssetId("a")
+                .setSignature(ByteString.copyFromUtf8("s" + number)))
+        .build();
+  }
+
+  private List<Change> changes() {
+    return registry.database.writer().changes().orElseThrow();
+  }
+
+  @Test
+  void levelThreeRefusesWhatIsNewAndDeletesAtOnce() {
+    Command.Builder signed = Commands.register("c").toBuilder();
+    signed.getRegisterAssetBuilder().setSignature(ByteString.copyFromUtf8("s"));
+    for (Command command :
+        List.of(
+            move("os/stable", "a"), sign(1), delete("a"), FormatLevels.fitted(signed.build(), 3))) {
+      assertThat(registry.rejection(command).getMessage())
+          .contains("needs format level 4", "cluster upgrade");
+    }
+    assertThat(registry.rejection(Commands.acquire("os/stable", "l", 0)).getRule())
+        .isEqualTo(Rule.RULE_ASSET_NOT_FOUND);
+    assertThat(FormatLevels.fitted(delete("a"), 3)).isEqualTo(Commands.mark(0, true, "a"));
+  }
+
+  @Test
+  void assetsOfLevelThreeCanBeRolledOutAndUndeletedAfterTheUpgrade() {
+    Command undelete =
+        Command.newBuilder().setUndeleteAsset(UndeleteAsset.newBuilder().setAssetId("b")).build();
+    Asset before = registry.asset("b");
+    assertThat(
+            registry.apply(
+                Commands.raiseFormatLevel(4),
+                move("os/stable", "a"),
+                Commands.acquire("os/stable", "l", 0),
+                delete("b"),
+                undelete))
+        .noneMatch(Outcome::hasRejection);
+    assertThat(registry.asset("a").getReferenceCount()).isOne();
+    assertThat(registry.asset("b")).isEqualTo(before);
+  }
+
+  @Test
+  void channelsHistoriesAndSignaturesAreLimited() {
+    registry.apply(Commands.raiseFormatLevel(4));
+    registry.apply(
+        IntStream.range(0, ChannelCommands.CHANNELS_MAX)
+            .mapToObj(i -> move("os/" + i, "a"))
+            .toArray(Command[]::new));
+    assertThat(registry.rejection(move("os/more", "a")).getRule())
+        .isEqualTo(Rule.RULE_TOO_MANY_CHANNELS);
+
+    registry.apply(
+        IntStream.range(0, 150)
+            .mapToObj(i -> move("os/0", i % 2 == 0 ? "b" : "a"))
+            .toArray(Command[]::new));
+    List<Move> history = registry.database.read(view -> view.channels().history("os/0"));
+    assertThat(history)
+        .hasSize(ChannelRows.HISTORY_MAX)
+        .first()
+        .extracting(Move::getRevision)
+        .isEqualTo(151L);
+
+    registry.apply(
+        IntStream.range(0, SignatureRows.SIGNATURES_MAX)
+            .mapToObj(LevelFourTest::sign)
+            .toArray(Command[]::new));
+    assertThat(registry.one(sign(0)).hasSignatureAdded()).isTrue();
+    assertThat(registry.rejection(sign(99)).getRule()).isEqualTo(Rule.RULE_TOO_MANY_SIGNATURES);
+  }
+
+  @Test
+  void watchersSeeMovesLabelsAndDeletionsWithTheirAssets() {
+    registry.apply(Commands.raiseFormatLevel(4), Commands.acquire("b", "l", 0));
+    Command label =
+        Command.newBuilder()
+            .setChangeLabels(
+                ChangeLabels.newBuilder()
+                    .addEdits(Edit.newBuilder().setAssetId("b").putSet("k", "v")))
+            .build();
+    registry.apply(move("os/stable", "a"), move("os/stable", "a"), label, delete("b"));
+    assertThat(changes())
+        .map(
+            c ->
+                c.getKind()
+                    + " "
+                    + c.getAction()
+                    + " "
+                    + c.getId()
+                    + " "
+                    + c.getAsset().getId()
+                    + c.getAsset().getLabelsMap())
+        .containsExactly(
+            "KIND_CHANNEL ACTION_ADDED os/stable a{}",
+            "KIND_ASSET ACTION_CHANGED b b{k=v}",
+            "KIND_LEASE ACTION_REMOVED l b{k=v}",
+            "KIND_ASSET ACTION_REMOVED b b{k=v}");
+  }
+}

@@ -1,0 +1,133 @@
+package dev.assetmanagerd.registry;
+
+import com.google.protobuf.ByteString;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.log.v1.PurgeDeleted;
+import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.log.v1.UndeleteAsset;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+
+/** The assets that can be undeleted, in a plain map. */
+final class ModelDeleted {
+  record Entry(
+      long number,
+      Asset asset,
+      String owner,
+      long revision,
+      List<ByteString> signatures,
+      long until) {}
+
+  final TreeMap<Long, Entry> entries = new TreeMap<>();
+  private final Model model;
+
+  ModelDeleted(Model model) {
+    this.model = model;
+  }
+
+  void add(Asset asset, long millis) {
+    long number = entries.isEmpty() ? 1 : entries.lastKey() + 1;
+    String id = asset.getId();
+    entries.put(
+        number,
+        new Entry(
+            number,
+            asset,
+            model.quotas.owners.getOrDefault(id, ""),
+            model.labels.revision(id),
+            List.copyOf(model.assets.signatures.get(id)),
+            model.after(millis)));
+  }
+
+  boolean needs(String location) {
+    return entries.values().stream()
+        .anyMatch(entry -> entry.asset().getLocation().equals(location));
+  }
+
+  private Stream<Entry> live() {
+    return entries.descendingMap().values().stream().filter(entry -> entry.until() > model.clock);
+  }
+
+  String undelete(UndeleteAsset c) {
+    String id = c.getAssetId();
+    Entry entry =
+        live()
+            .filter(
+                e ->
+                    e.asset().getId().equals(id)
+                        && (c.getNumber() == 0 || c.getNumber() == e.number()))
+            .findFirst()
+            .orElse(null);
+    if (entry == null) {
+      return Model.no(Rule.RULE_ASSET_NOT_FOUND, "asset_id");
+    }
+    Asset asset = entry.asset();
+    if (model.assets.byId.containsKey(id)) {
+      return Model.no(Rule.RULE_ASSET_EXISTS, "asset_id");
+    }
+    if (model.assets.byId.values().stream()
+        .filter(other -> other.getStatus() != AssetStatus.ASSET_STATUS_DELETING)
+        .anyMatch(
+            other ->
+                other.getLocation().equals(asset.getLocation())
+                    && !other.getChecksum().equals(asset.getChecksum()))) {
+      return Model.no(Rule.RULE_ASSET_NOT_AVAILABLE, "asset_id");
+    }
+    if (!model.quotas.fits(asset, entry.owner(), "")) {
+      return ModelQuotas.exceeded();
+    }
+    if (model.assets.blobs.condemned.contains(asset.getLocation())) {
+      throw new AssertionError("the blob of a deleted asset was condemned: " + asset);
+    }
+    entries.remove(entry.number());
+    Asset.Builder back = asset.toBuilder();
+    model.assets.byId.put(id, back);
+    model.assets.use(id);
+    model.assets.signatures.putAll(id, entry.signatures());
+    model.labels.revisions.put(id, entry.revision());
+    model.quotas.owners.put(id, entry.owner());
+    if (asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE) {
+      model.builds.made(back);
+    }
+    return "undeleted " + model.assets.text(id);
+  }
+
+  String purge(PurgeDeleted c) {
+    if (c.getLimit() < 1) {
+      return Model.no(Rule.RULE_INVALID, "limit");
+    }
+    List<Entry> due =
+        c.getAssetId().isEmpty()
+            ? entries.values().stream()
+                .filter(entry -> c.getAll() || entry.until() <= model.clock)
+                .sorted(Comparator.comparing(Entry::until))
+                .toList()
+            : entries.values().stream()
+                .filter(entry -> entry.asset().getId().equals(c.getAssetId()))
+                .toList();
+    List<String> ids = new ArrayList<>();
+    for (Entry entry : due.subList(0, Math.min(due.size(), c.getLimit()))) {
+      entries.remove(entry.number());
+      model.assets.blobs.condemnUnlessNeeded(entry.asset().getLocation());
+      ids.add(entry.asset().getId());
+    }
+    return "purged deleted " + ids + Summaries.more(due.size() > ids.size());
+  }
+
+  /** The latest first. */
+  List<String> texts() {
+    return live()
+        .map(
+            entry ->
+                entry.number()
+                    + " "
+                    + entry.asset().getId()
+                    + " "
+                    + (entry.until() - model.clock) / 1000)
+        .toList();
+  }
+}
