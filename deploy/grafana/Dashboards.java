@@ -423,7 +423,29 @@ final class Dashboards {
                     "{{cluster}} uploads"),
                 of(
                     "sum by (cluster) (increase(assetmanager_sweeps_refused_total{@}[1d]))",
-                    "{{cluster}} refused"))));
+                    "{{cluster}} refused"))),
+        new Row(
+            "Rollouts",
+            graph(
+                "Revisions of channels",
+                "short",
+                "Each step is a move or a rollback.",
+                of(
+                    "max by (cluster, channel) (assetmanager_channel_revision{@})",
+                    "{{cluster}} {{channel}}")),
+            graph(
+                "Prefetches",
+                "short",
+                "Those under way, and failures in the last ten minutes.",
+                of("assetmanager_prefetches_active{@}", "{{instance}} active"),
+                of(
+                    "increase(assetmanager_prefetches_total{@, result=\"failed\"}[10m])",
+                    "{{instance}} failed")),
+            graph(
+                "Deleted assets",
+                "bytes",
+                "They can be undeleted, so the store still has their blobs.",
+                of("max by (cluster) (assetmanager_deleted_bytes{@})", "{{cluster}}"))));
   }
 
   private static Dashboard storage() {

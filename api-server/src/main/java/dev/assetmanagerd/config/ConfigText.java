@@ -26,7 +26,7 @@ public final class ConfigText {
 
             Durations are written like `1500ms`, `30s`, `1h30m` or `7 days`, sizes like `4096`, `64MiB` or `10 GB`; paths are
             absolute. `assetmanagerd config print` shows the values in use and where each comes from.
-            `assetmanagerd config check --env-file FILE` checks a file, and the policy and tokens that it names.
+            `assetmanagerd config check --env-file FILE` checks a file, and the policies and tokens that it names.
 
             *`assetmanagerd config reference` writes this page from the table of options in the code. Edit that table, not this page.*
             """

@@ -48,7 +48,7 @@ final class ConfigCommand implements Runnable {
       name = "check",
       mixinStandardHelpOptions = true,
       description =
-          "Checks the variables, the access policy and the tokens. The exit code is 2 if a node"
+          "Checks the variables, the policies and the tokens. The exit code is 2 if a node"
               + " would refuse them.")
   int check(@Mixin EnvironmentOption variables) {
     PrintWriter err = spec.commandLine().getErr();
@@ -60,6 +60,9 @@ final class ConfigCommand implements Runnable {
         NodeSecurity.checkPlainText(config);
       }
       new NodeAccess(config.security().access(), Optional.empty()).close();
+      try (Closing parts = new Closing()) {
+        var unused = SignaturePolicies.open(config, parts);
+      }
       out().println("the configuration is valid");
       out().flush();
       return 0;

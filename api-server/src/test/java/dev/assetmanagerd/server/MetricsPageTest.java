@@ -57,6 +57,15 @@ class MetricsPageTest {
     try (NodeServer server = NodeServer.start(NodeConfig.read(environment))) {
       awaitReady(node);
       register(node, 0, BEFORE);
+      Awaitility.await("the format level is raised")
+          .atMost(Duration.ofSeconds(60))
+          .untilAsserted(
+              () ->
+                  node.run(
+                      "channel",
+                      "move",
+                      "os/stable",
+                      node.run("asset", "list", "--page-size=1", "-o", "name").strip()));
       Awaitility.await("the first look at the clock")
           .atMost(Duration.ofSeconds(60))
           .until(() -> MetricsPage.of(node).own().contains("assetmanager_clock_skew_seconds"));

@@ -18,14 +18,15 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Runs the tour of the README: every {@code bash} block between the markers {@code tour:start} and
- * {@code tour:end}, in one shell that stops at the first failing command.
+ * Runs the tours of the README and of the page on rollouts: every {@code bash} block between the
+ * markers {@code tour:start} and {@code tour:end}, in one shell that stops at the first failing
+ * command.
  */
 @Tag("slow")
-@Timeout(240)
+@Timeout(420)
 final class TourTest {
   private static final Path PROJECT = Path.of("..").toAbsolutePath().normalize();
-  private static final Duration TOUR_MAX = Duration.ofMinutes(2);
+  private static final Duration TOUR_MAX = Duration.ofMinutes(4);
   private static final Duration STOP_MAX = Duration.ofMinutes(1);
   private static final Pattern BLOCK =
       Pattern.compile("^```bash\\n(.*?)^```$", Pattern.DOTALL | Pattern.MULTILINE);
@@ -35,9 +36,15 @@ final class TourTest {
   @TempDir Path work;
 
   @Test
-  void tourOfTheReadmeRunsAsWritten() throws IOException {
+  void toursRunAsWritten() throws IOException {
     assumeThat(PORTS).as("ports of the tour").allMatch(FreePorts::isFree);
-    Files.writeString(work.resolve("tour.sh"), "set -eux -o pipefail\ncd " + work + "\n" + tour());
+    Files.writeString(
+        work.resolve("tour.sh"),
+        "set -eux -o pipefail\ncd "
+            + work
+            + "\n"
+            + tour("README.md")
+            + tour("docs/operations/rollout.md"));
     launcher();
     Path devLog = work.resolve("dev.log");
     Path tourLog = work.resolve("tour.log");
@@ -77,14 +84,14 @@ final class TourTest {
             });
   }
 
-  private static String tour() throws IOException {
-    String readme = Files.readString(PROJECT.resolve("README.md"));
-    int start = readme.indexOf("<!-- tour:start -->");
-    int end = readme.indexOf("<!-- tour:end -->");
-    assertThat(start).as("README.md has the marker tour:start").isNotNegative();
-    assertThat(end).as("README.md has the marker tour:end").isGreaterThan(start);
+  private static String tour(String page) throws IOException {
+    String text = Files.readString(PROJECT.resolve(page));
+    int start = text.indexOf("<!-- tour:start -->");
+    int end = text.indexOf("<!-- tour:end -->");
+    assertThat(start).as("%s has the marker tour:start", page).isNotNegative();
+    assertThat(end).as("%s has the marker tour:end", page).isGreaterThan(start);
     StringBuilder script = new StringBuilder();
-    Matcher blocks = BLOCK.matcher(readme.substring(start, end));
+    Matcher blocks = BLOCK.matcher(text.substring(start, end));
     while (blocks.find()) {
       script.append(blocks.group(1));
     }
