@@ -1,10 +1,11 @@
 package dev.assetmanagerd.clustertests;
 
-import dev.assetmanagerd.clustertests.network.Host;
 import java.io.File;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -19,6 +20,8 @@ final class NodeLaunch {
   private final List<Node> founders;
   private final List<Node> joiners = new CopyOnWriteArrayList<>();
   private final Map<String, String> joinAs = new ConcurrentHashMap<>();
+  private final Map<Node, Path> otherTrees = new ConcurrentHashMap<>();
+  private final Map<Node, Map<String, String>> ownSettings = new ConcurrentHashMap<>();
 
   NodeLaunch(ClusterOptions options, List<Node> founders) {
     this.options = options;
@@ -36,6 +39,16 @@ final class NodeLaunch {
     joiners.remove(node);
   }
 
+  /** Sets the built source tree whose program a node runs; empty for the program under test. */
+  void runs(Node node, Optional<Path> tree) {
+    tree.ifPresentOrElse(other -> otherTrees.put(node, other), () -> otherTrees.remove(node));
+  }
+
+  /** Gives one node another setting than the others. */
+  void set(Node node, String setting, String value) {
+    ownSettings.computeIfAbsent(node, any -> new ConcurrentHashMap<>()).put(setting, value);
+  }
+
   /** Returns the command that runs a node. */
   List<String> serve(Node node) {
     List<String> before = new ArrayList<>(options.jvmArguments());
@@ -45,24 +58,27 @@ final class NodeLaunch {
     if (options.fakeTime().isPresent()) {
       before.add("-XX:-UsePerfData"); // it would create files with future timestamps
     }
-    return program(node.host(), before, List.of("serve"));
+    return program(node, before, List.of("serve"));
   }
 
   /** Returns a command line that runs another command of the program on a node's host. */
   List<String> command(Node node, List<String> arguments) {
-    return program(node.host(), options.jvmArguments(), arguments);
+    return program(node, options.jvmArguments(), arguments);
   }
 
-  private List<String> program(Host host, List<String> jvm, List<String> arguments) {
-    List<String> command = new ArrayList<>(host.enter());
+  private List<String> program(Node node, List<String> jvm, List<String> arguments) {
+    List<String> command = new ArrayList<>(node.host().enter());
     command.add(ProductProgram.java());
     command.addAll(ProductProgram.jvmArguments());
     command.addAll(jvm);
-    if (options.planted().isEmpty()) {
+    Path tree = otherTrees.get(node);
+    if (options.planted().isEmpty() && tree == null) {
       command.addAll(ClassArchive.jvmArguments(jvm)); // not with other classes
     }
     String planted = options.planted().map(classes -> classes + File.pathSeparator).orElse("");
-    command.addAll(List.of("-cp", planted + ProductProgram.ownClassPath(), ProductProgram.MAIN));
+    String classPath =
+        tree == null ? ProductProgram.ownClassPath() : ProductProgram.classPathOf(tree);
+    command.addAll(List.of("-cp", planted + classPath, ProductProgram.MAIN));
     command.addAll(arguments);
     return command;
   }
@@ -89,6 +105,10 @@ final class NodeLaunch {
     settings.put("BUILDERD_ENABLED", "false");
     settings.put("UNDELETE_WINDOW", "0s"); // many tests wait for deleted blobs to go
     settings.putAll(options.settings());
+    settings.putAll(ownSettings.getOrDefault(node, Map.of()));
+    if (otherTrees.containsKey(node)) {
+      settings.remove("UNDELETE_WINDOW"); // an older program refuses what it does not know
+    }
     Map<String, String> environment = new TreeMap<>();
     environment.put("MALLOC_ARENA_MAX", "2"); // as the launcher does
     settings.forEach((name, value) -> environment.put(PREFIX + name, value));

@@ -38,6 +38,12 @@ public final class ProductProgram {
         : classPath();
   }
 
+  /** Returns the class path of the program in another built source tree. */
+  static String classPathOf(Path tree) {
+    Path target = tree.resolve("api-server/target");
+    return target.resolve("classes") + File.pathSeparator + target.resolve("lib/*");
+  }
+
   /** Returns the jars of the class path. */
   static List<Path> jars() {
     return entries(Files::isRegularFile).toList();

@@ -181,6 +181,22 @@ public final class TestCluster implements AutoCloseable {
     node.start(launch.serve(node), launch.environment(node));
   }
 
+  /**
+   * Sets the program of a node from its next start on.
+   *
+   * @param tree a built source tree of another version; empty for the program under test
+   */
+  public void install(Node node, Optional<Path> tree) {
+    launch.runs(node, tree);
+  }
+
+  /**
+   * Sets a variable of one node from its next start on. The name is without the product's prefix.
+   */
+  public void set(Node node, String setting, String value) {
+    launch.set(node, setting, value);
+  }
+
   /** Sends SIGKILL, so that the node cannot react, and returns when the process is gone. */
   public void kill(Node node) {
     node.requireProcess().kill();

@@ -75,7 +75,12 @@ final class Clusters
 
   /** Prepares a cluster whose nodes the test starts itself. */
   TestCluster prepare(int nodes) {
-    TestCluster cluster = TestCluster.prepare(ClusterOptions.of(nodes, directory()));
+    return prepare(nodes, options -> options);
+  }
+
+  /** Does the same with other settings. */
+  TestCluster prepare(int nodes, UnaryOperator<ClusterOptions> change) {
+    TestCluster cluster = TestCluster.prepare(change.apply(ClusterOptions.of(nodes, directory())));
     open.add(cluster);
     return cluster;
   }

@@ -2,19 +2,13 @@ package dev.assetmanagerd.clustertests;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.assetmanagerd.cli.CliCommands;
-import java.io.PrintWriter;
-import java.io.StringWriter;
+import com.google.common.collect.ObjectArrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
-import picocli.CommandLine;
-import picocli.CommandLine.Model.CommandSpec;
 
 /** The check that a rolling upgrade makes before each node. */
 @Tag("slow")
@@ -60,18 +54,8 @@ final class UpgradeCheckTest {
 
   /** Runs the command in this process, because the test calls it often. */
   private static Ran check(TestCluster cluster, String... options) {
-    String endpoints =
-        cluster.nodes().stream().map(Node::apiAddress).collect(Collectors.joining(","));
-    CommandLine program = new CommandLine(CommandSpec.create().name("assetmanagerd"));
-    CliCommands.addTo(program);
-    StringWriter printed = new StringWriter();
-    program.setOut(new PrintWriter(printed)).setErr(new PrintWriter(printed));
-    int exitCode =
-        program.execute(
-            Stream.concat(
-                    Stream.of("cluster", "upgrade-check", "--endpoint=" + endpoints),
-                    Stream.of(options))
-                .toArray(String[]::new));
-    return new Ran(exitCode, printed.toString());
+    return Cli.run(
+        cluster.nodes(),
+        ObjectArrays.concat(new String[] {"cluster", "upgrade-check"}, options, String.class));
   }
 }

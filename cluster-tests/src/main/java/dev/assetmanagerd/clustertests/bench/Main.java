@@ -24,6 +24,7 @@ public final class Main {
           "backup",
           "s3",
           "prepare",
+          "rollout",
           "import",
           "footprint");
 
@@ -68,6 +69,7 @@ public final class Main {
       case "list" -> new ListBench(options, report).run();
       case "s3" -> new S3Bench(options, report).run();
       case "prepare" -> new PrepareBench(options, report).run();
+      case "rollout" -> new RolloutBench(options, report).run();
       case "import" -> new ImportBench(options, report).run();
       case "membership" -> new MembershipBench(options, report).run();
       case "join" -> new JoinBench(options, report).run();

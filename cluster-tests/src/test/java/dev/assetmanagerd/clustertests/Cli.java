@@ -1,0 +1,37 @@
+package dev.assetmanagerd.clustertests;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.common.collect.ObjectArrays;
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.cli.CliCommands;
+import java.io.PrintWriter;
+import java.io.StringWriter;
+import java.util.List;
+import java.util.stream.Collectors;
+import picocli.CommandLine;
+import picocli.CommandLine.Model.CommandSpec;
+
+/** Runs client commands within this JVM. */
+final class Cli {
+  private Cli() {}
+
+  /** Runs a command against the first of these nodes that answers. */
+  static Ran run(List<Node> nodes, String... arguments) {
+    String endpoints = nodes.stream().map(Node::apiAddress).collect(Collectors.joining(","));
+    CommandLine program = new CommandLine(CommandSpec.create().name("assetmanagerd"));
+    CliCommands.addTo(program);
+    StringWriter printed = new StringWriter();
+    program.setOut(new PrintWriter(printed)).setErr(new PrintWriter(printed));
+    int exitCode = program.execute(ObjectArrays.concat(arguments, "--endpoint=" + endpoints));
+    return new Ran(exitCode, printed.toString());
+  }
+
+  /** Returns the output of a command that must succeed, and whose arguments have no spaces. */
+  @CanIgnoreReturnValue
+  static String ok(List<Node> nodes, String line) {
+    Ran ran = run(nodes, line.split(" ", -1));
+    assertThat(ran.exitCode()).as("%s: %s", line, ran.output()).isZero();
+    return ran.output().strip();
+  }
+}

@@ -1,0 +1,110 @@
+package dev.assetmanagerd.clustertests;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import dev.assetmanagerd.clustertests.client.GrpcLeaseClient;
+import dev.assetmanagerd.clustertests.client.LeaseAudit;
+import dev.assetmanagerd.clustertests.client.LeaseLedger;
+import dev.assetmanagerd.clustertests.client.LeaseLoops;
+import dev.assetmanagerd.clustertests.client.SampleAssets;
+import dev.assetmanagerd.node.v1.NodeStatus;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/** A cluster of the release with format level 3 is upgraded node by node while clients call. */
+@Tag("slow")
+@Timeout(420)
+final class RollingUpgradeTest {
+  private static final String OLD_TREE = "ASSETMANAGERD_TEST_OLD_TREE";
+  private static final int LOOPS = 4;
+  private static final int CONFLICT = 5;
+
+  @RegisterExtension final Clusters clusters = new Clusters();
+
+  @Test
+  void noAcknowledgedCallIsLostAndTheNewFeaturesWorkAfterwards() {
+    String old = System.getenv(OLD_TREE);
+    assumeTrue(old != null, "needs " + OLD_TREE + "; see cluster-tests/fixtures/build-release");
+    TestCluster cluster = clusters.prepare(3, options -> options.with("UNDELETE_WINDOW", "24h"));
+    List<Node> nodes = cluster.nodes();
+    for (Node node : nodes) {
+      cluster.install(node, Optional.of(Path.of(old)));
+      cluster.start(node);
+    }
+    cluster.awaitReady();
+    awaitLevel(cluster, 3);
+    Node leader = cluster.leader();
+    List<Node> followers = nodes.stream().filter(node -> node != leader).toList();
+    List<String> assets = SampleAssets.create(leader, "old", LOOPS + 3);
+    String move = "channel move os/stable " + assets.get(LOOPS);
+
+    List<LeaseLedger> ledgers;
+    try (LeaseLoops loops = LeaseLoops.persistent(nodes, assets.subList(0, LOOPS))) {
+      loops.start();
+      Node first = followers.get(0);
+      upgrade(cluster, first, loops);
+      // The old leader must understand what the new program sends it, and the old nodes what a new
+      // leader logs.
+      assertRefused(Cli.run(List.of(first), move.split(" ", -1)), "older program");
+      assertThat(Cli.ok(List.of(first), "asset delete " + assets.get(LOOPS + 1)))
+          .endsWith("deleted");
+      Cli.ok(nodes, "cluster transfer --to " + first.id());
+      assertRefused(Cli.run(List.of(first), "cluster", "upgrade"), "supports levels up to 3");
+      assertRefused(Cli.run(List.of(first), move.split(" ", -1)), "cluster upgrade");
+      upgrade(cluster, followers.get(1), loops);
+      assertThat(Cli.ok(List.of(first), "cluster check")).contains("equal");
+      upgrade(cluster, leader, loops);
+
+      Cli.ok(nodes, "cluster upgrade");
+      awaitLevel(cluster, 4);
+      awaitMore(loops);
+      ledgers = loops.stop();
+    }
+    assertThat(LeaseAudit.check(new GrpcLeaseClient(cluster.leader()::channel), ledgers))
+        .as("broken promises")
+        .isEmpty();
+    Cli.ok(nodes, move);
+    Cli.ok(nodes, "asset acquire os/stable --by vm");
+    Cli.ok(nodes, "asset delete " + assets.get(LOOPS + 2));
+    Cli.ok(nodes, "asset undelete " + assets.get(LOOPS + 2));
+    cluster.assertAllRun();
+    cluster.assertReplicasEqual();
+  }
+
+  private static void upgrade(TestCluster cluster, Node node, LeaseLoops loops) {
+    awaitMore(loops);
+    cluster.stop(node);
+    cluster.install(node, Optional.empty());
+    cluster.start(node);
+    cluster.awaitReady();
+    awaitMore(loops);
+  }
+
+  private static void assertRefused(Ran ran, String reason) {
+    assertThat(ran.output()).contains(reason);
+    assertThat(ran.exitCode()).isEqualTo(CONFLICT);
+  }
+
+  private static void awaitLevel(TestCluster cluster, int level) {
+    await("all nodes are at format level " + level)
+        .atMost(Duration.ofSeconds(60))
+        .untilAsserted(
+            () ->
+                assertThat(cluster.statuses(false))
+                    .extracting(NodeStatus::getFormatLevel)
+                    .containsExactly(level, level, level));
+  }
+
+  private static void awaitMore(LeaseLoops loops) {
+    long target = loops.acknowledged() + 10L * LOOPS;
+    await("writes flow").atMost(Duration.ofSeconds(60)).until(() -> loops.acknowledged() >= target);
+  }
+}
