@@ -10,12 +10,9 @@ import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.DeletionMarked;
 import dev.assetmanagerd.log.v1.DeletionMarked.Refusal;
 import dev.assetmanagerd.log.v1.MarkDeleting;
-import dev.assetmanagerd.log.v1.Outcome;
-import dev.assetmanagerd.log.v1.PurgeDeleted;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.text.DurationText;
-import io.grpc.Deadline;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
@@ -24,8 +21,6 @@ import java.util.concurrent.CompletableFuture;
  * it can no longer be undeleted.
  */
 public final class Deletion {
-  private static final int PURGED_MAX = 1000;
-
   private final RegistryAccess registry;
   private final Duration undeleteWindow;
   private final Runnable reaper;
@@ -53,42 +48,15 @@ public final class Deletion {
                     .addAssetIds(id)
                     .setEndLeases(request.getForce())
                     .setUndeleteMillis(request.getNow() ? 0 : undeleteWindow.toMillis())
+                    .setPurgeDeleted(request.getNow())
                     .setReason(MarkDeleting.Reason.REASON_REQUESTED));
-    Deadline deadline = registry.deadline();
     return registry
-        .propose(scope, scope.keyed(command), deadline)
-        .thenApply(Outcome::getDeletionMarked)
-        .thenCompose(
-            marked ->
-                request.getNow()
-                        && marked.getMarkedCount() == 0
-                        && marked.getRefused(0).getWhy() == DeletionMarked.Why.WHY_NOT_FOUND
-                    ? purge(scope, id, marked, deadline)
-                    : CompletableFuture.completedFuture(response(id, marked)));
-  }
-
-  /**
-   * Whoever repeats a deletion with "now" wants the bytes gone. Below format level 4, there is
-   * nothing to purge.
-   */
-  private CompletableFuture<DeleteAssetResponse> purge(
-      CallScope scope, String id, DeletionMarked marked, Deadline deadline) {
-    Command.Builder command =
-        Command.newBuilder()
-            .setPurgeDeleted(PurgeDeleted.newBuilder().setAssetId(id).setLimit(PURGED_MAX));
-    return registry
-        .readApplied(scope.writeIndex().orElseThrow(), view -> view.deleted().find(id, 0))
-        .thenCompose(
-            deleted ->
-                deleted.isEmpty()
-                    ? CompletableFuture.completedFuture(response(id, marked))
-                    : registry
-                        .propose(scope, scope.signed(command), deadline)
-                        .thenApply(purged -> response(true, "asset " + id + " deleted")));
+        .propose(scope, scope.keyed(command), registry.deadline())
+        .thenApply(outcome -> response(id, outcome.getDeletionMarked()));
   }
 
   private DeleteAssetResponse response(String id, DeletionMarked marked) {
-    if (marked.getMarkedCount() == 1) {
+    if (marked.getMarkedCount() == 1 || marked.getPurged()) {
       failPoints.hit(FailPoint.DELETE_AFTER_MARK);
       reaper.run();
       return response(

@@ -35,8 +35,13 @@ public final class ChannelWarming implements LeadershipListener, AutoCloseable {
 
   private static final Duration INTERVAL = Duration.ofMillis(500);
 
-  /** Pause before a host whose prefetch failed, or which has restarted, is asked again. */
+  /**
+   * Pause before a host whose prefetch failed, or which has restarted, is asked again. It doubles
+   * each time, because each try may read the whole asset.
+   */
   private static final Duration RETRY_PAUSE = Duration.ofSeconds(5);
+
+  private static final Duration RETRY_PAUSE_MAX = Duration.ofMinutes(2);
 
   private static final Set<Host.State> STUCK =
       Set.of(Host.State.STATE_ABSENT, Host.State.STATE_FAILED);
@@ -47,10 +52,13 @@ public final class ChannelWarming implements LeadershipListener, AutoCloseable {
   private final Fleet fleet;
   private final ScheduledExecutorService thread = CallThreads.timer("channel-warming");
 
-  /** When the hosts were last told to fetch, on the cluster clock. Used by the thread alone. */
-  private final Map<Channel, Long> begunAt = new HashMap<>();
+  /** Used by the thread alone. */
+  private final Map<Channel, Try> tries = new HashMap<>();
 
   private volatile long leadingTerm = NOT_LEADING;
+
+  /** When the hosts were last told to fetch, and how long not to tell them again. */
+  private record Try(long clockMillis, long pauseMillis) {}
 
   /** A move that waits, as of one moment. */
   private record Waiting(Channel channel, Asset asset, long clockMillis) {}
@@ -78,7 +86,7 @@ public final class ChannelWarming implements LeadershipListener, AutoCloseable {
     try {
       List<Waiting> moves =
           term == NOT_LEADING ? List.of() : registry.readLocal(ChannelWarming::waiting);
-      begunAt.keySet().retainAll(moves.stream().map(Waiting::channel).collect(Collectors.toSet()));
+      tries.keySet().retainAll(moves.stream().map(Waiting::channel).collect(Collectors.toSet()));
       for (Waiting move : moves) {
         if (leadingTerm == term) {
           advance(move, term);
@@ -106,7 +114,7 @@ public final class ChannelWarming implements LeadershipListener, AutoCloseable {
     List<Host> hosts = fleet.locate(move.asset(), selector);
     List<Host> cold =
         hosts.stream().filter(host -> host.getState() != Host.State.STATE_PRESENT).toList();
-    Long begun = begunAt.get(move.channel());
+    Try begun = tries.get(move.channel());
     if (hosts.isEmpty()) {
       end(move, "no host matches \"" + warming.getHosts() + "\"", term);
     } else if (begun != null && cold.isEmpty()) {
@@ -118,11 +126,15 @@ public final class ChannelWarming implements LeadershipListener, AutoCloseable {
               + cold.stream().map(ChannelWarming::inWords).collect(Collectors.joining("; ")),
           term);
     } else if (begun == null
-        || (move.clockMillis() - begun >= RETRY_PAUSE.toMillis()
+        || (move.clockMillis() - begun.clockMillis() >= begun.pauseMillis()
             && cold.stream().map(Host::getState).anyMatch(STUCK::contains))) {
       // Hosts that have the bytes are told, too, because they may lack ready copies.
       var unused = fleet.prefetch(move.asset(), selector);
-      begunAt.put(move.channel(), move.clockMillis());
+      long pause =
+          begun == null
+              ? RETRY_PAUSE.toMillis()
+              : Math.min(2 * begun.pauseMillis(), RETRY_PAUSE_MAX.toMillis());
+      tries.put(move.channel(), new Try(move.clockMillis(), pause));
     }
   }
 

@@ -76,7 +76,7 @@ final class UndeleteCommands {
 
   @Command(
       name = "purge",
-      description = "Deletes deleted assets for good, which frees their bytes.")
+      description = "Frees the bytes of deleted assets. They can no longer be undeleted.")
   static final class PurgeCommand extends ChangeCommand {
     @Parameters(arity = "0..1", paramLabel = "ID", description = "Id of a deleted asset.")
     private String id = "";

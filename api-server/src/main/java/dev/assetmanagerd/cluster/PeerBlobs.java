@@ -17,6 +17,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
 /**
@@ -50,18 +51,21 @@ public final class PeerBlobs {
   public List<BlobSource> of(Sha256 digest) {
     return links.otherIds().stream()
         .filter(id -> nanoClock.getAsLong() - pausedUntil.getOrDefault(id, Long.MIN_VALUE / 2) >= 0)
-        .map(id -> (BlobSource) new Source(this, id, digest, false))
+        .map(id -> (BlobSource) new Source(this, id, digest, false, () -> false))
         .toList();
   }
 
   /**
    * Returns a node that is still fetching a blob. Reading waits until the bytes have arrived there.
+   *
+   * @param patient while it is false, bytes that have not arrived count as missing
    */
-  public BlobSource arrivingAt(String nodeId, Sha256 digest) {
-    return new Source(this, nodeId, digest, true);
+  public BlobSource arrivingAt(String nodeId, Sha256 digest, BooleanSupplier patient) {
+    return new Source(this, nodeId, digest, true, patient);
   }
 
-  private record Source(PeerBlobs peers, String nodeId, Sha256 digest, boolean arriving)
+  private record Source(
+      PeerBlobs peers, String nodeId, Sha256 digest, boolean arriving, BooleanSupplier patient)
       implements BlobSource {
     @Override
     public String name() {
@@ -73,6 +77,9 @@ public final class PeerBlobs {
       PeerBlobStream stream = peers.open(nodeId, digest, offset, length, arriving);
       // The cache interrupts this if no bytes come for too long.
       while (arriving && length > 0 && stream.isEmpty()) {
+        if (!patient.getAsBoolean()) {
+          throw new NoSuchFileException(digest + " at " + nodeId);
+        }
         LockSupport.parkNanos(ARRIVAL_PAUSE.toNanos());
         stream = peers.open(nodeId, digest, offset, length, true);
       }

@@ -95,7 +95,7 @@ final class DeletedAssets {
   /** Blocks until all are purged. The reaper deletes their blobs. */
   PurgeDeletedAssetsResponse purge(CallScope scope, PurgeDeletedAssetsRequest request) {
     if (request.getAll() != request.getAssetId().isEmpty()) {
-      throw ApiErrors.invalid("asset_id", "must be given, unless all is set");
+      throw ApiErrors.invalid("asset_id", "give either asset_id or all");
     }
     PurgeDeleted.Builder purge =
         PurgeDeleted.newBuilder()

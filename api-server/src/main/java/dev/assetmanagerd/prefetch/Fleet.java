@@ -43,7 +43,7 @@ public final class Fleet {
 
   /**
    * @param self this host
-   * @param executor asks this host, whose disk may hang; must not refuse tasks
+   * @param executor asks this host, whose disk may hang; may refuse tasks
    */
   public Fleet(Prefetcher self, NodeLinks links, Executor executor) {
     this.self = self;
@@ -74,13 +74,15 @@ public final class Fleet {
 
   /** What the chosen hosts have, by node id. */
   public List<Host> locate(Asset asset, HostSelector selector) {
-    return all(asset).stream().filter(selector::chooses).toList();
+    return holdings(asset, members().stream().filter(selector::mayChoose).toList()).stream()
+        .filter(selector::chooses)
+        .toList();
   }
 
-  private List<Host> all(Asset asset) {
+  private List<Host> holdings(Asset asset, List<String> nodeIds) {
     GetHoldingRequest request = GetHoldingRequest.newBuilder().setAsset(asset).build();
     List<CompletableFuture<Host>> answers =
-        members().stream()
+        nodeIds.stream()
             .map(
                 id ->
                     ask(
@@ -94,11 +96,9 @@ public final class Fleet {
 
   /** Makes the chosen hosts begin, and returns what they have then. */
   public List<Host> prefetch(Asset asset, HostSelector selector) {
-    List<Host> all = all(asset);
-    Deque<String> chain = new ArrayDeque<>();
-    all.stream()
-        .filter(host -> isFetching(host, asset))
-        .forEach(host -> chain.push(host.getNodeId()));
+    List<Host> all = holdings(asset, members());
+    Deque<Host> chain = new ArrayDeque<>();
+    all.stream().filter(host -> isFetching(host, asset)).forEach(chain::push);
     List<Host> chosen = new ArrayList<>();
     for (Host host : all) {
       if (selector.chooses(host)) {
@@ -111,22 +111,28 @@ public final class Fleet {
     return chosen;
   }
 
-  private Host begin(String nodeId, Asset asset, Deque<String> chain) {
+  private Host begin(String nodeId, Asset asset, Deque<Host> chain) {
     // A host that is in the chain has its sources already. Should its fetch have just failed, it
     // must not wait for those behind it.
-    boolean inChain = chain.contains(nodeId);
-    List<String> upstream = inChain ? List.of() : List.copyOf(chain);
-    BeginPrefetchRequest request =
-        BeginPrefetchRequest.newBuilder().setAsset(asset).addAllUpstreamIds(upstream).build();
+    boolean inChain = chain.stream().anyMatch(link -> link.getNodeId().equals(nodeId));
+    BeginPrefetchRequest.Builder sources = BeginPrefetchRequest.newBuilder().setAsset(asset);
+    for (Host link : inChain ? List.<Host>of() : chain) {
+      if (link.getState() == Host.State.STATE_QUEUED) {
+        sources.addQueuedIds(link.getNodeId());
+      } else {
+        sources.addUpstreamIds(link.getNodeId());
+      }
+    }
+    BeginPrefetchRequest request = sources.build();
     Host host =
         ask(
                 nodeId,
                 HostServiceGrpc.getBeginPrefetchMethod(),
                 request,
-                () -> self.begin(asset, upstream))
+                () -> self.begin(asset, request.getUpstreamIdsList(), request.getQueuedIdsList()))
             .join();
     if (!inChain && isFetching(host, asset)) {
-      chain.push(nodeId);
+      chain.push(host);
     }
     return host;
   }
@@ -142,7 +148,8 @@ public final class Fleet {
       String nodeId, MethodDescriptor<Q, Host> method, Q request, Callable<Host> here) {
     CompletableFuture<Host> answer =
         nodeId.equals(self.nodeId())
-            ? CompletableFuture.supplyAsync(() -> called(here), executor)
+            ? CompletableFuture.completedFuture(here)
+                .thenApplyAsync(Fleet::called, executor)
                 .orTimeout(ANSWER_MAX.toMillis(), TimeUnit.MILLISECONDS)
             : links.call(
                 nodeId,

@@ -41,9 +41,14 @@ public record HostSelector(Set<String> nodeIds, Map<String, String> labels) {
     return new HostSelector(nodeIds, labels);
   }
 
+  /** Whether a host is chosen if it has the labels. */
+  boolean mayChoose(String nodeId) {
+    return nodeIds.isEmpty() || nodeIds.contains(nodeId);
+  }
+
   /** A host that does not answer may have any labels. */
   boolean chooses(Host host) {
-    return (nodeIds.isEmpty() || nodeIds.contains(host.getNodeId()))
+    return mayChoose(host.getNodeId())
         && (host.getState() == Host.State.STATE_UNREACHABLE
             || host.getLabelsMap().entrySet().containsAll(labels.entrySet()));
   }

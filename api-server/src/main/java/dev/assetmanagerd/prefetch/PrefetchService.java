@@ -21,6 +21,7 @@ import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
 import io.grpc.Deadline;
 import io.grpc.stub.StreamObserver;
 import java.util.List;
+import java.util.concurrent.Executor;
 
 /**
  * Answers clients' calls about the hosts of an asset, and the calls that other nodes make for them.
@@ -31,9 +32,22 @@ public final class PrefetchService
   private final Fleet fleet;
   private final Prefetcher self;
   private final AccessTracker access;
+  private final Executor clients;
+  private final Executor disk;
 
+  /**
+   * @param clients runs the calls of clients, which wait for hosts; may refuse them
+   * @param disk runs the calls of other nodes, which wait for this host's disk; may refuse them
+   */
   public PrefetchService(
-      RegistryAccess registry, Fleet fleet, Prefetcher self, AccessTracker access) {
+      RegistryAccess registry,
+      Fleet fleet,
+      Prefetcher self,
+      AccessTracker access,
+      Executor clients,
+      Executor disk) {
+    this.clients = clients;
+    this.disk = disk;
     this.registry = registry;
     this.fleet = fleet;
     this.self = self;
@@ -43,7 +57,7 @@ public final class PrefetchService
   @Override
   public void prefetchAsset(
       PrefetchAssetRequest request, StreamObserver<PrefetchAssetResponse> response) {
-    Answers.answerBlocking(response, () -> prefetch(request));
+    Answers.answerOn(clients, "asset_id", response, () -> prefetch(request));
   }
 
   private PrefetchAssetResponse prefetch(PrefetchAssetRequest request) {
@@ -69,7 +83,7 @@ public final class PrefetchService
   @Override
   public void locateAsset(
       LocateAssetRequest request, StreamObserver<LocateAssetResponse> response) {
-    Answers.answerBlocking(response, () -> locate(request));
+    Answers.answerOn(clients, "asset_id", response, () -> locate(request));
   }
 
   private LocateAssetResponse locate(LocateAssetRequest request) {
@@ -92,13 +106,20 @@ public final class PrefetchService
 
   @Override
   public void getHolding(GetHoldingRequest request, StreamObserver<Host> response) {
-    Answers.answerBlocking(response, () -> self.holding(checked(request.getAsset())));
+    Answers.answerOn(disk, "asset", response, () -> self.holding(checked(request.getAsset())));
   }
 
   @Override
   public void beginPrefetch(BeginPrefetchRequest request, StreamObserver<Host> response) {
-    Answers.answerBlocking(
-        response, () -> self.begin(checked(request.getAsset()), request.getUpstreamIdsList()));
+    Answers.answerOn(
+        disk,
+        "asset",
+        response,
+        () ->
+            self.begin(
+                checked(request.getAsset()),
+                request.getUpstreamIdsList(),
+                request.getQueuedIdsList()));
   }
 
   private static Asset checked(Asset asset) {

@@ -15,6 +15,7 @@ import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.telemetry.Meters;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
@@ -36,6 +37,7 @@ public final class Prefetcher implements AutoCloseable {
   private static final int MAX_JOBS = 64;
   private static final Duration FAILURE_SHOWN = Duration.ofMinutes(10);
   private static final int MAX_FAILURES = 1000;
+  private static final String NO_COPIES = "ready copies could not be made: ";
 
   /** How often a fetch that waits for the rate checks whether a call needs it. */
   private static final Duration LOOK = Duration.ofMillis(100);
@@ -127,7 +129,8 @@ public final class Prefetcher implements AutoCloseable {
     if (job != null) {
       host.setState(job.state);
     } else if (here) {
-      host.setState(Host.State.STATE_PRESENT);
+      host.setState(Host.State.STATE_PRESENT)
+          .setError(failure != null && failure.startsWith(NO_COPIES) ? failure : "");
     } else if (arrived.isPresent()) {
       host.setState(Host.State.STATE_FETCHING);
     } else if (failure != null) {
@@ -142,16 +145,20 @@ public final class Prefetcher implements AutoCloseable {
    * Queues a prefetch, unless there is one of the same bytes.
    *
    * @param upstream nodes that are fetching the bytes, too; they are read before all other sources
+   * @param queued nodes that will fetch them later; they are not waited for if this host can begin
+   *     at once
    */
-  Host begin(Asset asset, List<String> upstream) throws IOException {
+  Host begin(Asset asset, List<String> upstream, List<String> queued) throws IOException {
     queue(
         asset,
         new Job(files.isHere(asset) || !files.isCached(asset) ? 0 : asset.getSizeBytes()),
-        upstream);
+        upstream,
+        queued);
     return holding(asset);
   }
 
-  private synchronized void queue(Asset asset, Job job, List<String> upstream) {
+  private synchronized void queue(
+      Asset asset, Job job, List<String> upstream, List<String> queued) {
     if (jobs.containsKey(asset.getChecksum())) {
       return;
     }
@@ -159,14 +166,20 @@ public final class Prefetcher implements AutoCloseable {
     if (job.bytes > options.maxBytes() - others) {
       fail(
           asset,
-          "the asset has %d bytes and other prefetches %d, but PREFETCH_CACHE_SHARE allows %d"
+          "the asset needs %d bytes and other prefetches need %d, but PREFETCH_CACHE_SHARE allows %d in all"
               .formatted(job.bytes, others, options.maxBytes()));
     } else if (jobs.size() >= MAX_JOBS) {
       fail(asset, MAX_JOBS + " prefetches are queued already");
     } else {
       failures.remove(asset.getChecksum());
+      List<String> nodeIds = new ArrayList<>(upstream);
+      if (jobs.isEmpty()) {
+        job.state = Host.State.STATE_FETCHING;
+      } else {
+        nodeIds.addAll(queued);
+      }
       jobs.put(asset.getChecksum(), job);
-      thread.execute(() -> run(asset, job, upstream));
+      thread.execute(() -> run(asset, job, nodeIds));
     }
   }
 
@@ -178,7 +191,10 @@ public final class Prefetcher implements AutoCloseable {
       copies.make(asset, file);
       completed.increment();
     } catch (IOException | RuntimeException e) {
-      fail(asset, String.valueOf(ApiErrors.of(e).getStatus().getDescription()));
+      fail(
+          asset,
+          (job.state == Host.State.STATE_COPYING ? NO_COPIES : "")
+              + ApiErrors.of(e).getStatus().getDescription());
     } finally {
       jobs.remove(asset.getChecksum());
     }
@@ -189,7 +205,7 @@ public final class Prefetcher implements AutoCloseable {
     return Stream.concat(
             upstream.stream()
                 .filter(id -> options.fromPeers())
-                .map(id -> peers.arrivingAt(id, digest)),
+                .map(id -> peers.arrivingAt(id, digest, () -> !files.isAwaited(asset))),
             usual.stream())
         .<BlobSource>map(source -> new PacedSource(source, bytes -> pace(asset, bytes)))
         .toList();

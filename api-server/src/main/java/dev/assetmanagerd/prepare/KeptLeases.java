@@ -108,6 +108,14 @@ final class KeptLeases {
     Command.Builder command = Command.newBuilder().setAcquireLeases(wanted);
     LeasesGranted granted =
         registry.proposeAndWait(scope, scope.keyed(command), deadline).getLeasesGranted();
+    // Two calls with one idempotency key may have read a channel before and after its move.
+    if (!granted.getAssetsList().stream()
+        .map(Asset::getId)
+        .toList()
+        .equals(wanted.getAssetIdsList())) {
+      throw ApiErrors.unavailable(
+          "asset_ids: a channel has moved since a call with the same idempotency key began; repeat the call");
+    }
     Map<String, String> leases = new LinkedHashMap<>();
     for (int i = 0; i < wanted.getAssetIdsCount(); i++) {
       leases.put(wanted.getAssetIds(i), granted.getLeaseIds(i));

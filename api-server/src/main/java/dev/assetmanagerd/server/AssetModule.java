@@ -159,8 +159,7 @@ public final class AssetModule implements AutoCloseable {
     StoredContent content = new StoredContent(copies.cache(), assets.fetchTimeout());
     Map<StorageBackend, BlobReader> readers = copies.readers(assets.backend(), blobs);
     this.imports = new ImportService(calls, assets, config.leases(), readers, content, clock);
-    this.rollouts =
-        new RolloutParts(config, calls, files, ahead, access, signatures, links, executor);
+    this.rollouts = new RolloutParts(config, calls, files, ahead, access, signatures, links);
     leadership.add(garbage);
     leadership.add(rollouts.leadershipListener());
     AssetService service =

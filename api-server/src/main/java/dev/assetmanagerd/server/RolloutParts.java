@@ -5,6 +5,7 @@ import dev.assetmanagerd.asset.AssetFiles;
 import dev.assetmanagerd.asset.LabelService;
 import dev.assetmanagerd.asset.SignatureCheck;
 import dev.assetmanagerd.asset.SignatureService;
+import dev.assetmanagerd.call.CallThreads;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.channel.ChannelService;
 import dev.assetmanagerd.channel.ChannelWarming;
@@ -23,18 +24,22 @@ import dev.assetmanagerd.raft.LeadershipListener;
 import dev.assetmanagerd.signature.v1.SignatureServiceGrpc;
 import io.grpc.ServerServiceDefinition;
 import java.util.List;
-import java.util.concurrent.Executor;
+import java.util.concurrent.ExecutorService;
 
 /** The parts of a node that roll out images: channels, labels, signatures and prefetching. */
 final class RolloutParts implements AutoCloseable {
+  private static final int CLIENT_CALLS = 64;
+
+  /** Enough for the clients' calls of several nodes. */
+  private static final int HOST_CALLS = 256;
+
+  private final ExecutorService clients = CallThreads.waiting(CLIENT_CALLS, "asset-locate-%d");
+  private final ExecutorService disk = CallThreads.waiting(HOST_CALLS, "asset-holding-%d");
   private final Prefetcher prefetcher;
   private final ChannelWarming warming;
   private final PrefetchService prefetches;
   private final List<ServerServiceDefinition> services;
 
-  /**
-   * @param executor may be blocked; must not refuse tasks
-   */
   RolloutParts(
       NodeConfig config,
       RegistryAccess calls,
@@ -42,8 +47,7 @@ final class RolloutParts implements AutoCloseable {
       CopiesAhead ahead,
       AccessTracker access,
       SignatureCheck signatures,
-      NodeLinks links,
-      Executor executor) {
+      NodeLinks links) {
     this.prefetcher =
         new Prefetcher(
             config.cluster().nodeId(),
@@ -51,9 +55,9 @@ final class RolloutParts implements AutoCloseable {
             ahead,
             new PeerBlobs(links, System::nanoTime),
             config.rollouts().prefetch());
-    Fleet fleet = new Fleet(prefetcher, links, executor);
+    Fleet fleet = new Fleet(prefetcher, links, disk);
     this.warming = new ChannelWarming(calls, fleet);
-    this.prefetches = new PrefetchService(calls, fleet, prefetcher, access);
+    this.prefetches = new PrefetchService(calls, fleet, prefetcher, access, clients, disk);
     this.services =
         List.of(
             ChannelServiceGrpc.bindService(new ChannelService(calls, fleet, signatures)),
@@ -84,5 +88,7 @@ final class RolloutParts implements AutoCloseable {
   public void close() {
     warming.close();
     prefetcher.close();
+    clients.shutdownNow();
+    disk.shutdownNow();
   }
 }

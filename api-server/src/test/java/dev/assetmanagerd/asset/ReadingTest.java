@@ -120,7 +120,7 @@ class ReadingTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"", "../x", "a..b", "-x", "a/b", "ü", "a b"})
+  @ValueSource(strings = {"", "../x", "a..b", "-x", "a/", "ü", "a b"})
   void getOfInvalidIdIsRefused(String id) {
     StatusRuntimeException failure = failureOf(() -> service.stub().getAsset(get(id).build()));
     assertThat(failure.getStatus().getCode()).isEqualTo(Status.Code.INVALID_ARGUMENT);

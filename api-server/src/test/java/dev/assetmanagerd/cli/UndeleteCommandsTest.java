@@ -74,6 +74,18 @@ class UndeleteCommandsTest {
   }
 
   @Test
+  void nowAlsoPurgesEarlierDeletionsOfTheId() throws IOException {
+    Path blob = cli.blob("a");
+    cli.ok("asset delete a");
+    cli.upload("a");
+
+    cli.ok("asset delete a --now");
+
+    assertThat(cli.ok("asset deleted -o name")).isEmpty();
+    awaitGone(blob);
+  }
+
+  @Test
   void deletingATwinForGoodLeavesTheBytesOfADeletedAsset() throws IOException {
     cli.ok("asset upload " + cli.image("a") + " --type rootfs --id twin");
     Path later = cli.blob("b");

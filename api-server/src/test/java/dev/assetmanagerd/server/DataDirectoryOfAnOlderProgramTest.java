@@ -129,13 +129,23 @@ class DataDirectoryOfAnOlderProgramTest {
   }
 
   @Test
-  void dataOfLevelThreeOpensWhole() throws Exception {
+  void dataOfLevelThreeOpensWholeBeforeAndAfterTheUpgrade() throws Exception {
     unpack(3);
     try (NodeServer server = NodeServer.start(config())) {
       awaitReady();
       assertThat(levels()).containsExactly(3, FormatLevels.HIGHEST);
       assertHoldsAllThatItHeld();
-      acquire("kernel", "new");
+      acquire("twin", "new");
+
+      ok(node.call(CLUSTER + "UpgradeCluster", "{}"));
+
+      assertThat(levels()).containsExactly(FormatLevels.HIGHEST, FormatLevels.HIGHEST);
+      assertHoldsAllThatItHeld();
+      ok(
+          node.call(
+              "assetmanagerd.channel.v1.ChannelService/MoveChannel",
+              "{\"name\":\"os/stable\",\"assetId\":\"kernel\"}"));
+      assertThat(asset("os/stable").get("id").getAsString()).isEqualTo("kernel");
       assertThat(server.terminated()).isNotDone();
     }
   }

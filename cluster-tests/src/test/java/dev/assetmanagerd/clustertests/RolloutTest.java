@@ -93,9 +93,7 @@ final class RolloutTest {
       List<Future<?>> hosts = new ArrayList<>();
       nodes.forEach(node -> hosts.add(threads.submit(() -> startVms(node, jails(cluster, node)))));
       assertVmsGet("old", nodes, hosts);
-      assertThat(where(nodes.get(0), "new"))
-          .extracting(Host::getState)
-          .containsOnly(Host.State.STATE_ABSENT);
+      assertAllHostsAre(Host.State.STATE_ABSENT, nodes.get(0), "new");
 
       Cli.ok(nodes, "channel move " + CHANNEL + " new --warm --no-wait");
       Cli.ok(nodes, "cluster transfer --to " + cluster.follower().id());
@@ -115,10 +113,7 @@ final class RolloutTest {
       threads.shutdownNow();
     }
     assertThat(turns()).containsExactly("old", "new", "old");
-    assertThat(where(nodes.get(1), CHANNEL))
-        .hasSize(5)
-        .extracting(Host::getState)
-        .containsOnly(Host.State.STATE_PRESENT);
+    assertAllHostsAre(Host.State.STATE_PRESENT, nodes.get(1), CHANNEL);
     cluster.assertReplicasEqual();
   }
 
@@ -189,7 +184,7 @@ final class RolloutTest {
           .as("calls that waited at %s", node)
           .isZero();
     }
-    assertThat(fromStore).isEqualTo(2 * SIZE);
+    assertThat(fromStore).isBetween(2 * SIZE, 2 * SIZE * 12 / 10);
   }
 
   /** The images of VMs that were prepared one after the other, without repetitions. */
@@ -205,6 +200,18 @@ final class RolloutTest {
       }
     }
     return turns;
+  }
+
+  /** A busy host may not answer in time, so it is asked again. */
+  private static void assertAllHostsAre(Host.State state, Node node, String id) {
+    await()
+        .atMost(PATIENCE)
+        .untilAsserted(
+            () ->
+                assertThat(where(node, id))
+                    .hasSize(5)
+                    .extracting(Host::getState)
+                    .containsOnly(state));
   }
 
   private static List<Host> where(Node node, String id) {

@@ -264,7 +264,8 @@ final class Applier {
     }
     migrations.raise(from, level, time.clockMillis());
     formatLevel = level;
-    if (level > from) {
+    // The trail begins at level 3. Reloading it later would lose what is not saved yet.
+    if (from < 3 && level >= 3) {
       audit.reload(level);
     }
     return Outcome.newBuilder()

@@ -147,6 +147,7 @@ final class AssetCommands {
     }
     Asset asset = stamped(wanted, time);
     insert(asset, time);
+    new DeletedRows(sql, time).removeReplacedBy(asset);
     quotas.added(asset, caller, time);
     return registered(asset, false);
   }
@@ -220,12 +221,7 @@ final class AssetCommands {
               "asset.id",
               "the asset \"" + holder.getId() + "\" is being deleted");
     }
-    // A script that registers its assets at each run must outlast a change of their labels.
-    boolean relabelled = LabelRows.revision(sql, holder.getId(), time.formatLevel()) > 0;
-    Asset compared =
-        relabelled
-            ? wanted.toBuilder().clearLabels().putAllLabels(holder.getLabelsMap()).build()
-            : wanted;
+    Asset compared = LabelRows.comparable(sql, wanted, holder, time.formatLevel());
     if (!content(holder, uploaded).equals(content(compared, uploaded))) {
       return Outcomes.rejected(
           Rule.RULE_ASSET_EXISTS,

@@ -159,7 +159,7 @@ final class ChannelCommands {
             .filter(asset -> unfit(command.getName(), asset) == null);
     if (target.isEmpty()) {
       return wrongRevision(
-          "the asset \"%s\" of revision %d is deleted or has lost its bytes; undelete it, or name another revision"
+          "the asset \"%s\" of revision %d is deleted, replaced or without its bytes; undelete it, or name another revision"
               .formatted(wanted.getAssetId(), wanted.getRevision()));
     }
     Note note = command.getNote().toBuilder().setCaller(caller).build();

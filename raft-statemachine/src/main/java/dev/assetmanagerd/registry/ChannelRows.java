@@ -1,12 +1,16 @@
 package dev.assetmanagerd.registry;
 
+import com.google.common.collect.Maps;
 import dev.assetmanagerd.channel.v1.Channel;
 import dev.assetmanagerd.channel.v1.ChannelOrBuilder;
 import dev.assetmanagerd.channel.v1.Move;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /** Reads and writes channels. Below their format level, it finds none. */
 public final class ChannelRows {
@@ -151,12 +155,21 @@ public final class ChannelRows {
     sql.update(ADD_MOVE, name, current.getRevision(), StoredMessages.encoded(current));
     sql.update(FORGET_MOVES, name, current.getRevision() - HISTORY_MAX);
     sql.updateOne(HOLD, name, Role.TARGET.number, current.getAssetId());
-    history(name).stream()
+    waysBack(history(name))
         .map(Move::getAssetId)
         .distinct()
         .skip(1)
         .limit(channel.getKeep())
         .forEach(id -> sql.updateOne(HOLD, name, Role.EARLIER.number, id));
+  }
+
+  /** The present move, the moves that rollbacks return to, and then the whole history. */
+  private static Stream<Move> waysBack(List<Move> history) {
+    Map<Long, Move> byRevision = Maps.uniqueIndex(history, Move::getRevision);
+    return Stream.concat(
+        Stream.iterate(
+            history.get(0), Objects::nonNull, move -> byRevision.get(move.getPreviousRevision())),
+        history.stream());
   }
 
   void delete(String name) {

@@ -32,11 +32,13 @@ public final class DeletedRows {
   private static final String NEXT_NUMBER =
       "SELECT coalesce(max(number), 0) + 1 FROM deleted_assets";
   private static final String INSERT =
-      "INSERT INTO deleted_assets (number, id, backend, location, size_bytes, owner, expires_at, record)"
-          + " VALUES (?, ?, ?, ?, ?, ?, ?, ?)";
+      "INSERT INTO deleted_assets (number, id, backend, location, checksum, size_bytes, owner, expires_at,"
+          + " record) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)";
   private static final String INSERT_LABEL =
       "INSERT INTO deleted_labels (number, key, value) VALUES (?, ?, ?)";
   private static final String DELETE = "DELETE FROM deleted_assets WHERE number = ?";
+  private static final String DELETE_REPLACED =
+      "DELETE FROM deleted_assets WHERE location = ? AND backend = ? AND checksum NOT IN (?, '')";
   private static final String SUM = "SELECT total(size_bytes), count(*) FROM deleted_assets";
   private static final String OF_CALLER = SUM + " WHERE owner = ?";
   private static final String OF_CALLERS =
@@ -138,7 +140,11 @@ public final class DeletedRows {
     return command.getAssetId().isEmpty()
         ? sql.list(
             ENDING, DeletedRows::fromRow, command.getAll() ? Long.MAX_VALUE : clockMillis, limit)
-        : sql.list(OF_ID, DeletedRows::fromRow, command.getAssetId(), limit);
+        : ofId(command.getAssetId(), limit);
+  }
+
+  List<Deletion> ofId(String id, long limit) {
+    return sql.list(OF_ID, DeletedRows::fromRow, id, limit);
   }
 
   void add(DeletedRecord record, long expiresAt) {
@@ -150,6 +156,7 @@ public final class DeletedRows {
         asset.getId(),
         asset.getBackendValue(),
         asset.getLocation(),
+        asset.getChecksum(),
         asset.getSizeBytes(),
         record.getOwner(),
         expiresAt,
@@ -159,6 +166,14 @@ public final class DeletedRows {
 
   void remove(Deletion deletion) {
     sql.updateOne(DELETE, deletion.number());
+  }
+
+  /** Forgets the deleted assets whose file now has the other bytes of a new asset. */
+  void removeReplacedBy(Asset asset) {
+    if (exist && !asset.getChecksum().isEmpty()) {
+      sql.update(
+          DELETE_REPLACED, asset.getLocation(), asset.getBackendValue(), asset.getChecksum());
+    }
   }
 
   private DeletedAsset message(Deletion deletion) {

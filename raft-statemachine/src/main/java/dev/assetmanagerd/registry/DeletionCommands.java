@@ -94,11 +94,13 @@ final class DeletionCommands {
       DeletionMarked.Builder marked) {
     Optional<Asset.Builder> found = AssetRows.find(sql, id);
     if (found.isEmpty()) {
+      purgeDeleted(id, command, time, marked);
       marked.addRefused(refusal(id, Why.WHY_NOT_FOUND));
       return;
     }
     Asset.Builder asset = found.get();
     if (asset.getStatus() == AssetStatus.ASSET_STATUS_DELETING) {
+      purgeDeleted(id, command, time, marked);
       marked.addRefused(refusal(id, Why.WHY_DELETING));
       return;
     }
@@ -116,6 +118,7 @@ final class DeletionCommands {
       marked.addRefused(refusal(id, Why.WHY_TOO_YOUNG));
       return;
     }
+    purgeDeleted(id, command, time, marked);
     endLeases(asset);
     tally.leasesReleased(holding);
     tally.leasesExpired(asset.getReferenceCount() - holding);
@@ -134,6 +137,13 @@ final class DeletionCommands {
       marked.setBytesFreed(Math.addExact(marked.getBytesFreed(), asset.getSizeBytes()));
     }
     marked.addMarked(asset.setStatus(AssetStatus.ASSET_STATUS_DELETING).setReferenceCount(0));
+  }
+
+  private void purgeDeleted(
+      String id, MarkDeleting command, EntryTime time, DeletionMarked.Builder marked) {
+    if (command.getPurgeDeleted() && undeletes.purgeAllOf(id, time)) {
+      marked.setPurged(true);
+    }
   }
 
   /**

@@ -103,6 +103,7 @@ public final class FormatLevels {
       kind = Math.max(kind, ORIGIN);
     }
     if (command.getMarkDeleting().getUndeleteMillis() != 0
+        || command.getMarkDeleting().getPurgeDeleted()
         || !command.getRegisterAsset().getSignature().isEmpty()) {
       kind = Math.max(kind, LevelFourSchema.LEVEL);
     }
@@ -121,7 +122,7 @@ public final class FormatLevels {
     }
     Command.Builder fitted = command.toBuilder();
     if (command.hasMarkDeleting()) {
-      fitted.getMarkDeletingBuilder().clearUndeleteMillis();
+      fitted.getMarkDeletingBuilder().clearUndeleteMillis().clearPurgeDeleted();
     }
     return (level < ORIGIN ? fitted.clearOrigin() : fitted).build();
   }

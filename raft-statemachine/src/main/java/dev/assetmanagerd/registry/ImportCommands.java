@@ -36,7 +36,7 @@ final class ImportCommands {
         continue;
       }
       Asset asset = item.getAsset();
-      ImportResult result = rules.ofAsset(item, time.clockMillis());
+      ImportResult result = rules.ofAsset(item, time.clockMillis(), time.formatLevel());
       if (result.getVerdict() == Verdict.VERDICT_IMPORTED) {
         assets.restore(stamped(asset, item.getInUse(), time), "", time);
       }

@@ -18,12 +18,12 @@ final class ImportPreviews {
     this.imports = new ImportRows(sql);
   }
 
-  ImportPreview of(ImportAssets command, long clockMillis) {
+  ImportPreview of(ImportAssets command, long clockMillis, int formatLevel) {
     List<ImportResult> results = new ArrayList<>(command.getItemsCount());
     boolean changes = false;
     for (ImportAssets.Item item : command.getItemsList()) {
       if (item.hasAsset()) {
-        ImportResult result = rules.ofAsset(item, clockMillis);
+        ImportResult result = rules.ofAsset(item, clockMillis, formatLevel);
         changes |= changes(ImportRows.ASSET, item.getAsset().getId(), result);
         results.add(result);
       } else {

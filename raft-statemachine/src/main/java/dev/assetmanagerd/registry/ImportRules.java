@@ -36,7 +36,7 @@ final class ImportRules {
     this.imports = new ImportRows(sql);
   }
 
-  ImportResult ofAsset(ImportAssets.Item item, long clockMillis) {
+  ImportResult ofAsset(ImportAssets.Item item, long clockMillis, int formatLevel) {
     Asset asset = item.getAsset();
     Outcome malformed = AssetCommands.malformed(asset, LEVEL);
     if (malformed != null) {
@@ -44,7 +44,7 @@ final class ImportRules {
     }
     Optional<Asset> holder = AssetRows.find(sql, asset.getId()).map(Asset.Builder::build);
     if (holder.isPresent()) {
-      return idTaken(holder.get(), asset);
+      return idTaken(holder.get(), LabelRows.comparable(sql, asset, holder.get(), formatLevel));
     }
     if (imports.remembered(ImportRows.ASSET, asset.getId())) {
       return leftOut("the asset was imported before, and deleted in the cluster since");

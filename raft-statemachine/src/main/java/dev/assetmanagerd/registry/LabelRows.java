@@ -40,4 +40,14 @@ final class LabelRows {
         ? 0
         : sql.first(REVISION, row -> row.integer(1), assetId).orElse(0L);
   }
+
+  /**
+   * Gives {@code wanted} the labels of {@code holder} if those were changed, so that a script that
+   * registers or imports its assets at each run still works.
+   */
+  static Asset comparable(Sql sql, Asset wanted, Asset holder, int formatLevel) {
+    return revision(sql, holder.getId(), formatLevel) == 0
+        ? wanted
+        : wanted.toBuilder().clearLabels().putAllLabels(holder.getLabelsMap()).build();
+  }
 }

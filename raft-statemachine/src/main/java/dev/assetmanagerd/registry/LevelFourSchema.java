@@ -68,6 +68,7 @@ final class LevelFourSchema {
             id TEXT NOT NULL,
             backend INTEGER NOT NULL,
             location TEXT NOT NULL,
+            checksum TEXT NOT NULL,
             size_bytes INTEGER NOT NULL,
             owner TEXT NOT NULL,
             expires_at INTEGER NOT NULL,
@@ -75,7 +76,7 @@ final class LevelFourSchema {
           ) STRICT
           """,
               "CREATE INDEX deleted_assets_by_id ON deleted_assets (id, number)",
-              "CREATE INDEX deleted_assets_by_location ON deleted_assets (location, backend)",
+              "CREATE INDEX deleted_assets_by_location ON deleted_assets (location, backend, checksum)",
               "CREATE INDEX deleted_assets_by_owner ON deleted_assets (owner, size_bytes)",
               "CREATE INDEX deleted_assets_by_expiry ON deleted_assets (expires_at, number, size_bytes)",
               """

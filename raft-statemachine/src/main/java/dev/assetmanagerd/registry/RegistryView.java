@@ -415,7 +415,7 @@ public final class RegistryView {
    * level 3 or above.
    */
   public ImportPreview previewImport(ImportAssets command) {
-    return new ImportPreviews(open()).of(command, progress.clusterTimeMillis());
+    return new ImportPreviews(open()).of(command, progress.clusterTimeMillis(), formatLevel());
   }
 
   /**

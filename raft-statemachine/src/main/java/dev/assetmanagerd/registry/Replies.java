@@ -82,6 +82,7 @@ final class Replies {
   private static boolean foundNothing(Outcome outcome) {
     DeletionMarked marked = outcome.getDeletionMarked();
     return marked.getMarkedCount() == 0
+        && !marked.getPurged()
         && marked.getRefusedCount() > 0
         && marked.getRefusedList().stream()
             .allMatch(refusal -> refusal.getWhy() == DeletionMarked.Why.WHY_NOT_FOUND);

@@ -15,9 +15,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Keeps deleted assets for a time, brings them back, and purges them. */
 final class UndeleteCommands {
-  private static final String OTHER_BYTES =
-      "SELECT id FROM assets WHERE location = ? AND backend = ? AND status IN (2, 4) AND checksum <> ? ORDER BY id LIMIT 1";
-
   private final Sql sql;
   private final AssetCommands assets;
   private final QuotaBook quotas;
@@ -85,20 +82,6 @@ final class UndeleteCommands {
           "asset_id",
           "another asset has the id \"" + asset.getId() + "\" now");
     }
-    Optional<String> other =
-        sql.first(
-            OTHER_BYTES,
-            row -> row.text(1),
-            asset.getLocation(),
-            asset.getBackendValue(),
-            asset.getChecksum());
-    if (other.isPresent()) {
-      return Outcomes.rejected(
-          Rule.RULE_ASSET_NOT_AVAILABLE,
-          "asset_id",
-          "the bytes at \"%s\" were replaced by those of the asset \"%s\""
-              .formatted(asset.getLocation(), other.get()));
-    }
     return quotas.refusal(asset, owner, "", time);
   }
 
@@ -111,11 +94,23 @@ final class UndeleteCommands {
     List<DeletedRows.Deletion> found = rows.toPurge(command, limit + 1L);
     DeletedPurged.Builder purged = DeletedPurged.newBuilder().setMore(found.size() > limit);
     for (DeletedRows.Deletion deletion : found.subList(0, Math.min(limit, found.size()))) {
-      Asset asset = deletion.record().getAsset();
-      rows.remove(deletion);
-      kept.condemnUnlessNeeded(asset.getBackendValue(), asset.getLocation(), time);
-      purged.addAssetIds(asset.getId());
+      purge(rows, deletion, time);
+      purged.addAssetIds(deletion.record().getAsset().getId());
     }
     return Outcome.newBuilder().setDeletedPurged(purged).build();
+  }
+
+  /** Purges all deletions of an id. Returns whether one of them could have been undeleted. */
+  boolean purgeAllOf(String id, EntryTime time) {
+    DeletedRows rows = new DeletedRows(sql, time);
+    boolean any = rows.deletion(id, 0).isPresent();
+    rows.ofId(id, Long.MAX_VALUE).forEach(deletion -> purge(rows, deletion, time));
+    return any;
+  }
+
+  private void purge(DeletedRows rows, DeletedRows.Deletion deletion, EntryTime time) {
+    Asset asset = deletion.record().getAsset();
+    rows.remove(deletion);
+    kept.condemnUnlessNeeded(asset.getBackendValue(), asset.getLocation(), time);
   }
 }

@@ -12,11 +12,13 @@ import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.MoveChannel;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.log.v1.RollBackChannel;
 import dev.assetmanagerd.log.v1.UndeleteAsset;
 import dev.assetmanagerd.watch.v1.Change;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -50,6 +52,10 @@ class LevelFourTest {
     return command.build();
   }
 
+  private static Command undelete(String id) {
+    return Command.newBuilder().setUndeleteAsset(UndeleteAsset.newBuilder().setAssetId(id)).build();
+  }
+
   private static Command sign(int number) {
     return Command.newBuilder()
         .setAddSignature(
@@ -80,8 +86,7 @@ class LevelFourTest {
 
   @Test
   void assetsOfLevelThreeCanBeRolledOutAndUndeletedAfterTheUpgrade() {
-    Command undelete =
-        Command.newBuilder().setUndeleteAsset(UndeleteAsset.newBuilder().setAssetId("b")).build();
+
     Asset before = registry.asset("b");
     assertThat(
             registry.apply(
@@ -89,10 +94,45 @@ class LevelFourTest {
                 move("os/stable", "a"),
                 Commands.acquire("os/stable", "l", 0),
                 delete("b"),
-                undelete))
+                undelete("b")))
         .noneMatch(Outcome::hasRejection);
     assertThat(registry.asset("a").getReferenceCount()).isOne();
     assertThat(registry.asset("b")).isEqualTo(before);
+  }
+
+  @Test
+  void assetCannotBeUndeletedOnceItsFileHadOtherBytes() {
+    Asset other =
+        Commands.asset("a").toBuilder().setId("other").setChecksum("f".repeat(64)).build();
+    registry.apply(
+        Commands.raiseFormatLevel(4), delete("a"), Commands.register(other), delete("other"));
+
+    assertThat(registry.rejection(undelete("a")).getRule()).isEqualTo(Rule.RULE_ASSET_NOT_FOUND);
+    assertThat(registry.one(undelete("other")).hasAssetUndeleted()).isTrue();
+  }
+
+  @Test
+  void channelKeepsWhatARollbackReturnsToBeforeWhatItHasLeft() {
+    Command.Builder first = move("os/stable", "a").toBuilder();
+    first.getMoveChannelBuilder().setKeep(1);
+    Command rollBack =
+        Command.newBuilder()
+            .setRollBackChannel(RollBackChannel.newBuilder().setName("os/stable"))
+            .build();
+
+    registry.apply(
+        Commands.raiseFormatLevel(4),
+        Commands.register("bad"),
+        first.build(),
+        move("os/stable", "b"),
+        move("os/stable", "bad"),
+        rollBack);
+
+    assertThat(
+            Stream.of("a", "b", "bad")
+                .filter(
+                    id -> registry.database.read(view -> !view.channels().holders(id).isEmpty())))
+        .containsExactly("a", "b");
   }
 
   @Test

@@ -99,6 +99,7 @@ final class ModelAssets {
     model.quotas.release(room);
     if (holder == null) {
       model.quotas.owners.put(wanted.getId(), caller);
+      model.deleted.replacedBy(wanted);
       byId.put(
           wanted.getId(),
           wanted.toBuilder()
@@ -203,8 +204,13 @@ final class ModelAssets {
     List<String> marked = new ArrayList<>();
     List<String> refused = new ArrayList<>();
     long freed = 0;
+    boolean purged = false;
     for (String id : command.getAssetIdsList()) {
       String why = whyNot(id, command);
+      if (command.getPurgeDeleted()
+          && (why == null || !byId.containsKey(id) || existing(id).getStatus() == DELETING)) {
+        purged |= model.deleted.purgeAllOf(id);
+      }
       if (why != null) {
         refused.add(id + " " + why);
         continue;
@@ -226,7 +232,13 @@ final class ModelAssets {
         freed += asset.getSizeBytes();
       }
     }
-    return "marked " + marked + " not " + refused + " freed " + freed;
+    return "marked "
+        + marked
+        + " not "
+        + refused
+        + " freed "
+        + freed
+        + (purged ? " and purged" : "");
   }
 
   private @Nullable String whyNot(String id, MarkDeleting command) {

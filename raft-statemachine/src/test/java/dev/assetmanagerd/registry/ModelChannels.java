@@ -56,7 +56,12 @@ final class ModelChannels {
 
     Set<String> earlier() {
       Set<String> earlier = new HashSet<>();
-      for (Move move : moves) {
+      List<Move> order = new ArrayList<>();
+      wayBack(moves.size()).stream()
+          .filter(revision -> revision > 0)
+          .forEach(revision -> order.add(moves.get((int) (moves.size() - revision))));
+      order.addAll(moves);
+      for (Move move : order) {
         if (earlier.size() < keep && !move.getAssetId().equals(target())) {
           earlier.add(move.getAssetId());
         }

@@ -69,14 +69,6 @@ final class ModelDeleted {
     if (model.assets.byId.containsKey(id)) {
       return Model.no(Rule.RULE_ASSET_EXISTS, "asset_id");
     }
-    if (model.assets.byId.values().stream()
-        .filter(other -> other.getStatus() != AssetStatus.ASSET_STATUS_DELETING)
-        .anyMatch(
-            other ->
-                other.getLocation().equals(asset.getLocation())
-                    && !other.getChecksum().equals(asset.getChecksum()))) {
-      return Model.no(Rule.RULE_ASSET_NOT_AVAILABLE, "asset_id");
-    }
     if (!model.quotas.fits(asset, entry.owner(), "")) {
       return ModelQuotas.exceeded();
     }
@@ -94,6 +86,26 @@ final class ModelDeleted {
       model.builds.made(back);
     }
     return "undeleted " + model.assets.text(id);
+  }
+
+  void replacedBy(Asset asset) {
+    entries
+        .values()
+        .removeIf(
+            entry ->
+                entry.asset().getLocation().equals(asset.getLocation())
+                    && entry.asset().getBackend() == asset.getBackend()
+                    && !entry.asset().getChecksum().isEmpty()
+                    && !asset.getChecksum().isEmpty()
+                    && !entry.asset().getChecksum().equals(asset.getChecksum()));
+  }
+
+  /** Returns whether the id could have been undeleted. */
+  boolean purgeAllOf(String id) {
+    boolean any = live().anyMatch(entry -> entry.asset().getId().equals(id));
+    var unused =
+        purge(PurgeDeleted.newBuilder().setAssetId(id).setLimit(Integer.MAX_VALUE).build());
+    return any;
   }
 
   String purge(PurgeDeleted c) {

@@ -72,12 +72,13 @@ final class ModelImports {
     return IMPORTED;
   }
 
-  private static boolean isSame(Asset.Builder holder, Asset wanted) {
+  private boolean isSame(Asset.Builder holder, Asset wanted) {
     return holder.getName().equals(wanted.getName())
         && holder.getType() == wanted.getType()
         && (wanted.getSizeBytes() == 0 || holder.getSizeBytes() == wanted.getSizeBytes())
         && (wanted.getChecksum().isEmpty() || holder.getChecksum().equals(wanted.getChecksum()))
-        && holder.getLabelsMap().equals(wanted.getLabelsMap())
+        && (model.labels.revision(wanted.getId()) > 0
+            || holder.getLabelsMap().equals(wanted.getLabelsMap()))
         && holder.getBuildId().equals(wanted.getBuildId())
         && holder.getSourceImage().equals(wanted.getSourceImage());
   }

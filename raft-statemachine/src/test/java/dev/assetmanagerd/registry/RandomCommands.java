@@ -276,6 +276,7 @@ final class RandomCommands {
                 .setMinIdleSeconds(random.nextInt(3) == 0 ? random.nextInt(400) - 20 : 0)
                 .setEndLeases(random.nextInt(3) == 0)
                 .setReasonValue(random.nextInt(3))
+                .setPurgeDeleted(random.nextInt(5) == 0)
                 .setUndeleteMillis(rollouts.undeleteMillis(ids)));
   }
 

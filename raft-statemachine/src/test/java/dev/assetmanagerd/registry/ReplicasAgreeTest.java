@@ -9,12 +9,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.LogEntry;
+import dev.assetmanagerd.log.v1.Origin;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.RequestBuild;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -48,6 +51,25 @@ class ReplicasAgreeTest {
           .build();
 
   @TempDir private Path directory;
+
+  @Test
+  void raisingTheLevelKeepsTheAuditRecordsOfItsTransaction() {
+    Command audited =
+        Commands.register("a").toBuilder().setOrigin(Origin.newBuilder().setCaller("me")).build();
+    List<LogEntry> entries =
+        IntStream.rangeClosed(3, FormatLevels.HIGHEST)
+            .boxed()
+            .flatMap(level -> Stream.of(Commands.raiseFormatLevel(level), audited))
+            .map(command -> Commands.entry(TestRegistry.START, 0, List.of(command)))
+            .toList();
+    try (TestRegistry one = new TestRegistry(directory.resolve("one"));
+        TestRegistry other = new TestRegistry(directory.resolve("other"))) {
+      entries.forEach(one::apply);
+
+      assertThat(applyTogether(other, entries)).noneMatch(Outcome::hasRejection);
+      assertThat(other.hash()).isEqualTo(one.hash());
+    }
+  }
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4, 5})

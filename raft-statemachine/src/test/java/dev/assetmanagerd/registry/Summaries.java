@@ -87,7 +87,8 @@ final class Summaries {
                   o.getDeletionMarked().getRefusedList(),
                   r -> r.getAssetId() + " " + r.getWhy() + " " + r.getLeaseCount())
               + " freed "
-              + o.getDeletionMarked().getBytesFreed();
+              + o.getDeletionMarked().getBytesFreed()
+              + (o.getDeletionMarked().getPurged() ? " and purged" : "");
       case ASSETS_PURGED -> "purged " + o.getAssetsPurged().getAssetIdsList();
       case ASSETS_TOUCHED -> "touched " + o.getAssetsTouched().getCount();
       case BLOB_RESERVED ->
