@@ -34,6 +34,10 @@ async function post(method, type, body, signal) {
 export const call = async (method, request = {}) =>
   (await post(method, "application/json", JSON.stringify(request))).json();
 
+/** The answer, or nothing if what the call names does not exist. @type {<T>(answer: Promise<T>) => Promise<T | undefined>} */
+export const ifFound = (answer) =>
+  answer.catch((error) => (error.code === "not_found" ? undefined : Promise.reject(error)));
+
 /**
  * Sends some messages, and yields those of the response.
  * @param {string} method

@@ -21,6 +21,14 @@ export const time = (seconds) => new Date(number(seconds) * 1000).toLocaleString
 export const until = (millisLeft) =>
   number(millisLeft) ? time((Date.now() + number(millisLeft)) / 1000).slice(0, -3) : "released";
 
+/** Rounded down, as in 23 h 59 min. @param {Int} seconds */
+export function span(seconds) {
+  const [days, hours, minutes] = [86400, 3600, 60].map((unit) => Math.floor(number(seconds) / unit));
+  if (days) return `${days} d ${hours % 24} h`;
+  if (hours) return `${hours} h ${minutes % 60} min`;
+  return minutes ? `${minutes} min` : `${number(seconds)} s`;
+}
+
 /** ASSET_TYPE_DISK_IMAGE becomes disk-image. @param {string} name */
 export const word = (name) =>
   name

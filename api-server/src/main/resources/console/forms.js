@@ -19,6 +19,15 @@ export const choice = (label, name, options) =>
     ),
   );
 
+/** @type {(label: Content, name: string) => HTMLElement} */
+export const tick = (label, name) => h("label", { class: "tick" }, h("input", { type: "checkbox", name }), label);
+
+/** Puts the refusal of an expected revision into words. @type {(answer: Promise<unknown>, what: string) => Promise<unknown>} */
+export const unlessChanged = (answer, what) =>
+  answer.catch((error) => {
+    throw error.code === "aborted" ? new Error(`Nothing was changed: ${what}. Close this and look again.`) : error;
+  });
+
 /** @param {HTMLFormElement} form */
 const values = (form) =>
   /** @type {Labels} */ (Object.fromEntries([...new FormData(form)].filter(([, value]) => value)));

@@ -7,6 +7,7 @@ import { assets } from "./pages/assets.js";
 import { audit } from "./pages/audit.js";
 import { backups } from "./pages/backups.js";
 import { builds } from "./pages/builds.js";
+import { channel, channels } from "./pages/channels.js";
 import { cluster } from "./pages/cluster.js";
 import { garbage } from "./pages/garbage.js";
 import { leases } from "./pages/leases.js";
@@ -18,10 +19,19 @@ const element = (id) => /** @type {HTMLElement} */ (document.getElementById(id))
 function show() {
   /** @type {Map<string, (query: Labels) => Content>} */
   const pages = new Map(
-    Object.entries({ cluster, assets, leases, builds, storage, ...(may("operator") && { garbage, audit, backups }) }),
+    Object.entries({
+      cluster,
+      assets,
+      channels,
+      leases,
+      builds,
+      storage,
+      ...(may("operator") && { garbage, audit, backups }),
+    }),
   );
   const [name, query] = (location.hash.slice(1) || "cluster").split("?");
-  const [page, current] = name === "asset" ? [asset, "assets"] : [pages.get(name), name];
+  const [page, current] =
+    name === "asset" ? [asset, "assets"] : name === "channel" ? [channel, "channels"] : [pages.get(name), name];
   replace(
     element("pages"),
     [...pages.keys()].map((each) =>

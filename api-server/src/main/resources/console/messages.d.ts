@@ -60,6 +60,45 @@ interface Usage {
   bytes: Int;
 }
 
+interface Note {
+  caller?: string;
+  movedBy?: string;
+  reason?: string;
+}
+
+interface Move {
+  revision: Int;
+  assetId: string;
+  movedAt: Int;
+  note?: Note;
+  restoredRevision: Int;
+  previousRevision: Int;
+}
+
+interface Warming {
+  assetId: string;
+  hosts?: string;
+  note?: Note;
+  askedAt: Int;
+  error?: string;
+}
+
+interface Channel {
+  name: string;
+  current?: Move;
+  keep: Int;
+  warming?: Warming;
+}
+
+interface Host {
+  nodeId: string;
+  labels?: Labels;
+  state: string;
+  presentBytes: Int;
+  readyCopies: Int;
+  error?: string;
+}
+
 type Paged<T> = T & { nextPageToken?: string };
 type Uploaded = { upload: { id: string; offset: Int } };
 
@@ -86,16 +125,37 @@ interface Responses {
       requestedAt: Int;
     }[];
   }>;
+  "channel/DeleteChannel": object;
+  "channel/GetChannel": { channel: Channel; history?: Move[] };
+  "channel/ListChannels": { channels?: Channel[] };
+  "channel/MoveChannel": object;
+  "channel/RollBackChannel": object;
   "cluster/GetClusterStatus": { nodes: Member[] };
   "cluster/TransferLeadership": object;
   "console/GetOverview": { clusterId: string; nodeId: string; caller: string; roles: string[]; samples: Sample[] };
   "console/GetUsage": { types?: Usage[]; labels?: Usage[]; hosts?: Usage[] };
   "console/SearchAssets": { assets?: Asset[]; total: Int };
-  "garbage/ExplainAsset": { asset: Asset; reasons?: { message: string }[] };
+  "garbage/ExplainAsset": { asset: Asset; reasons?: { kind: string; message: string }[] };
+  "garbage/ListDeletedAssets": Paged<{
+    assets?: {
+      asset: Asset;
+      number: Int;
+      deletedAt: Int;
+      deletedBy?: string;
+      collected?: boolean;
+      expiresInSeconds: Int;
+    }[];
+  }>;
+  "garbage/PurgeDeletedAssets": object;
+  "garbage/UndeleteAsset": object;
+  "label/ChangeLabels": object;
+  "label/GetLabels": { labels?: Labels; revision: Int };
   "lease/ListLeases": Paged<{ leases?: Lease[] }>;
   "lease/ListSessions": Paged<{
     sessions?: { id: string; host: string; openedAt: Int; expiresInMillis: Int; leaseCount: Int }[];
   }>;
+  "prefetch/LocateAsset": { asset: Asset; hosts?: Host[] };
+  "prefetch/PrefetchAsset": object;
   "quota/ListQuotas": {
     quotas?: {
       subject: { caller?: string; label?: { key: string; value?: string } };
@@ -103,8 +163,10 @@ interface Responses {
       maxAssets: Int;
       usedBytes: Int;
       usedAssets: Int;
+      deletedBytes: Int;
     }[];
   };
+  "signature/GetSignatures": { signatures?: string[]; rule?: string; refusal?: string };
   "transfer/OpenUpload": Uploaded;
   "transfer/GetUpload": Uploaded;
   "transfer/CompleteUpload": { asset: Asset };

@@ -1,11 +1,13 @@
-import { call } from "../api.js";
+import { call, ifFound } from "../api.js";
 import { may } from "../caller.js";
-import { card, columns, command, h, labels, note, pairs, quoted, title } from "../dom.js";
-import { size, time, word } from "../format.js";
-import { action } from "../forms.js";
+import { card, columns, command, h, labels, note, pairs, quoted, state, title } from "../dom.js";
+import { parseLabels, size, time, word } from "../format.js";
+import { action, field, tick, unlessChanged } from "../forms.js";
 import { live } from "../live.js";
 import { status } from "./assets.js";
 import { eventCard } from "./audit.js";
+import { undelete } from "./deleted.js";
+import { HOST_KINDS, hostCard } from "./hosts.js";
 import { leaseCard } from "./leases.js";
 
 /** @param {Asset} asset */
@@ -15,35 +17,90 @@ const deletion = ({ id, name, sizeBytes }) =>
     name,
     () => [
       note(
-        `This deletes asset ${id}, and its ${size(sizeBytes)} unless another asset or a backup needs them. A leased asset is not deleted.`,
+        `This deletes asset ${id}. It can be undeleted for the configured time (UNDELETE_WINDOW; not below format level 4). After that, its ${size(sizeBytes)} are freed unless another asset or a backup needs them.`,
       ),
+      note("An asset is not deleted while it is leased, or the present or next target of a channel."),
+      tick("Now: delete for good, so that it cannot be undeleted (--now)", "now"),
       command(`asset delete ${quoted(id)}`),
     ],
-    async () => {
-      const answer = await call("asset/DeleteAsset", { id });
+    async ({ now }) => {
+      const answer = await call("asset/DeleteAsset", { id, now: Boolean(now) });
       if (!answer.deleted) throw new Error(answer.message);
       location.hash = "assets";
     },
   );
 
+/** @type {(asset: Asset, present: Responses["label/GetLabels"]) => HTMLElement} */
+function relabel({ id, name }, { labels: all = {}, revision = 0 }) {
+  const keys = Object.keys(all).sort();
+  return action(
+    "Change labels",
+    `of ${name}`,
+    () => [
+      field("Add or replace", "set", { placeholder: "arch=x86_64, default=true" }),
+      keys.map((key, i) => tick(["Remove ", labels({ [key]: all[key] })], `remove${i}`)),
+      note("Other labels stay. Queries, quotas and the signature policy go by the new labels at once."),
+      command(`asset label ${quoted(id)} KEY=VALUE`, {
+        remove: keys.length ? "KEY" : "",
+        "if-revision": String(revision),
+      }),
+    ],
+    async (form) => {
+      const [set, remove] = [parseLabels(form.set), keys.filter((_, i) => form[`remove${i}`])];
+      if (!Object.keys(set).length && !remove.length) throw new Error("Enter a label, or choose one to remove.");
+      await unlessChanged(
+        call("label/ChangeLabels", { edits: [{ assetId: id, set, remove, expectedRevision: revision }] }),
+        "the labels have changed meanwhile",
+      );
+    },
+  );
+}
+
+/** @param {Asset} asset */
+async function changes(asset) {
+  const present = await ifFound(call("label/GetLabels", { assetId: asset.id }));
+  return h("div", { class: "row" }, present && relabel(asset, present), deletion(asset));
+}
+
+/** @param {string} id */
+async function signature(id) {
+  const answer = await ifFound(call("signature/GetSignatures", { assetId: id }));
+  if (!answer) return;
+  const { signatures = [], rule, refusal } = answer;
+  return card(
+    "Signatures",
+    pairs("facts", {
+      "This node": refusal
+        ? [state("refuses the asset", "bad"), note(refusal)]
+        : rule
+          ? state("signed as the policy requires", "good")
+          : "no rule of the policy applies, so nothing was checked",
+      ...(rule && { "First rule": rule }),
+      Signatures: String(signatures.length),
+    }),
+    command(`asset verify ${quoted(id)}`),
+  );
+}
+
 /** @param {string} id */
 async function details(id) {
   // GetAsset would count as a use, and keep the asset from being collected.
   const { asset, reasons = [] } = await call("garbage/ExplainAsset", { assetId: id });
+  const deleted = reasons.some((reason) => reason.kind === "KIND_DELETED");
   return [
-    title(asset.name, may("operator") && deletion(asset)),
+    title(asset.name, may("operator") && (deleted ? undelete(asset) : await changes(asset))),
     columns(
       card(
         "Asset",
         pairs("facts", {
           Id: id,
           Type: word(asset.type),
-          Status: status(asset),
+          Status: deleted ? state("deleted", "bad") : status(asset),
           Labels: labels(asset.labels),
           Created: [time(asset.createdAt), asset.createdBy && ` by ${asset.createdBy}`],
           "Last used": time(asset.lastAccessedAt),
         }),
-        command(`asset get ${quoted(id)}`),
+        command(deleted ? "asset deleted" : `asset get ${quoted(id)}`),
       ),
       card(
         "Bytes",
@@ -64,7 +121,9 @@ async function details(id) {
 
 /** @param {Labels} query */
 export const asset = ({ id = "" }) => [
-  live(["ASSET", "LEASE"], () => details(id)),
+  live(["ASSET", "LEASE", "CHANNEL"], () => details(id)),
+  live(HOST_KINDS, () => hostCard("Hosts", id)),
+  live(["ASSET", "CLOCK"], () => signature(id)),
   leaseCard({ asset: id }),
   may("operator") && eventCard("History", { id }),
 ];

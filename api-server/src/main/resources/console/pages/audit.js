@@ -9,7 +9,7 @@ export function eventCard(heading, query) {
   const wanted = { caller: query.caller, method: query.method, id: query.id };
   return card(
     heading,
-    live(["ASSET", "LEASE", "CLOCK"], async () => {
+    live(["ASSET", "LEASE", "CHANNEL", "CLOCK"], async () => {
       const page = await call("audit/ListEvents", { ...wanted, pageSize: 50, pageToken: query.page });
       return [
         table(page.nextPageToken ? "events on this page" : "events", page.events, {

@@ -1,8 +1,9 @@
 import { call } from "../api.js";
 import { assetLink, card, command, h, note, pairs, table, title } from "../dom.js";
 import { count, size, time, word } from "../format.js";
-import { action, choice, filters } from "../forms.js";
+import { action, choice, filters, tick } from "../forms.js";
 import { live } from "../live.js";
+import { deletedCard } from "./deleted.js";
 
 const SHOWN_MAX = 500;
 const AGES = [
@@ -23,11 +24,15 @@ async function dryRun(query) {
     "garbage",
     () => [
       note(
-        `This deletes assets that have no lease and are idle at that moment. The dry run listed ${count(deletedAssets.length)}, which free ${size(bytesFreed)}.`,
+        `This deletes assets that are idle at that moment, and that no lease or channel keeps. The dry run listed ${count(deletedAssets.length)}.`,
       ),
+      note(
+        `They can be undeleted for the configured time (UNDELETE_WINDOW; not below format level 4). Their ${size(bytesFreed)} are freed after that.`,
+      ),
+      tick("Now: delete for good, so that they cannot be undeleted (--now)", "now"),
       command("gc --delete-unreferenced", options),
     ],
-    () => call("asset/GarbageCollect", request),
+    ({ now }) => call("asset/GarbageCollect", { ...request, now: Boolean(now) }),
   );
   return [
     pairs("figures", { "Would be deleted": count(deletedAssets.length), "Would be freed": size(bytesFreed) }),
@@ -62,4 +67,5 @@ export const garbage = (query) => [
     ),
   ),
   live([], () => dryRun(query)),
+  deletedCard(query),
 ];

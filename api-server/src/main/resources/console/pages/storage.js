@@ -40,6 +40,7 @@ const quotas = async () =>
     For: ({ subject }) => (subject.label ? labels({ [subject.label.key]: subject.label.value ?? "" }) : subject.caller),
     Size: (quota) => share(quota.usedBytes, quota.maxBytes, size),
     Assets: (quota) => share(quota.usedAssets, quota.maxAssets, count),
+    "Deleted, not counted": (quota) => size(quota.deletedBytes),
   });
 
 export const storage = () => [

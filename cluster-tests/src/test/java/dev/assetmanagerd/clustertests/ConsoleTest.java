@@ -2,21 +2,32 @@ package dev.assetmanagerd.clustertests;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.sun.net.httpserver.HttpServer;
 import dev.assetmanagerd.access.AccessTokens;
 import dev.assetmanagerd.api.v1.AcquireAssetRequest;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.api.v1.DeleteAssetRequest;
+import dev.assetmanagerd.api.v1.RegisterAssetRequest;
+import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
+import dev.assetmanagerd.channel.v1.ChannelServiceGrpc;
+import dev.assetmanagerd.channel.v1.MoveChannelRequest;
 import dev.assetmanagerd.clustertests.client.AssetClient;
 import dev.assetmanagerd.clustertests.client.CallFailedException;
 import dev.assetmanagerd.clustertests.client.RandomContent;
+import dev.assetmanagerd.label.v1.ChangeLabelsRequest;
+import dev.assetmanagerd.label.v1.Edit;
+import dev.assetmanagerd.label.v1.LabelServiceGrpc;
 import dev.assetmanagerd.lease.v1.AcquireLeasesRequest;
 import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
 import dev.assetmanagerd.lease.v1.OpenSessionRequest;
 import dev.assetmanagerd.storage.blob.Hashing;
 import java.io.IOException;
 import java.io.InputStream;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.SecureRandom;
@@ -49,12 +60,17 @@ class ConsoleTest {
 
   @TempDir private static Path directory;
   @AutoClose private static Browser browser;
+
+  /** Serves an asset that hosts must fetch. Those in the local store are on every host already. */
+  @AutoClose private static Origin origin;
+
   private static TestCluster cluster;
   private static AssetClient client;
 
   @BeforeAll
   static void start() throws Exception {
     browser = new Browser();
+    origin = new Origin(Files.write(directory.resolve("remote.img"), new byte[1 << 20]));
     Path backups = Files.createDirectory(directory.resolve("backups"));
     Path tokens =
         Files.writeString(
@@ -66,6 +82,10 @@ class ConsoleTest {
             options ->
                 options
                     .with("CLUSTER_ID", "sample")
+                    .with("UNDELETE_WINDOW", "2h")
+                    .with("HTTP_SOURCE_HOSTS", origin.host())
+                    .with("HTTP_SOURCE_ALLOW_PRIVATE", "true")
+                    .with("HTTP_SOURCE_ALLOW_PLAIN", "true")
                     .with("ACCESS_TOKENS_FILE", tokens.toString())
                     .with("BACKUP_LOCATION", "file://" + backups));
     client = new AssetClient(cluster::nodes, 0, Duration.ofSeconds(30));
@@ -100,6 +120,47 @@ class ConsoleTest {
       client.over(channel -> LeaseServiceGrpc.newBlockingStub(channel).openSession(session));
       client.over(channel -> LeaseServiceGrpc.newBlockingStub(channel).acquireLeases(leases));
     }
+    move("default/rootfs", "alpine-3.21-x86_64");
+    move("default/rootfs", "ubuntu-24.04-x86_64");
+    upload("retired", AssetType.ASSET_TYPE_ROOTFS, Map.of());
+    client.call(stub -> stub.deleteAsset(DeleteAssetRequest.newBuilder().setId("retired").build()));
+  }
+
+  /** A web server with one file. */
+  private static final class Origin implements AutoCloseable {
+    private final HttpServer server;
+
+    Origin(Path file) throws IOException {
+      byte[] bytes = Files.readAllBytes(file);
+      server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+      server.createContext(
+          "/",
+          exchange -> {
+            try (exchange) {
+              boolean head = exchange.getRequestMethod().equals("HEAD");
+              exchange.getResponseHeaders().set("Content-Length", Integer.toString(bytes.length));
+              exchange.sendResponseHeaders(200, head ? -1 : bytes.length);
+              if (!head) {
+                exchange.getResponseBody().write(bytes);
+              }
+            }
+          });
+      server.start();
+    }
+
+    String host() {
+      return "127.0.0.1:" + server.getAddress().getPort();
+    }
+
+    @Override
+    public void close() {
+      server.stop(0);
+    }
+  }
+
+  private static void move(String name, String assetId) throws CallFailedException {
+    var request = MoveChannelRequest.newBuilder().setName(name).setAssetId(assetId).build();
+    client.over(channel -> ChannelServiceGrpc.newBlockingStub(channel).moveChannel(request));
   }
 
   private static void upload(String id, AssetType type, Map<String, String> labels)
@@ -122,6 +183,8 @@ class ConsoleTest {
         List.of(
             "assets",
             "asset?id=ubuntu-24.04-x86_64",
+            "channels",
+            "channel?name=default/rootfs",
             "leases",
             "builds",
             "garbage?age=1",
@@ -192,6 +255,105 @@ class ConsoleTest {
   }
 
   @Test
+  void channelMovesAndRollsBackButNotFromAStaleDialog() throws Exception {
+    browser.open(cluster.follower(), "channels");
+    browser.press("Create");
+    browser.type("[name=name]", "web/stable");
+    browser.type("[name=target]", "ubuntu-24.04-x86_64");
+    browser.type("[name=reason]", MARKUP, Keys.ENTER);
+    browser.awaitText("[aria-label=moves]", MARKUP);
+    assertThat(browser.texts("main img")).isEmpty();
+
+    browser.press("Move");
+    move("web/stable", "python-3.13-x86_64");
+    browser.awaitText(".facts", "python-3.13-x86_64");
+    browser.type("[name=target]", "alpine-3.21-x86_64", Keys.ENTER);
+    browser.awaitText("dialog [role=alert]", "web/stable has moved meanwhile");
+    assertThat(browser.violations()).isEmpty();
+    browser.press("Close");
+
+    browser.press("Roll back");
+    browser.awaitText("dialog", "points to ubuntu-24.04-x86_64 instead of python-3.13-x86_64");
+    browser.confirm();
+    browser.awaitText("[aria-label=moves]", "Back to revision 1");
+    assertThat(browser.texts("[aria-label=moves] a"))
+        .containsExactly("ubuntu-24.04-x86_64", "python-3.13-x86_64", "ubuntu-24.04-x86_64");
+  }
+
+  @Test
+  void prefetchBringsAnAssetToTheChosenHost() throws Exception {
+    var remote =
+        RegisterAssetRequest.newBuilder()
+            .setId("remote")
+            .setName("remote")
+            .setType(AssetType.ASSET_TYPE_ROOTFS)
+            .setBackend(StorageBackend.STORAGE_BACKEND_HTTP)
+            .setLocation("http://" + origin.host() + "/remote.img")
+            .setSizeBytes(1 << 20)
+            .setChecksum(Hashing.sha256(directory.resolve("remote.img")).digest().hex())
+            .build();
+    client.call(stub -> stub.registerAsset(remote));
+    move("remote/kept", "remote"); // or it may become garbage during the test of collecting
+    browser.open(cluster.follower(), "asset?id=remote");
+    // The node that checked the registration has the bytes already.
+    int row = browser.texts("[aria-label=hosts] .state").indexOf("absent");
+    String host = browser.texts("[aria-label=hosts] strong").get(row);
+
+    browser.press("Prefetch");
+    browser.type("[name=hosts]", host, Keys.ENTER);
+
+    browser.awaitText("[aria-label=hosts] tr", host + "present1 MiB of 1 MiB");
+    assertThat(browser.texts("[aria-label=hosts] .state"))
+        .containsExactlyInAnyOrder("present", "present", "absent");
+  }
+
+  @Test
+  void labelsChangeButNotFromAStaleDialog() throws Exception {
+    String id = "python-3.13-x86_64";
+    var edit =
+        ChangeLabelsRequest.newBuilder()
+            .addEdits(Edit.newBuilder().setAssetId(id).putSet("tier", "web"))
+            .build();
+    browser.open(cluster.follower(), "asset?id=" + id);
+    browser.press("Change labels");
+    client.over(channel -> LabelServiceGrpc.newBlockingStub(channel).changeLabels(edit));
+    browser.type("[name=set]", "tier=batch", Keys.ENTER);
+    browser.awaitText("dialog [role=alert]", "the labels have changed meanwhile");
+    browser.awaitText(".facts", "tier=web");
+    browser.press("Close");
+
+    browser.press("Change labels");
+    browser.type("[name=remove0]", Keys.SPACE);
+    browser.type("[name=set]", "tier=batch", Keys.ENTER);
+
+    browser.awaitText(".facts", "tier=batch");
+    assertThat(browser.texts(".facts .label"))
+        .containsExactly("docker_image=python:3.13", "tier=batch");
+  }
+
+  @Test
+  void deletedAssetCanBeUndeletedUnlessItWasDeletedForGood() throws Exception {
+    upload("mistake", AssetType.ASSET_TYPE_KERNEL, Map.of());
+    browser.open(cluster.follower(), "asset?id=mistake");
+    browser.press("Delete");
+    browser.confirm();
+    browser.awaitText("h1", "Assets");
+
+    browser.driver.navigate().back();
+    browser.press("Undelete");
+    browser.confirm();
+    browser.awaitText(".facts", "available");
+
+    browser.press("Delete");
+    browser.type("[name=now]", Keys.SPACE);
+    browser.confirm();
+    browser.awaitText("h1", "Assets");
+    browser.type("nav [href='#garbage']", Keys.ENTER);
+    browser.awaitText("[aria-label='deleted assets']", "retired");
+    assertThat(browser.texts("[aria-label='deleted assets'] a")).doesNotContain("mistake");
+  }
+
+  @Test
   void uploadContinuesThroughTheDeathOfTheLeader() throws Exception {
     Path file = directory.resolve("large.img");
     try (InputStream bytes = new RandomContent(1, 100 << 20).open()) {
@@ -244,6 +406,7 @@ class ConsoleTest {
     browser.confirm();
 
     browser.awaitText("main", "There are no assets to collect.");
+    browser.awaitText("[aria-label='deleted assets']", "debian-12-x86_64");
     assertThat(client.listAll())
         .filteredOn(asset -> asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE)
         .extracting(Asset::getId)
@@ -261,7 +424,15 @@ class ConsoleTest {
 
     for (String page :
         List.of(
-            "cluster", "assets", "asset?id=ubuntu-24.04-x86_64", "leases", "storage", "garbage")) {
+            "cluster",
+            "assets",
+            "asset?id=ubuntu-24.04-x86_64",
+            "asset?id=retired",
+            "channels",
+            "channel?name=default/rootfs",
+            "leases",
+            "storage",
+            "garbage")) {
       browser.open(node, page);
       assertThat(browser.texts("main [type=button], [role=alert]")).as(page).isEmpty();
     }

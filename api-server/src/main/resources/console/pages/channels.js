@@ -1,0 +1,189 @@
+import { call, ifFound } from "../api.js";
+import { may } from "../caller.js";
+import { address, assetLink, card, columns, command, h, note, pairs, quoted, state, table, title } from "../dom.js";
+import { count, number, time } from "../format.js";
+import { action, field, tick, unlessChanged } from "../forms.js";
+import { live } from "../live.js";
+import { HOST_KINDS, hostCard, hostsField } from "./hosts.js";
+
+/** @param {{note?: Note}} move */
+const who = ({ note: { caller, movedBy } = {} }) => (movedBy ? `${movedBy} (${caller})` : caller);
+
+/** @param {Move} move */
+const why = (move) => [
+  number(move.restoredRevision) > 0 && note(`Back to revision ${move.restoredRevision}`),
+  h("p", {}, move.note?.reason),
+];
+
+/** @param {Warming} warming */
+const waiting = ({ error }) => (error ? [state("given up", "bad"), note(error)] : state("warming", "warn"));
+
+/** @param {Channel} [channel] without one, a channel is created */
+function move(channel) {
+  const revision = String(number(channel?.current?.revision));
+  return action(
+    channel ? "Move" : "Create",
+    channel?.name ?? "a channel",
+    () => [
+      !channel && field("Name, with a slash", "name", { required: "", placeholder: "ubuntu/stable" }),
+      field("Target", "target", { required: "", placeholder: "the id of an asset, or another channel" }),
+      field("Reason", "reason"),
+      tick("Warm first: move when the hosts have the asset, or give up after an hour", "warm"),
+      hostsField("Hosts to warm first"),
+      note(
+        `Whoever asks for the channel after the move gets the target. Leases stay on their assets.${channel?.warming ? ` This replaces the move to ${channel.warming.assetId}.` : ""}`,
+      ),
+      command(`channel move ${channel ? quoted(channel.name) : "CHANNEL"} TARGET`, { "if-revision": revision }),
+    ],
+    async (form) => {
+      const name = channel?.name ?? form.name.trim();
+      const moved = call("channel/MoveChannel", {
+        name,
+        assetId: form.target.trim(),
+        note: { reason: form.reason },
+        expectedRevision: revision,
+        warm: form.warm || form.hosts ? { hosts: form.hosts } : undefined,
+      });
+      await unlessChanged(moved, channel ? `${name} has moved meanwhile` : `${name} exists already`);
+      location.hash = address("channel", { name });
+    },
+  );
+}
+
+/** @type {(channel: Channel, to: Move) => HTMLElement} */
+const rollBack = ({ name, current, warming }, to) =>
+  action(
+    "Roll back",
+    `${name} to revision ${to.revision}`,
+    () => [
+      note(
+        `The channel then points to ${to.assetId} instead of ${current?.assetId}, at once. Leases stay on their assets.${warming ? ` The move to ${warming.assetId} is dropped.` : ""}`,
+      ),
+      field("Reason", "reason"),
+      command(`channel rollback ${quoted(name)}`, {
+        to: String(to.revision),
+        "if-revision": String(current?.revision),
+      }),
+    ],
+    ({ reason }) =>
+      unlessChanged(
+        call("channel/RollBackChannel", {
+          name,
+          toRevision: to.revision,
+          note: { reason },
+          expectedRevision: current?.revision,
+        }),
+        `${name} has moved meanwhile`,
+      ),
+  );
+
+/** @param {Channel} channel */
+const deletion = ({ name }) =>
+  action(
+    "Delete",
+    name,
+    () => [
+      note(
+        "This deletes the channel and its history for good, and calls that name it fail. Its assets stay, but may then become garbage.",
+      ),
+      command(`channel delete ${quoted(name)}`),
+    ],
+    async () => {
+      await call("channel/DeleteChannel", { name });
+      location.hash = "channels";
+    },
+  );
+
+/** @param {string} name */
+async function details(name) {
+  const { channel, history = [] } = await call("channel/GetChannel", { name });
+  const { current, warming } = channel;
+  const previous = history.find((each) => each.revision === current?.previousRevision);
+  return [
+    title(
+      name,
+      may("operator") &&
+        h("div", { class: "row" }, move(channel), previous && rollBack(channel, previous), deletion(channel)),
+    ),
+    columns(
+      card(
+        "Target",
+        current
+          ? pairs("facts", {
+              Asset: assetLink(current.assetId),
+              Revision: count(current.revision),
+              Moved: `${time(current.movedAt)} by ${who(current)}`,
+              Reason: why(current),
+              "Earlier targets": `up to ${count(channel.keep)} are kept for rollbacks`,
+            })
+          : note("There is none yet."),
+        command(`channel get ${quoted(name)}`),
+      ),
+      warming &&
+        card(
+          "Next target",
+          pairs("facts", {
+            Asset: assetLink(warming.assetId),
+            State: waiting(warming),
+            Hosts: warming.hosts || "all",
+            Asked: `${time(warming.askedAt)} by ${who(warming)}`,
+            Reason: warming.note?.reason,
+          }),
+        ),
+    ),
+  ];
+}
+
+/** @param {string} name */
+async function moves(name) {
+  const { channel, history } = (await ifFound(call("channel/GetChannel", { name }))) ?? {};
+  if (!channel) return;
+  return card(
+    "History",
+    table("moves", history, {
+      Revision: (each) => count(each.revision),
+      Target: (each) => assetLink(each.assetId),
+      Moved: (each) => time(each.movedAt),
+      By: who,
+      Reason: why,
+      Action: may("operator") && ((each) => each.assetId !== channel.current?.assetId && rollBack(channel, each)),
+    }),
+    command(`channel history ${quoted(name)}`),
+  );
+}
+
+/** @param {string} name */
+async function hosts(name) {
+  const { current, warming } = (await ifFound(call("channel/GetChannel", { name })))?.channel ?? {};
+  if (warming && !(warming.error && current))
+    return hostCard("Hosts of the next target", warming.assetId, warming.hosts);
+  return current && hostCard("Hosts of the target", current.assetId);
+}
+
+/** @param {Labels} query */
+export const channel = ({ name = "" }) => [
+  live(["CHANNEL"], () => details(name)),
+  live(["CHANNEL", ...HOST_KINDS], () => hosts(name)),
+  live(["CHANNEL"], () => moves(name)),
+];
+
+export const channels = () => [
+  title("Channels", may("operator") && move()),
+  card(
+    "By name",
+    live(["CHANNEL"], async () =>
+      table("channels", (await call("channel/ListChannels")).channels, {
+        Channel: ({ name }) => h("a", { href: address("channel", { name }) }, name),
+        Target: ({ current, warming }) => [
+          current && assetLink(current.assetId),
+          warming && h("div", {}, "Next: ", assetLink(warming.assetId), " ", waiting(warming)),
+        ],
+        Revision: ({ current }) => current && count(current.revision),
+        Moved: ({ current }) => current && time(current.movedAt),
+        By: ({ current }) => current && who(current),
+        Reason: ({ current }) => current && why(current),
+      }),
+    ),
+    command("channel list"),
+  ),
+];
