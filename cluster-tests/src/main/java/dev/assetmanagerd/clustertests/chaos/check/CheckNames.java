@@ -5,6 +5,18 @@ public final class CheckNames {
   /** {@link LinearizabilityCheck}. */
   public static final String LINEARIZABLE = "linearizable per asset";
 
+  /** {@link ChannelModel}. */
+  public static final String CHANNELS = "linearizable per channel";
+
+  /** {@link LabelModel}. */
+  public static final String LABELS = "labels are linearizable";
+
+  /** {@link UndeleteModel}. */
+  public static final String UNDELETING = "undeleting is linearizable";
+
+  /** {@link SignatureModel}. */
+  public static final String SIGNATURES = "signatures are linearizable";
+
   /** {@link LostWritesCheck}. */
   public static final String LOST_WRITES = "no acknowledged write lost";
 

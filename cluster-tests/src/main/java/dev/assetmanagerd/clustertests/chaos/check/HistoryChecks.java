@@ -22,6 +22,7 @@ public final class HistoryChecks {
       History history, Optional<FinalState> end, Duration gapMax, Budget budget) {
     List<HistoryCheck> checks = new ArrayList<>();
     checks.add(new LinearizabilityCheck(budget));
+    checks.addAll(TopicCheck.all(history, budget));
     end.ifPresent(state -> checks.add(new LostWritesCheck(state)));
     checks.add(new KeyedRepliesCheck());
     checks.add(new LeaseLifeCheck());

@@ -96,6 +96,7 @@ final class Projection {
       case CLOSE_SESSION -> closeSession(call);
       case GET, LIST, QUERY -> read(call);
       case OPEN_SESSION, KEEP_SESSION -> {} // LeaseFacts handles these
+      default -> {} // TopicCheck handles the other topics
     }
   }
 

@@ -4,8 +4,6 @@ import dev.assetmanagerd.clustertests.chaos.history.Call;
 import dev.assetmanagerd.clustertests.chaos.history.Kind;
 import dev.assetmanagerd.clustertests.chaos.history.Outcome;
 import dev.assetmanagerd.clustertests.client.CallFailedException;
-import java.util.EnumMap;
-import java.util.Map;
 import java.util.Set;
 
 /** The codes with which each kind of call may fail. */
@@ -27,28 +25,40 @@ final class Refusals {
   private static final Set<String> NOT_USABLE = Set.of("not_found", "failed_precondition");
   private static final Set<String> TAKEN = Set.of("already_exists", "failed_precondition");
 
-  /** Codes that depend on the registry's state. Kinds that are missing here have none. */
-  private static final Map<Kind, Set<String>> BY_KIND =
-      new EnumMap<>(
-          Map.of(
-              Kind.REGISTER, TAKEN,
-              Kind.UPLOAD, TAKEN,
-              Kind.ACQUIRE, NOT_USABLE,
-              Kind.PREPARE, NOT_USABLE,
-              Kind.RELEASE, NOT_FOUND,
-              Kind.DELETE, NOT_FOUND,
-              Kind.GET, NOT_FOUND,
-              Kind.KEEP_SESSION, NOT_FOUND,
-              Kind.CLOSE_SESSION, NOT_FOUND));
-
   private Refusals() {}
+
+  /** Returns the codes that depend on the registry's state. */
+  private static Set<String> byState(Kind kind) {
+    return switch (kind) {
+      case REGISTER, UPLOAD, UPLOAD_UNDELETABLE -> TAKEN;
+      case ACQUIRE, PREPARE, PREPARE_UNDELETED -> NOT_USABLE;
+      case RELEASE,
+          DELETE,
+          GET,
+          KEEP_SESSION,
+          CLOSE_SESSION,
+          DELETE_CHANNEL,
+          GET_CHANNEL,
+          GET_BY_CHANNEL,
+          QUERY_BY_CHANNEL,
+          ACQUIRE_BY_CHANNEL,
+          PREPARE_BY_CHANNEL,
+          GET_UNDELETABLE,
+          DELETE_UNDOABLY,
+          DELETE_NOW ->
+          NOT_FOUND;
+      case MOVE_CHANNEL, WARM_CHANNEL, CHANGE_LABELS, MOVE_LABEL -> Set.of("aborted");
+      case ROLL_BACK_CHANNEL -> Set.of("aborted", "not_found", "failed_precondition");
+      case UNDELETE -> Set.of("not_found", "already_exists");
+      case ADD_SIGNATURE, SHELTER -> Set.of("failed_precondition");
+      default -> Set.of();
+    };
+  }
 
   /** Returns whether a call of this kind may end like this. */
   static boolean mayEndSo(Call call) {
     String code = code(call);
-    return call.isOk()
-        || PASSING.contains(code)
-        || BY_KIND.getOrDefault(call.kind(), Set.of()).contains(code);
+    return call.isOk() || PASSING.contains(code) || byState(call.kind()).contains(code);
   }
 
   /**

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.clustertests.chaos.history;
 
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 
 /**
@@ -10,7 +11,8 @@ import java.util.Optional;
  * @param sequence the call's number, unique in the history
  * @param kind the kind of request
  * @param assets the assets that the client knew to be affected when it called; for a list, the
- *     assets that it must contain if they exist
+ *     assets that it must contain if they exist; for a {@link Topic} with a model of its own, the
+ *     object of the history
  * @param input the rest of the request
  * @param key the idempotency key; empty without one
  * @param outcome how the call ended
@@ -68,6 +70,11 @@ public record Call(
     return outcome instanceof Outcome.Ok ok ? Optional.of(ok.value()) : Optional.empty();
   }
 
+  /** Returns the facts of the answer. Empty unless the call succeeded. */
+  public Map<String, String> facts() {
+    return value().map(Value::facts).orElse(Map.of());
+  }
+
   /** Describes the call on one line. */
   public String inWords() {
     StringBuilder words = new StringBuilder("#%d process %d %s".formatted(sequence, process, kind));
@@ -77,6 +84,7 @@ public record Call(
     words.append(input.session().isEmpty() ? "" : " session " + input.session());
     words.append(input.force() ? " by force" : "");
     words.append(input.relaxed() ? " relaxed" : "");
+    words.append(input.terms().isEmpty() ? "" : " " + input.terms());
     words.append(key.isEmpty() ? "" : " key " + key);
     words.append(" at ").append(nodes).append(" -> ").append(ending());
     return words
@@ -97,6 +105,7 @@ public record Call(
       }
       words.append(value.leases().isEmpty() ? "" : " leases " + value.leases().values());
       words.append(value.notFound().isEmpty() ? "" : " not found " + value.notFound());
+      words.append(value.facts().isEmpty() ? "" : " " + value.facts());
       return words.toString();
     }
     return outcome instanceof Outcome.Fail fail

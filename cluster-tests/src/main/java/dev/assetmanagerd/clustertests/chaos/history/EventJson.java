@@ -84,6 +84,7 @@ final class EventJson {
     put(json, "force", input.force());
     put(json, "content", input.content());
     put(json, "relaxed", input.relaxed());
+    put(json, "terms", input.terms());
   }
 
   private static Input input(JsonObject json) {
@@ -93,7 +94,8 @@ final class EventJson {
         string(json, "session"),
         flag(json, "force"),
         name(json, "content"),
-        flag(json, "relaxed"));
+        flag(json, "relaxed"),
+        map(json, "terms"));
   }
 
   private static JsonObject toJson(Value value) {
@@ -103,11 +105,8 @@ final class EventJson {
       value.seen().forEach(asset -> seen.add(toJson(asset)));
       json.add("seen", seen);
     }
-    if (!value.leases().isEmpty()) {
-      JsonObject leases = new JsonObject();
-      value.leases().forEach(leases::addProperty);
-      json.add("leases", leases);
-    }
+    put(json, "leases", value.leases());
+    put(json, "facts", value.facts());
     put(json, "not_found", value.notFound());
     put(json, "deleted", value.deleted());
     put(json, "complete", value.complete());
@@ -119,14 +118,13 @@ final class EventJson {
     if (json.has("seen")) {
       json.getAsJsonArray("seen").forEach(asset -> seen.add(seen(asset.getAsJsonObject())));
     }
-    Map<String, String> leases = new TreeMap<>();
-    if (json.has("leases")) {
-      json.getAsJsonObject("leases")
-          .entrySet()
-          .forEach(lease -> leases.put(lease.getKey(), lease.getValue().getAsString()));
-    }
     return new Value(
-        seen, leases, strings(json, "not_found"), flag(json, "deleted"), flag(json, "complete"));
+        seen,
+        map(json, "leases"),
+        strings(json, "not_found"),
+        flag(json, "deleted"),
+        flag(json, "complete"),
+        map(json, "facts"));
   }
 
   private static JsonObject toJson(Seen seen) {
@@ -194,6 +192,24 @@ final class EventJson {
       texts.forEach(array::add);
       json.add(name, array);
     }
+  }
+
+  private static void put(JsonObject json, String name, Map<String, String> texts) {
+    if (!texts.isEmpty()) {
+      JsonObject object = new JsonObject();
+      texts.forEach(object::addProperty);
+      json.add(name, object);
+    }
+  }
+
+  private static Map<String, String> map(JsonObject json, String name) {
+    Map<String, String> texts = new TreeMap<>();
+    if (json.has(name)) {
+      json.getAsJsonObject(name)
+          .entrySet()
+          .forEach(entry -> texts.put(entry.getKey(), entry.getValue().getAsString()));
+    }
+    return texts;
   }
 
   private static String string(JsonObject json, String name) {

@@ -1,6 +1,8 @@
 package dev.assetmanagerd.clustertests.chaos.history;
 
+import com.google.common.collect.ImmutableSortedMap;
 import java.util.List;
+import java.util.Map;
 
 /**
  * The part of a request that does not name assets. Values that the kind of call does not have are
@@ -14,6 +16,7 @@ import java.util.List;
  * @param content the asset's content, comparable with {@link Seen#content}; empty if it does not
  *     matter
  * @param relaxed whether a read may be stale
+ * @param terms the request of a call whose {@link Topic} has a model of its own, by {@link Terms}
  */
 public record Input(
     List<String> leases,
@@ -21,42 +24,54 @@ public record Input(
     String session,
     boolean force,
     String content,
-    boolean relaxed) {
+    boolean relaxed,
+    Map<String, String> terms) {
   /** Nothing beyond the assets. */
-  public static final Input NONE = new Input(List.of(), 0, "", false, "", false);
+  public static final Input NONE = new Input(List.of(), 0, "", false, "", false, Map.of());
 
-  /** Copies the list. */
+  /** Copies the collections. */
   public Input {
     leases = List.copyOf(leases);
+    terms = ImmutableSortedMap.copyOf(terms);
+  }
+
+  /** Creates an input that has only these terms. */
+  public static Input of(Map<String, String> terms) {
+    return new Input(List.of(), 0, "", false, "", false, terms);
+  }
+
+  /** Returns a term, or an empty string if the request does not have it. */
+  public String term(String name) {
+    return terms.getOrDefault(name, "");
   }
 
   /** Returns a copy with these leases. */
   public Input withLeases(List<String> newLeases) {
-    return new Input(newLeases, ttlMillis, session, force, content, relaxed);
+    return new Input(newLeases, ttlMillis, session, force, content, relaxed, terms);
   }
 
   /** Returns a copy with this lifetime in milliseconds. */
   public Input withTtlMillis(long newTtlMillis) {
-    return new Input(leases, newTtlMillis, session, force, content, relaxed);
+    return new Input(leases, newTtlMillis, session, force, content, relaxed, terms);
   }
 
   /** Returns a copy with this session. */
   public Input withSession(String newSession) {
-    return new Input(leases, ttlMillis, newSession, force, content, relaxed);
+    return new Input(leases, ttlMillis, newSession, force, content, relaxed, terms);
   }
 
   /** Returns a copy that deletes by force. */
   public Input byForce() {
-    return new Input(leases, ttlMillis, session, true, content, relaxed);
+    return new Input(leases, ttlMillis, session, true, content, relaxed, terms);
   }
 
   /** Returns a copy with this content. */
   public Input withContent(String newContent) {
-    return new Input(leases, ttlMillis, session, force, newContent, relaxed);
+    return new Input(leases, ttlMillis, session, force, newContent, relaxed, terms);
   }
 
   /** Returns a copy for a read that may be stale. */
   public Input notLinearizable() {
-    return new Input(leases, ttlMillis, session, force, content, true);
+    return new Input(leases, ttlMillis, session, force, content, true, terms);
   }
 }

@@ -29,12 +29,76 @@ public enum Kind {
   /** ListAssets. */
   LIST(false),
   /** QueryAssets. */
-  QUERY(false);
+  QUERY(false),
+  /** MoveChannel at once. */
+  MOVE_CHANNEL(true, Topic.CHANNEL),
+  /** MoveChannel when the hosts are warm. */
+  WARM_CHANNEL(true, Topic.CHANNEL),
+  /** RollBackChannel. */
+  ROLL_BACK_CHANNEL(true, Topic.CHANNEL),
+  /** DeleteChannel. */
+  DELETE_CHANNEL(true, Topic.CHANNEL),
+  /** GetChannel. */
+  GET_CHANNEL(false, Topic.CHANNEL),
+  /** GetAsset of a channel. */
+  GET_BY_CHANNEL(false, Topic.CHANNEL),
+  /** QueryAssets of a channel. */
+  QUERY_BY_CHANNEL(false, Topic.CHANNEL),
+  /** AcquireAsset of a channel. */
+  ACQUIRE_BY_CHANNEL(true, Topic.CHANNEL),
+  /** PrepareAssets of a channel. */
+  PREPARE_BY_CHANNEL(true, Topic.CHANNEL),
+  /** ChangeLabels of one asset. */
+  CHANGE_LABELS(true, Topic.LABELS),
+  /** ChangeLabels that gives a label to one asset and takes it from another. */
+  MOVE_LABEL(true, Topic.LABELS),
+  /** GetLabels. */
+  GET_LABELS(false, Topic.LABELS),
+  /** QueryAssets for the label that moves. */
+  QUERY_BY_LABEL(false, Topic.LABELS),
+  /** UploadAsset of an asset that clients undelete. */
+  UPLOAD_UNDELETABLE(true, Topic.UNDELETING),
+  /** GetAsset of such an asset. */
+  GET_UNDELETABLE(false, Topic.UNDELETING),
+  /** PrepareAssets of such an asset, to read its bytes. */
+  PREPARE_UNDELETED(true, Topic.UNDELETING),
+  /** DeleteAsset without {@code now}. */
+  DELETE_UNDOABLY(true, Topic.UNDELETING),
+  /** DeleteAsset with {@code now}. */
+  DELETE_NOW(true, Topic.UNDELETING),
+  /** UndeleteAsset. */
+  UNDELETE(true, Topic.UNDELETING),
+  /** PurgeDeletedAssets of one id. */
+  PURGE_DELETED(true, Topic.UNDELETING),
+  /** AddSignature. */
+  ADD_SIGNATURE(true, Topic.SIGNATURES),
+  /** GetSignatures. */
+  GET_SIGNATURES(false, Topic.SIGNATURES),
+  /** MoveChannel before the clients start, so that no collection takes an asset. */
+  SHELTER(true, Topic.NONE),
+  /** PurgeDeletedAssets of all ids, after the clients have ended. */
+  PURGE_ALL(true, Topic.NONE);
 
   private final boolean write;
+  private final Topic topic;
 
   Kind(boolean write) {
+    this(write, Topic.ASSET);
+  }
+
+  Kind(boolean write, Topic topic) {
     this.write = write;
+    this.topic = topic;
+  }
+
+  /** Returns what the call is about. */
+  public Topic topic() {
+    return topic;
+  }
+
+  /** Returns whether the call makes files, which it would make again if it were repeated. */
+  public boolean makesFiles() {
+    return this == PREPARE || this == PREPARE_BY_CHANNEL || this == PREPARE_UNDELETED;
   }
 
   /** Returns whether the call changes the registry and so needs a leader with a quorum. */

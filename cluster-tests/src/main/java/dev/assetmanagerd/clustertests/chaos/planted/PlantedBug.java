@@ -91,7 +91,23 @@ public enum PlantedBug {
       new Edit(
           "storage/src/main/java/dev/assetmanagerd/storage/blob/SharedDirectoryBlobStore.java",
           "DurableFiles.syncFile(staged);",
-          ""));
+          "")),
+
+  /** A channel is moved although somebody else has moved it since the caller looked. */
+  REVISION_NOT_COMPARED(
+      "kill-one",
+      ImmutableSet.of(CheckNames.CHANNELS),
+      new Edit(
+          "raft-statemachine/src/main/java/dev/assetmanagerd/registry/ChannelCommands.java",
+          """
+                return changed(channel, command.getExpectedRevision());
+              }
+              if (before.isEmpty() &&
+          """,
+          """
+              }
+              if (before.isEmpty() &&
+          """));
 
   /** A seed with which every bug has been found. */
   public static final long SEED = 5;

@@ -17,7 +17,15 @@ record ChaosResult(ChaosOptions options, History history, List<Verdict> verdicts
 
   /** Checks that are undecided if a wait or search gave up, and broken if something was wrong. */
   private static final Set<String> AWAITED =
-      Set.of(CheckNames.HARM, CheckNames.RECOVERS, CheckNames.REPLICAS, CheckNames.LINEARIZABLE);
+      Set.of(
+          CheckNames.HARM,
+          CheckNames.RECOVERS,
+          CheckNames.REPLICAS,
+          CheckNames.LINEARIZABLE,
+          CheckNames.CHANNELS,
+          CheckNames.LABELS,
+          CheckNames.UNDELETING,
+          CheckNames.SIGNATURES);
 
   private static final int FINDINGS = 3;
   private static final int FINDING_LINES = 120;

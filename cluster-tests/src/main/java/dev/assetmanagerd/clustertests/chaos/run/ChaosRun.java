@@ -75,7 +75,8 @@ final class ChaosRun {
             .with("GC_MAX_AGE", "168h")
             .with("GC_SWEEP_INTERVAL", "5s")
             .with("GC_ORPHAN_AGE", "10s")
-            .with("GC_UPLOAD_GRACE", "10s");
+            .with("GC_UPLOAD_GRACE", "10s")
+            .with("UNDELETE_WINDOW", Workload.UNDELETE_WINDOW.toSeconds() + "s");
     if (options.bug().isPresent()) {
       Path classes = options.directory().resolve("planted");
       PlantedClasses.compile(options.bug().get(), options.root(), classes);

@@ -33,6 +33,15 @@ record AssetSpec(
     return type == AssetType.ASSET_TYPE_KERNEL;
   }
 
+  /**
+   * Whether deletions have {@code now}. An id that gets those gets no others, because a deletion
+   * with {@code now} also succeeds for a missing asset that can be undeleted, and the model of an
+   * asset does not know those.
+   */
+  boolean isDeletedForGood() {
+    return group % 3 != 0;
+  }
+
   boolean canBe(String sha256) {
     return contents.stream().anyMatch(content -> content.sha256().equals(sha256));
   }

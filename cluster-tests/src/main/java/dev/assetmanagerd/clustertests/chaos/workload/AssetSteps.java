@@ -93,7 +93,7 @@ final class AssetSteps {
             uploaded -> Value.of(seen(uploaded)));
   }
 
-  private static UploadAssetMetadata.Builder metadata(String id, AssetType type, Content content) {
+  static UploadAssetMetadata.Builder metadata(String id, AssetType type, Content content) {
     return UploadAssetMetadata.newBuilder()
         .setId(id)
         .setName(id)
@@ -122,7 +122,11 @@ final class AssetSteps {
   void delete(AssetSpec asset) {
     boolean force = !asset.steady() && caller.random().nextDouble() < FORCE_SHARE;
     DeleteAssetRequest request =
-        DeleteAssetRequest.newBuilder().setId(asset.id()).setForce(force).build();
+        DeleteAssetRequest.newBuilder()
+            .setId(asset.id())
+            .setForce(force)
+            .setNow(asset.isDeletedForGood())
+            .build();
     caller
         .call(Kind.DELETE, List.of(asset.id()), force ? Input.NONE.byForce() : Input.NONE)
         .unary(
@@ -146,6 +150,7 @@ final class AssetSteps {
         GarbageCollectRequest.newBuilder()
             .setMaxAgeSeconds(idleSeconds)
             .setDeleteUnreferenced(true)
+            .setNow(true) // see AssetSpec.isDeletedForGood
             .build();
     caller
         .call(Kind.COLLECT, ground.catalogue().ids(), Input.NONE)

@@ -38,6 +38,9 @@ final class Beacon {
   /** The number of reading threads. */
   static final int READERS = 6;
 
+  /** The number of processes in the history: each writer also reads. */
+  static final int PROCESSES = 2 * WRITERS + READERS;
+
   private static final int HELD_MAX = 12;
   private static final Duration WRITE_ATTEMPT_MAX = Duration.ofSeconds(2);
   private static final Duration WRITE_PATIENCE = Duration.ofSeconds(12);

@@ -73,7 +73,7 @@ final class Catalogue {
         contents);
   }
 
-  private static List<Content> contents(int count, RandomGenerator random) {
+  static List<Content> contents(int count, RandomGenerator random) {
     List<Content> contents = new ArrayList<>();
     for (int i = 0; i < count; i++) {
       RandomContent bytes =

@@ -16,6 +16,7 @@ final class Failures {
           "not_found",
           "already_exists",
           "failed_precondition",
+          "aborted",
           "out_of_range",
           "permission_denied",
           "unauthenticated",

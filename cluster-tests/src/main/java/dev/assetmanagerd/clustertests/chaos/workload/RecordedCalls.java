@@ -120,7 +120,7 @@ final class RecordedCalls {
   /** Makes a call. Remembers it for {@link #repeat} if repeating it is harmless. */
   <T> Ended<T> make(Plan<T> plan, Duration patience) {
     Ended<T> ended = attempts(plan, patience);
-    boolean mayBeRepeated = !plan.key().isEmpty() && plan.kind() != Kind.PREPARE;
+    boolean mayBeRepeated = !plan.key().isEmpty() && !plan.kind().makesFiles();
     if (ended.isOk() && mayBeRepeated) {
       repeatable.addLast(plan);
       if (repeatable.size() > REPEATABLE_MAX) {

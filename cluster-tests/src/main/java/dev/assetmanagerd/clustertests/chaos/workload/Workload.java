@@ -38,6 +38,9 @@ import java.util.function.Supplier;
  * switched off or far away.
  */
 public final class Workload implements AutoCloseable {
+  /** The time for which the cluster must keep deleted assets. */
+  public static final Duration UNDELETE_WINDOW = Duration.ofSeconds(3);
+
   private static final Duration RELEASE_MAX = Duration.ofSeconds(60);
   private static final int RUN_ID_CHARS = 6;
 
@@ -49,6 +52,7 @@ public final class Workload implements AutoCloseable {
 
   private final WorkloadOptions options;
   private final Anchors anchors;
+  private final Curators curators;
   private final Violations violations;
   private final Tally tally;
   private final Set<String> closedSessions;
@@ -61,6 +65,7 @@ public final class Workload implements AutoCloseable {
   private Workload(
       WorkloadOptions options,
       Anchors anchors,
+      Curators curators,
       Violations violations,
       Tally tally,
       CountDownLatch abort,
@@ -68,11 +73,13 @@ public final class Workload implements AutoCloseable {
     this.options = options;
     this.closedSessions = closedSessions;
     this.anchors = anchors;
+    this.curators = curators;
     this.violations = violations;
     this.tally = tally;
     this.abort = abort;
     this.threads =
-        Executors.newFixedThreadPool(options.clients() + Beacon.WRITERS + Beacon.READERS);
+        Executors.newFixedThreadPool(
+            options.clients() + Beacon.WRITERS + Beacon.READERS + Curators.CLIENTS);
   }
 
   /**
@@ -101,7 +108,6 @@ public final class Workload implements AutoCloseable {
     Anchors anchors =
         new Anchors(crew.caller(options.clients(), random.split()), catalogue, book, run);
     List<Asset> brought = anchors.bring();
-    anchors.letSomeEnd(stopwatch);
     Ground ground =
         new Ground(
             options,
@@ -111,15 +117,19 @@ public final class Workload implements AutoCloseable {
             stopwatch,
             violations,
             ConcurrentHashMap.newKeySet());
+    int first = options.clients() + 1; // numbers after those of the clients and the anchors' caller
+    SplittableRandom curatorRandom = new SplittableRandom(Long.reverse(options.seed()));
+    int keeper = first + Beacon.PROCESSES;
+    Curators curators = Curators.setUp(ground, crew.caller(keeper, curatorRandom.split()));
+    anchors.letSomeEnd(stopwatch);
     Workload workload =
-        new Workload(options, anchors, violations, tally, abort, ground.closedSessions());
+        new Workload(options, anchors, curators, violations, tally, abort, ground.closedSessions());
     Client.Ending ending = new Client.Ending(workload.stop, () -> workload.release);
     for (int i = 0; i < options.clients(); i++) {
       Caller caller = crew.caller(i, random.split());
       workload.running.add(
           workload.threads.submit(new Client(ground, caller, run + "-c" + i, i, ending)));
     }
-    int first = options.clients() + 1; // numbers after those of the clients and the anchors' caller
     Beacon beacon =
         new Beacon(
             anchors.id(BEACON_ANCHOR),
@@ -129,6 +139,16 @@ public final class Workload implements AutoCloseable {
             (thread, at, attemptMax, patience) ->
                 crew.caller(first + thread, at, attemptMax, patience, beaconRandom.split()));
     beacon.tasks().forEach(task -> workload.running.add(workload.threads.submit(task)));
+    for (int i = 0; i < Curators.CLIENTS; i++) {
+      Caller caller =
+          crew.caller(
+              keeper + 1 + i,
+              nodes,
+              Curators.ATTEMPT_MAX,
+              options.patience(),
+              curatorRandom.split());
+      workload.running.add(workload.threads.submit(curators.task(i, caller, workload.stop)));
+    }
     return workload;
   }
 
@@ -186,11 +206,12 @@ public final class Workload implements AutoCloseable {
   }
 
   /**
-   * Like {@link #stop}, but also releases leases and closes sessions. Only for use after all faults
-   * are over.
+   * Like {@link #stop}, but also releases leases, closes sessions and purges deleted assets. Only
+   * for use after all faults are over.
    */
   public void quiesce() {
     end(true);
+    curators.finish();
   }
 
   private void end(boolean releasing) {

@@ -359,7 +359,7 @@ final class ChecksTest {
     assertThat(
             HistoryChecks.all(
                 right.history(), Optional.of(assetWith("l1")), Duration.ofSeconds(1), Budget.USUAL))
-        .hasSize(6)
+        .hasSize(10)
         .allMatch(Verdict::isKept);
   }
 }

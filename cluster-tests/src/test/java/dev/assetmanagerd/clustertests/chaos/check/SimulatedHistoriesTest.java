@@ -12,6 +12,7 @@ import dev.assetmanagerd.clustertests.chaos.history.Value;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.concurrent.ThreadLocalRandom;
 import org.jspecify.annotations.Nullable;
@@ -117,7 +118,8 @@ final class SimulatedHistoriesTest {
                     spoiled.value().orElseThrow().leases(),
                     List.of(),
                     false,
-                    false)),
+                    false,
+                    Map.of())),
             spoiled.invokeNanos(),
             spoiled.returnNanos(),
             spoiled.nodes(),

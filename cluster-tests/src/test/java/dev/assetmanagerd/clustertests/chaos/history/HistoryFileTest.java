@@ -18,7 +18,15 @@ final class HistoryFileTest {
   @TempDir private Path directory;
 
   private static Call call(long sequence, Outcome outcome) {
-    Input input = new Input(List.of("l1", "l2"), 1500, "session", true, "content \"1\"\n", true);
+    Input input =
+        new Input(
+            List.of("l1", "l2"),
+            1500,
+            "session",
+            true,
+            "content \"1\"\n",
+            true,
+            Map.of("expected", "1"));
     return new Call(
         3,
         sequence,
@@ -41,7 +49,8 @@ final class HistoryFileTest {
             Map.of("a", "l1"),
             List.of("l2"),
             true,
-            true);
+            true,
+            Map.of("revision", "2"));
     List<Call> calls =
         List.of(
             call(1, new Outcome.Ok(value)),

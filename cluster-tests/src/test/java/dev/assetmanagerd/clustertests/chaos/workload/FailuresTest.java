@@ -20,6 +20,7 @@ final class FailuresTest {
         "not_found",
         "already_exists",
         "failed_precondition",
+        "aborted",
         "permission_denied",
         CallFailedException.NOT_CONNECTED
       })

@@ -1,0 +1,17 @@
+package dev.assetmanagerd.clustertests.chaos.history;
+
+/** What a call is about. Each topic has its own model, and no call belongs to two. */
+public enum Topic {
+  /** An asset and its leases. */
+  ASSET,
+  /** A channel and its target. */
+  CHANNEL,
+  /** The labels of a pair of assets. */
+  LABELS,
+  /** An asset that is deleted and brought back. */
+  UNDELETING,
+  /** The signatures of an asset. */
+  SIGNATURES,
+  /** Setting up and tidying up, which no model explains. */
+  NONE
+}
