@@ -21,6 +21,7 @@ import dev.assetmanagerd.clustertests.chaos.history.Value;
 import dev.assetmanagerd.clustertests.chaos.workload.RecordedCalls.End;
 import dev.assetmanagerd.clustertests.chaos.workload.RecordedCalls.Ended;
 import dev.assetmanagerd.clustertests.client.UnaryCaller.Answer;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -30,6 +31,9 @@ import java.util.stream.Collectors;
 final class ChannelSteps {
   private static final int WARM_SECONDS = 5;
   private static final double WRONG_REVISION_SHARE = 0.25;
+
+  /** Without a rest, the next change would replace a waiting move before the leader makes it. */
+  private static final long REST_MAX_MILLIS = 4_000;
 
   private final Ground ground;
   private final Caller caller;
@@ -49,18 +53,28 @@ final class ChannelSteps {
   /** Returns the steps of one round. */
   List<Runnable> steps() {
     return List.of(
-        () -> move(Kind.MOVE_CHANNEL, false),
-        () -> move(Kind.MOVE_CHANNEL, false),
-        () -> move(Kind.MOVE_CHANNEL, true),
-        () -> move(Kind.MOVE_CHANNEL, true),
-        () -> move(Kind.WARM_CHANNEL, false),
-        this::rollBack,
-        this::deleteAndMove,
+        change(() -> move(Kind.MOVE_CHANNEL, false)),
+        change(() -> move(Kind.MOVE_CHANNEL, false)),
+        change(() -> move(Kind.MOVE_CHANNEL, true)),
+        change(() -> move(Kind.MOVE_CHANNEL, true)),
+        change(() -> move(Kind.WARM_CHANNEL, false)),
+        change(this::rollBack),
+        change(this::deleteAndMove),
         () -> get(shelf.channel()),
         this::getAsset,
         this::query,
         this::acquire,
         this::prepare);
+  }
+
+  private Runnable change(Runnable step) {
+    return () -> {
+      if (shelf.isResting()) {
+        get(shelf.channel());
+      } else {
+        step.run();
+      }
+    };
   }
 
   private void move(Kind kind, boolean expecting) {
@@ -73,6 +87,7 @@ final class ChannelSteps {
     }
     if (kind == Kind.WARM_CHANNEL) {
       request.getWarmBuilder().setTimeoutSeconds(WARM_SECONDS);
+      shelf.rest(Duration.ofMillis(caller.random().nextLong(REST_MAX_MILLIS)));
     }
     changed(
         call(kind, request.getName(), terms)

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.clustertests.chaos.workload;
 
 import dev.assetmanagerd.clustertests.chaos.workload.AssetSpec.Content;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -24,6 +25,7 @@ final class Shelf {
   private final Map<String, Content> targets = new TreeMap<>();
   private final AtomicInteger channel = new AtomicInteger();
   private final Map<String, Integer> doubts = new ConcurrentHashMap<>();
+  private volatile long restsUntil = System.nanoTime();
 
   Shelf(String run, RandomGenerator random) {
     this.run = run;
@@ -73,6 +75,15 @@ final class Shelf {
   /** Makes clients go on with a new channel, after a write of unknown outcome. */
   void leaveChannel() {
     channel.incrementAndGet();
+  }
+
+  /** Makes clients only read the channel for a time. */
+  void rest(Duration time) {
+    restsUntil = System.nanoTime() + time.toNanos();
+  }
+
+  boolean isResting() {
+    return System.nanoTime() - restsUntil < 0;
   }
 
   /** Counts a write of unknown outcome on an undeletable asset. */
