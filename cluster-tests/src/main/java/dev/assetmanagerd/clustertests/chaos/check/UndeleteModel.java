@@ -32,10 +32,6 @@ final class UndeleteModel implements CallModel<UndeleteModel.State> {
     private Deletion ended() {
       return new Deletion(content, 0, 0, 0, true);
     }
-
-    private Deletion perhapsPurged() {
-      return new Deletion(content, 0, madeBy, windowNanos, over);
-    }
   }
 
   /**
@@ -102,28 +98,39 @@ final class UndeleteModel implements CallModel<UndeleteModel.State> {
         : new State(call.input().term(Terms.CONTENT), false, state.deletions());
   }
 
-  private static @Nullable State delete(State state, Call call) {
-    if (call.failedWith(NOT_FOUND)) {
-      return state.isThere() ? null : new State("", false, state.deletions());
-    }
+  private @Nullable State delete(State state, Call call) {
     if (call.isOk() && !"1".equals(call.facts().get(Terms.COUNT))) {
       return null; // leases do not hold against force
     }
-    boolean now = call.kind() == Kind.DELETE_NOW;
+    if (call.failedWith(NOT_FOUND) && state.isThere()) {
+      return null;
+    }
+    return call.kind() == Kind.DELETE_NOW ? deleteNow(state, call) : deleteUndoably(state, call);
+  }
+
+  /** Also purges the earlier deletions, and finds something if one of them could be undone. */
+  private @Nullable State deleteNow(State state, Call call) {
+    if (call.failedWith(NOT_FOUND)) {
+      return surelyKept(state, call) == 0 ? initial() : null;
+    }
+    boolean leaving = state.isThere() || state.leaving();
+    return leaving || state.deletions().stream().anyMatch(kept -> !isOver(kept, call))
+        ? new State("", leaving, List.of())
+        : null;
+  }
+
+  private static @Nullable State deleteUndoably(State state, Call call) {
+    if (call.failedWith(NOT_FOUND)) {
+      return new State("", false, state.deletions());
+    }
     if (!state.isThere()) {
-      // Either the record is still there, or "now" purges earlier deletions.
-      if (now && !state.deletions().isEmpty()) {
-        return state.with(state.leaving() ? Deletion::perhapsPurged : Deletion::ended);
-      }
       return state.leaving() ? state : null;
     }
+    long window = Duration.ofMillis(Long.parseLong(call.input().term(Terms.WINDOW))).toNanos();
     List<Deletion> deletions = new ArrayList<>(state.deletions());
-    if (!now) {
-      long window = Duration.ofMillis(Long.parseLong(call.input().term(Terms.WINDOW))).toNanos();
-      deletions.add(
-          new Deletion(state.content(), call.invokeNanos() + window, doneBy(call), window, false));
-    }
-    return new State("", now, deletions);
+    deletions.add(
+        new Deletion(state.content(), call.invokeNanos() + window, doneBy(call), window, false));
+    return new State("", false, deletions);
   }
 
   /** Only the latest deletion matters, because the windows of the others end before its own. */

@@ -40,8 +40,7 @@ final class UndeleteSteps {
 
   /**
    * @param alone whether no other client changes the asset. Only then does this one let windows
-   *     end, and delete with {@code now}: if the asset is missing, that call purges earlier
-   *     deletions in a second step, which is neither atomic nor covered by the key.
+   *     end, and delete with {@code now}.
    */
   UndeleteSteps(Caller caller, Shelf shelf, PreparedBytes files, String id, boolean alone) {
     this.caller = caller;
@@ -73,6 +72,10 @@ final class UndeleteSteps {
 
   private void bringBack() {
     if (happens(PURGE_SHARE)) {
+      if (alone && caller.random().nextBoolean()) {
+        delete(true);
+        return;
+      }
       purge();
     }
     if (happens(REPLACE_SHARE)) {

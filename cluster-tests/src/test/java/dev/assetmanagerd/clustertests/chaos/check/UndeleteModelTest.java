@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.clustertests.chaos.history.Kind;
 import dev.assetmanagerd.clustertests.chaos.history.Terms;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
@@ -96,6 +97,21 @@ final class UndeleteModelTest {
                 .ok(Kind.UNDELETE, Map.of(), bytes("one"))
                 .broken())
         .containsExactly(CheckNames.UNDELETING);
+  }
+
+  @Test
+  void nowPurgesEarlierDeletions() {
+    for (TopicScript script : List.of(deleted(), replaced())) {
+      assertThat(
+              script
+                  .ok(Kind.DELETE_NOW, Map.of(), count(1))
+                  .ok(Kind.UNDELETE, Map.of(), bytes("one"))
+                  .broken())
+          .containsExactly(CheckNames.UNDELETING);
+    }
+    assertThat(deleted().ok(Kind.DELETE_NOW, Map.of(), count(1)).notFound(Kind.UNDELETE).broken())
+        .isEmpty();
+    assertThat(deleted().notFound(Kind.DELETE_NOW).broken()).containsExactly(CheckNames.UNDELETING);
   }
 
   @Test
