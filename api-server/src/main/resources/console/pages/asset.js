@@ -20,7 +20,7 @@ const deletion = ({ id, name, sizeBytes }) =>
         `This deletes asset ${id}. It can be undeleted for the configured time (UNDELETE_WINDOW; not below format level 4). After that, its ${size(sizeBytes)} are freed unless another asset or a backup needs them.`,
       ),
       note("An asset is not deleted while it is leased, or the present or next target of a channel."),
-      tick("Now: delete for good, so that it cannot be undeleted (--now)", "now"),
+      tick("Now: delete for good, with all earlier deleted assets of this id (--now)", "now"),
       command(`asset delete ${quoted(id)}`),
     ],
     async ({ now }) => {

@@ -300,7 +300,9 @@ final class AssetCommands {
     @Option(names = "--force", description = "Ends the leases of the asset and deletes it.")
     private boolean force;
 
-    @Option(names = "--now", description = "Deletes it for good, so that it cannot be undeleted.")
+    @Option(
+        names = "--now",
+        description = "Deletes it for good, with all earlier deleted assets of this id.")
     private boolean now;
 
     @Override

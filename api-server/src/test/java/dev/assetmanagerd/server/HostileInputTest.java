@@ -321,7 +321,7 @@ class HostileInputTest {
         List.of(
             "../canary/secret",
             "..",
-            "a/b",
+            "a/../b",
             "/etc/passwd",
             "a\\b",
             "a\0",

@@ -2,6 +2,9 @@ package dev.assetmanagerd.clustertests;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.assetmanagerd.channel.v1.ChannelServiceGrpc;
+import dev.assetmanagerd.channel.v1.MoveChannelRequest;
+import dev.assetmanagerd.clustertests.client.RandomContent;
 import dev.assetmanagerd.clustertests.client.SampleAssets;
 import java.io.IOException;
 import java.net.URI;
@@ -71,6 +74,20 @@ final class MonitoringTest {
     for (int i = 0; i < SNAPSHOT_ENTRIES; i++) {
       SampleAssets.uploadSmall(cluster.follower(), "seen-" + i);
     }
+    String target =
+        CacheProbe.upload(cluster.leader(), "target", new RandomContent(1, 4096)).getId();
+    Awaitility.await("the format level has channels")
+        .atMost(EXPORTED_MAX)
+        .ignoreExceptions()
+        .until(
+            () ->
+                ChannelServiceGrpc.newBlockingStub(cluster.leader().channel())
+                    .moveChannel(
+                        MoveChannelRequest.newBuilder()
+                            .setName("seen/stable")
+                            .setAssetId(target)
+                            .build())
+                    .hasChannel());
 
     Awaitility.await()
         .atMost(EXPORTED_MAX)

@@ -85,6 +85,13 @@ public final class RaftNode implements ReplicatedRegistry, AutoCloseable {
 
   @Override
   public CompletableFuture<Committed> propose(Command command, Deadline deadline) {
+    // This node may be catching up with a cluster of a higher level.
+    return FormatLevels.losesMeaning(command, formatLevel())
+        ? awaitLinearizable(deadline).thenCompose(caughtUp -> proposeFitted(command, deadline))
+        : proposeFitted(command, deadline);
+  }
+
+  private CompletableFuture<Committed> proposeFitted(Command command, Deadline deadline) {
     return engine.proposals.propose(FormatLevels.fitted(command, formatLevel()), deadline);
   }
 

@@ -152,8 +152,14 @@ final class AssetCommands {
     return registered(asset, false);
   }
 
+  /** Writes an imported asset, after all checks. */
+  void add(Asset asset, EntryTime time) {
+    restore(asset, "", time);
+    new DeletedRows(sql, time).removeReplacedBy(asset);
+  }
+
   /**
-   * Writes an imported or undeleted asset, after all checks.
+   * Writes an undeleted asset, after all checks.
    *
    * @param owner empty for none
    */

@@ -151,8 +151,11 @@ final class AuditRules {
     if (outcome.getMarkedCount() > 0 || outcome.getRefusedCount() == 0) {
       return doneToAny(outcome.getMarkedList().stream().map(asset -> asset.getId()).toList());
     }
-    return to(outcome.getRefusedList().stream().map(refused -> refused.getAssetId()).toList())
-        .setRefusal(outcome.getRefused(0).getWhy().name().substring(WHY_PREFIX));
+    AuditedChange.Builder change =
+        to(outcome.getRefusedList().stream().map(refused -> refused.getAssetId()).toList());
+    return outcome.getPurged()
+        ? change
+        : change.setRefusal(outcome.getRefused(0).getWhy().name().substring(WHY_PREFIX));
   }
 
   private static List<String> imported(Command command, Imported outcome) {

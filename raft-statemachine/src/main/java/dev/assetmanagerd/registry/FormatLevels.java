@@ -102,14 +102,22 @@ public final class FormatLevels {
     if (command.hasOrigin() || QuotaBook.isNeededBy(command)) {
       kind = Math.max(kind, ORIGIN);
     }
-    if (command.getMarkDeleting().getUndeleteMillis() != 0
-        || command.getMarkDeleting().getPurgeDeleted()
-        || !command.getRegisterAsset().getSignature().isEmpty()) {
+    if (isAboutUndeleting(command) || !command.getRegisterAsset().getSignature().isEmpty()) {
       kind = Math.max(kind, LevelFourSchema.LEVEL);
     }
     return command.hasRaiseFormatLevel()
         ? Math.max(kind, command.getRaiseFormatLevel().getLevel())
         : kind;
+  }
+
+  private static boolean isAboutUndeleting(Command command) {
+    return command.getMarkDeleting().getUndeleteMillis() != 0
+        || command.getMarkDeleting().getPurgeDeleted();
+  }
+
+  /** Whether {@link #fitted} changes what a command does, such as making a deletion final. */
+  public static boolean losesMeaning(Command command, int level) {
+    return level < LevelFourSchema.LEVEL && isAboutUndeleting(command);
   }
 
   /**

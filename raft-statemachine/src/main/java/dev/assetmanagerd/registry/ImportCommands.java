@@ -38,7 +38,7 @@ final class ImportCommands {
       Asset asset = item.getAsset();
       ImportResult result = rules.ofAsset(item, time.clockMillis(), time.formatLevel());
       if (result.getVerdict() == Verdict.VERDICT_IMPORTED) {
-        assets.restore(stamped(asset, item.getInUse(), time), "", time);
+        assets.add(stamped(asset, item.getInUse(), time), time);
       }
       remember(ImportRows.ASSET, asset.getId(), result);
       imported.addResults(result);

@@ -5,6 +5,9 @@ import static dev.assetmanagerd.raft.TestCluster.seconds;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.MarkDeleting;
+import dev.assetmanagerd.log.v1.RaiseFormatLevel;
 import dev.assetmanagerd.node.v1.NodeStatus;
 import dev.assetmanagerd.raft.ClusterUnavailableException.Reason;
 import dev.assetmanagerd.raft.data.TestDisk;
@@ -56,6 +59,27 @@ class ThreeNodesTest {
         node.awaitApplied(committed.index(), seconds(10)).get(12, TimeUnit.SECONDS);
         assertThat(node.<Boolean>query(view -> view.asset("a-1").isPresent())).isTrue();
       }
+    }
+  }
+
+  @Test
+  void deletionThroughANodeThatIsCatchingUpCanBeUndone() throws Exception {
+    Command raise =
+        Command.newBuilder().setRaiseFormatLevel(RaiseFormatLevel.newBuilder().setLevel(4)).build();
+    Command delete =
+        Command.newBuilder()
+            .setMarkDeleting(MarkDeleting.newBuilder().addAssetIds("a").setUndeleteMillis(60_000))
+            .build();
+    try (var cluster = new TestCluster(root, 3).startAll()) {
+      String leader = cluster.awaitLeader();
+      String late = cluster.aFollowerOf(leader);
+      cluster.stop(late);
+      cluster.propose(leader, raise);
+      cluster.propose(leader, TestCommands.register("a"));
+
+      CompletableFuture<Committed> deleted = cluster.start(late).propose(delete, seconds(40));
+
+      assertThat(deleted.get().outcome().getDeletionMarked().getKept()).isTrue();
     }
   }
 

@@ -99,7 +99,7 @@ final class ModelAudit {
   private static String refusal(String outcome) {
     for (Pattern pattern : List.of(REJECTED, NOT_MARKED)) {
       Matcher matcher = pattern.matcher(outcome);
-      if (matcher.matches()) {
+      if (matcher.matches() && !outcome.endsWith(" and purged")) {
         return matcher.group(1);
       }
     }

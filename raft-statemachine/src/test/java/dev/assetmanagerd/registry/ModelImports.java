@@ -65,6 +65,7 @@ final class ModelImports {
       added.setLastAccessedAt(model.wall);
     }
     model.assets.byId.put(wanted.getId(), added);
+    model.deleted.replacedBy(wanted);
     model.assets.noteUse(wanted.getId());
     if (added.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE) {
       model.builds.made(added);
