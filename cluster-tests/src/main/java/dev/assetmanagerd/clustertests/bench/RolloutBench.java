@@ -58,7 +58,6 @@ final class RolloutBench {
   }
 
   void run() throws Exception {
-    acquire();
     report.heading(
         "A prefetch of %d MiB from MinIO to %d hosts"
             .formatted(options.uploadBytes() >> 20, HOSTS));
@@ -67,6 +66,7 @@ final class RolloutBench {
     } else {
       report.line("Left out: MinIO is not installed; see storage/s3-server/install.");
     }
+    acquire();
   }
 
   private void prefetch() throws Exception {

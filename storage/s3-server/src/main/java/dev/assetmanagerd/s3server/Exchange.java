@@ -172,7 +172,7 @@ final class Exchange {
     }
     // Small steps, to avoid bursts with pauses between them.
     return fault instanceof Fault.Slow slow
-        ? Math.max(1, slow.bytesPerSecond() / 10)
+        ? Math.min(BUFFER_BYTES, Math.max(1, slow.bytesPerSecond() / 10))
         : BUFFER_BYTES;
   }
 
