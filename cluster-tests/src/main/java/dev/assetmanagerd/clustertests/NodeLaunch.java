@@ -22,6 +22,7 @@ final class NodeLaunch {
   private final Map<String, String> joinAs = new ConcurrentHashMap<>();
   private final Map<Node, Path> otherTrees = new ConcurrentHashMap<>();
   private final Map<Node, Map<String, String>> ownSettings = new ConcurrentHashMap<>();
+  private volatile Optional<Path> launcher = Optional.empty();
 
   NodeLaunch(ClusterOptions options, List<Node> founders) {
     this.options = options;
@@ -44,6 +45,11 @@ final class NodeLaunch {
     tree.ifPresentOrElse(other -> otherTrees.put(node, other), () -> otherTrees.remove(node));
   }
 
+  /** Lets a launcher start all nodes, with its own program and JVM arguments. */
+  void startsWith(Path script) {
+    launcher = Optional.of(script);
+  }
+
   /** Gives one node another setting than the others. */
   void set(Node node, String setting, String value) {
     ownSettings.computeIfAbsent(node, any -> new ConcurrentHashMap<>()).put(setting, value);
@@ -51,6 +57,9 @@ final class NodeLaunch {
 
   /** Returns the command that runs a node. */
   List<String> serve(Node node) {
+    if (launcher.isPresent()) {
+      return List.of(launcher.get().toString(), "serve");
+    }
     List<String> before = new ArrayList<>(options.jvmArguments());
     if (options.failPoints()) {
       before.add("-Dassetmanagerd.failpoints=" + node.failPoints().create());

@@ -66,7 +66,20 @@ public final class TestCluster implements AutoCloseable {
 
   /** Starts all nodes and returns when they are ready. */
   public static TestCluster start(ClusterOptions options) {
+    return startAll(prepare(options));
+  }
+
+  /**
+   * Starts all nodes on loopback as users do: the launcher chooses the program, the JVM's arguments
+   * and the class archive.
+   */
+  public static TestCluster start(ClusterOptions options, Path launcher) {
     TestCluster cluster = prepare(options);
+    cluster.launch.startsWith(launcher);
+    return startAll(cluster);
+  }
+
+  private static TestCluster startAll(TestCluster cluster) {
     try {
       cluster.nodes.forEach(cluster::start);
       long begin = System.nanoTime();

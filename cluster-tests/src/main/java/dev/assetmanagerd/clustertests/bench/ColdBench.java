@@ -91,8 +91,6 @@ final class ColdBench {
 
   private void warm(TestCluster cluster, EtcdCluster etcd) {
     List<String> assets = SampleAssets.create(cluster.leader(), "warm", CALLERS);
-    List<String> followers = new ArrayList<>(etcd.addresses());
-    followers.remove(etcd.leader());
     List<List<String>> rows = new ArrayList<>();
     try (GrpcLoads leader = new GrpcLoads(List.of(cluster.leader().apiAddress()));
         GrpcLoads theirs = new GrpcLoads(List.of(etcd.leader()))) {
@@ -103,7 +101,7 @@ final class ColdBench {
           rows);
     }
     try (GrpcLoads follower = new GrpcLoads(List.of(cluster.follower().apiAddress()));
-        GrpcLoads theirs = new GrpcLoads(followers.subList(0, 1))) {
+        GrpcLoads theirs = new GrpcLoads(List.of(etcd.follower()))) {
       compare("reads at a follower", follower.reads(assets), theirs.etcdReads(CALLERS), rows);
     }
     report.table(

@@ -83,9 +83,9 @@ final class EtcdCluster implements AutoCloseable {
     return findLeader().orElseThrow(() -> new IllegalStateException("etcd has no leader"));
   }
 
-  /** Returns every member's address, {@code host:port}. */
-  List<String> addresses() {
-    return List.copyOf(addresses);
+  /** Returns a follower's address, {@code host:port}. */
+  String follower() {
+    return addresses.get((addresses.indexOf(leader()) + 1) % MEMBERS);
   }
 
   /** Returns the version that the binary reports. */

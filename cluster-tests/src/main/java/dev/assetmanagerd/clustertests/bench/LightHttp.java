@@ -10,7 +10,7 @@ import java.net.Socket;
 import java.nio.CharBuffer;
 import java.nio.charset.StandardCharsets;
 
-/** JSON calls over one HTTP/1.1 connection, with so little code that it needs no warming up. */
+/** Calls over one HTTP/1.1 connection, with so little code that it needs no warming up. */
 final class LightHttp implements Closeable {
   private static final String LENGTH = "content-length:";
 
@@ -29,36 +29,71 @@ final class LightHttp implements Closeable {
             new InputStreamReader(socket.getInputStream(), StandardCharsets.ISO_8859_1));
   }
 
-  /** Posts a body in ASCII, and returns that of the response. */
+  /** Posts JSON in ASCII, and returns the body of the response. */
   String post(String path, String json) throws IOException {
+    return post(path, "application/json", json);
+  }
+
+  /** Posts a Protobuf message, and returns the body of the response. */
+  byte[] post(String path, byte[] message) throws IOException {
+    return post(path, "application/proto", new String(message, StandardCharsets.ISO_8859_1))
+        .getBytes(StandardCharsets.ISO_8859_1);
+  }
+
+  private String post(String path, String type, String content) throws IOException {
     String request =
         "POST "
             + path
             + " HTTP/1.1\r\nhost: "
             + address
-            + "\r\ncontent-type: application/json\r\n"
+            + "\r\ncontent-type: "
+            + type
+            + "\r\n"
             + LENGTH
-            + json.length()
+            + content.length()
             + "\r\n\r\n"
-            + json;
+            + content;
     socket.getOutputStream().write(request.getBytes(StandardCharsets.ISO_8859_1));
-    String status = in.readLine();
-    int length = 0;
-    for (String line = in.readLine(); line != null && !line.isEmpty(); line = in.readLine()) {
+    String status = line();
+    int length = -1;
+    for (String line = line(); !line.isEmpty(); line = line()) {
       if (line.regionMatches(true, 0, LENGTH, 0, LENGTH.length())) {
         length = Integer.parseInt(line.substring(LENGTH.length()).strip());
       }
     }
-    CharBuffer body = CharBuffer.allocate(length);
-    while (body.hasRemaining()) {
-      if (in.read(body) < 0) {
+    String body = length < 0 ? chunks() : read(length);
+    if (!status.equals("HTTP/1.1 200 OK")) {
+      throw new IOException(status + ": " + body);
+    }
+    return body;
+  }
+
+  private String chunks() throws IOException {
+    StringBuilder body = new StringBuilder();
+    int length;
+    do {
+      length = Integer.parseInt(line(), 16);
+      body.append(read(length + 2), 0, length); // each chunk ends with CR LF
+    } while (length > 0);
+    return body.toString();
+  }
+
+  private String line() throws IOException {
+    String line = in.readLine();
+    if (line == null) {
+      throw new EOFException(address);
+    }
+    return line;
+  }
+
+  private String read(int length) throws IOException {
+    CharBuffer text = CharBuffer.allocate(length);
+    while (text.hasRemaining()) {
+      if (in.read(text) < 0) {
         throw new EOFException(address);
       }
     }
-    if (!"HTTP/1.1 200 OK".equals(status)) {
-      throw new IOException(status + ": " + body.flip());
-    }
-    return body.flip().toString();
+    return text.flip().toString();
   }
 
   @Override

@@ -9,6 +9,7 @@ import java.util.List;
 public final class Main {
   private static final List<String> ALL =
       List.of(
+          "start",
           "cold",
           "a",
           "b",
@@ -54,13 +55,15 @@ public final class Main {
         "Java %s, %d cores for everything, load included; nodes run with %s.",
         Runtime.version(), Runtime.getRuntime().availableProcessors(), String.join(" ", jvm));
     for (String name : names) {
-      run(name, options, report);
+      run(name, options, report, quick);
     }
     System.exit(0); // client libraries leave non-daemon threads
   }
 
-  private static void run(String name, BenchOptions options, Report report) throws Exception {
+  private static void run(String name, BenchOptions options, Report report, boolean quick)
+      throws Exception {
     switch (name) {
+      case "start" -> new StartBench(options, report, quick).run();
       case "cold" -> new ColdBench(options, report).run();
       case "a" -> new CallBench(options, report).run();
       case "b" -> new GarbageBench(options, report).run();

@@ -57,7 +57,7 @@ final class PrepareBench {
    *
    * @param percent how much of it is data; the rest are zeros
    */
-  private record Image(long bytes, int percent) {
+  record Image(long bytes, int percent) {
     InputStream open() {
       List<InputStream> parts = new ArrayList<>();
       for (long at = 0; at < bytes; at += CHUNK) {
@@ -148,13 +148,13 @@ final class PrepareBench {
     for (int round = 0; round < ROUNDS; round++) {
       command("rm", "-rf", vm.toString());
       if (!reflinks) {
-        awaitCopy(jails);
+        awaitCopy(jails, image);
       }
       command("sync");
       next.add(prepare(node, id, vm));
     }
     if (!reflinks) {
-      awaitCopy(jails); // so that the commands have the disk for themselves
+      awaitCopy(jails, image); // so that the commands have the disk for themselves
     }
     for (int round = 0; round < COMMAND_ROUNDS; round++) {
       link.add(shell("ln", blob, jails));
@@ -193,7 +193,7 @@ final class PrepareBench {
     delete(node, "row");
   }
 
-  private static void awaitCopy(Path jails) {
+  static void awaitCopy(Path jails, Image image) {
     Awaitility.await()
         .atMost(MOST)
         .pollInterval(Duration.ofMillis(20))
@@ -204,7 +204,7 @@ final class PrepareBench {
                 return files.anyMatch(
                     file ->
                         String.valueOf(file.getParent()).contains("assetmanagerd-copies")
-                            && !file.endsWith("lock")
+                            && file.toFile().length() == image.bytes()
                             && !file.toString().endsWith(".part"));
               }
             });
@@ -244,8 +244,7 @@ final class PrepareBench {
     return (System.nanoTime() - begin) / 1e9;
   }
 
-  private static Asset upload(Node node, String id, Image image)
-      throws IOException, CallFailedException {
+  static Asset upload(Node node, String id, Image image) throws IOException, CallFailedException {
     UploadAssetMetadata metadata =
         UploadAssetMetadata.newBuilder()
             .setId(id)
@@ -264,7 +263,7 @@ final class PrepareBench {
             .deleteAsset(DeleteAssetRequest.newBuilder().setId(id).build());
   }
 
-  private static void command(String... command) throws IOException, InterruptedException {
+  static void command(String... command) throws IOException, InterruptedException {
     Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
     String output = new String(process.getInputStream().readAllBytes(), UTF_8);
     if (!process.waitFor(10, TimeUnit.MINUTES) || process.exitValue() != 0) {
