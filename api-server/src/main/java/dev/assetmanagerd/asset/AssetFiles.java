@@ -17,6 +17,7 @@ import dev.assetmanagerd.storage.cache.WrongBytesException;
 import dev.assetmanagerd.storage.http.HttpSourceException;
 import io.grpc.Context;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -26,6 +27,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 
 /**
@@ -114,6 +116,34 @@ public final class AssetFiles {
         ? cache.get().has(new Sha256(asset.getChecksum()))
         : asset.getBackend() == StorageBackend.STORAGE_BACKEND_LOCAL
             && reader(asset).stat(asset.getLocation()).isPresent();
+  }
+
+  /** Whether {@link #hold} takes the asset's file from this host. Makes no I/O. */
+  public boolean needsNoFetch(Asset asset) {
+    return cacheFor(asset).map(cache -> cache.has(new Sha256(asset.getChecksum()))).orElse(true);
+  }
+
+  /**
+   * Returns an estimate of how long the fetches of these assets will still take, from the bytes
+   * that arrive from now on. It is zero if none have arrived.
+   */
+  public Supplier<Duration> timeLeft(List<Asset> assets) {
+    long begin = System.nanoTime();
+    long missingAtBegin = missingBytes(assets);
+    return () -> {
+      long missing = missingBytes(assets);
+      return missing >= missingAtBegin
+          ? Duration.ZERO
+          : Duration.ofNanos(
+              (long) ((double) (System.nanoTime() - begin) * missing / (missingAtBegin - missing)));
+    };
+  }
+
+  private long missingBytes(List<Asset> assets) {
+    return assets.stream()
+        .filter(asset -> !needsNoFetch(asset))
+        .mapToLong(asset -> asset.getSizeBytes() - arrivedBytes(asset).orElse(0))
+        .sum();
   }
 
   /** How many of the asset's bytes have arrived; empty if they are not being fetched. */
@@ -220,31 +250,39 @@ public final class AssetFiles {
     if (stat.isEmpty()) {
       throw missing(asset);
     }
-    if (stat.get().sizeBytes() != asset.getSizeBytes()) {
+    checkSize(asset, stat.get().sizeBytes());
+    return stat.get();
+  }
+
+  private static void checkSize(Asset asset, long storedBytes) {
+    if (storedBytes != asset.getSizeBytes()) {
       throw ApiErrors.dataLoss(
           "asset "
               + asset.getId()
               + ": "
-              + stat.get().sizeBytes()
+              + storedBytes
               + " bytes are in storage, but "
               + asset.getSizeBytes()
               + " were registered");
     }
-    return stat.get();
   }
 
   private static LocalBlob fromStore(BlobReader store, Asset asset) throws IOException {
-    var unused = stat(store, asset);
-    Path file =
-        store
-            .localFile(asset.getLocation())
-            .orElseThrow(
-                () ->
-                    ApiErrors.failedPrecondition(
-                        "asset "
-                            + asset.getId()
-                            + ": its store has no files on this host, and this node has no cache"));
-    return new FileOfStore(file);
+    try {
+      Path file =
+          store
+              .localFile(asset.getLocation())
+              .orElseThrow(
+                  () ->
+                      ApiErrors.failedPrecondition(
+                          "asset "
+                              + asset.getId()
+                              + ": its store has no files on this host, and this node has no cache"));
+      checkSize(asset, Files.size(file));
+      return new FileOfStore(file);
+    } catch (NoSuchFileException e) {
+      throw missing(asset);
+    }
   }
 
   /** A file in the store itself. No cache can evict it. */

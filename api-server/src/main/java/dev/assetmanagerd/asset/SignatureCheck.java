@@ -84,10 +84,12 @@ public final class SignatureCheck {
    * @param asset with the labels that count
    */
   public void registered(RegistryView view, String field, Asset asset) {
-    require(
-        field + ": asset " + ApiErrors.quoted(asset.getId()),
-        asset,
-        view.signatures(asset.getId()));
+    requireSigned(field, asset, view.signatures(asset.getId()));
+  }
+
+  /** Like {@link #registered}, with signatures that were read already. */
+  public void requireSigned(String field, Asset asset, List<ByteString> signatures) {
+    require(field + ": asset " + ApiErrors.quoted(asset.getId()), asset, signatures);
   }
 
   private void require(String about, Asset asset, List<ByteString> signatures) {

@@ -2,7 +2,6 @@ package dev.assetmanagerd.call;
 
 import io.grpc.Context;
 import io.grpc.Contexts;
-import io.grpc.Deadline;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.ServerCallStreamObserver;
@@ -13,8 +12,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.ScheduledFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -22,12 +19,6 @@ import org.jspecify.annotations.Nullable;
 public final class Answers {
   /** How long a call without a deadline may take. The Go clients wait 10 s for the first header. */
   public static final Duration PATIENCE = Duration.ofSeconds(8);
-
-  /** How long before a deadline the answer is sent, so that it arrives in time. */
-  private static final Duration MARGIN = Duration.ofMillis(500);
-
-  private static final int MARGIN_PART = 5;
-  private static final Duration LOOK_AGAIN = Duration.ofMillis(100);
 
   private Answers() {}
 
@@ -103,18 +94,22 @@ public final class Answers {
    * @param threads runs the method; if it refuses the task, the call is refused
    * @param timer answers callers
    * @param field the field that errors name
+   * @param earlyHeaders whether the response headers may be sent before the method ends, which
+   *     gives it more time
    */
   public static <S> void answerInTime(
       Executor threads,
       ScheduledExecutorService timer,
       String field,
+      boolean earlyHeaders,
       StreamObserver<S> response,
       Callable<S> method) {
     tolerateCancellation(response);
     CompletableFuture<S> result = new CompletableFuture<>();
     Context.CancellableContext work = Context.current().withCancellation();
     var unused =
-        inTime(result, timer, field)
+        new AnswerTimer(field, earlyHeaders)
+            .limit(result, timer)
             .whenComplete(
                 (message, failure) -> {
                   respond(response, message, failure);
@@ -141,30 +136,7 @@ public final class Answers {
    */
   public static <S> CompletableFuture<S> inTime(
       CompletableFuture<S> result, ScheduledExecutorService timer, String field) {
-    CallScope scope = CallScope.current();
-    CompletableFuture<S> answer = result.copy();
-    // Other steps, such as waiting for a leader, have deadlines and better errors of their own.
-    ScheduledFuture<?> late =
-        timer.scheduleWithFixedDelay(
-            () ->
-                scope.ifDoing(
-                    (step, left) ->
-                        answer.completeExceptionally(
-                            ApiErrors.notYet(
-                                field + ": " + step + "; this goes on, so repeat the call", left))),
-            patienceNanos(),
-            LOOK_AGAIN.toNanos(),
-            TimeUnit.NANOSECONDS);
-    return answer.whenComplete((message, failure) -> late.cancel(false));
-  }
-
-  private static long patienceNanos() {
-    Deadline caller = Context.current().getDeadline();
-    if (caller == null) {
-      return PATIENCE.toNanos();
-    }
-    long left = caller.timeRemaining(TimeUnit.NANOSECONDS);
-    return left - Math.min(left / MARGIN_PART, MARGIN.toNanos());
+    return new AnswerTimer(field, false).limit(result, timer);
   }
 
   /**

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.call;
 
 import com.google.protobuf.Message;
+import dev.assetmanagerd.connect.EarlyHeaders;
 import io.grpc.Context;
 import io.grpc.Contexts;
 import io.grpc.ForwardingServerCall.SimpleForwardingServerCall;
@@ -13,12 +14,16 @@ import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
 import io.grpc.ServerInterceptor;
 import io.grpc.StatusRuntimeException;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
  * Creates the {@link CallScope} of each call from its request headers, and sets the response
  * headers from it. Refuses calls with malformed headers.
  */
 public final class CallInterceptor implements ServerInterceptor {
+  private static final Metadata.Key<String> USER_AGENT =
+      Metadata.Key.of("user-agent", Metadata.ASCII_STRING_MARSHALLER);
+
   @Override
   public <Q, S> ServerCall.Listener<Q> interceptCall(
       ServerCall<Q, S> call, Metadata headers, ServerCallHandler<Q, S> next) {
@@ -30,9 +35,16 @@ public final class CallInterceptor implements ServerInterceptor {
       call.close(e.getStatus(), trailers == null ? new Metadata() : trailers);
       return new ServerCall.Listener<>() {};
     }
-    ServerCall.Listener<Q> listener =
-        Contexts.interceptCall(
-            scope.attachTo(Context.current()), new AnsweringCall<>(call, scope), headers, next);
+    AnsweringCall<Q, S> answering = new AnsweringCall<>(call, scope);
+    Context context =
+        scope
+            .attachTo(Context.current())
+            .withValue(
+                AnswerTimer.CLIENT,
+                new AnswerTimer.Client(
+                    String.valueOf(headers.get(USER_AGENT)).startsWith("connect-go/"),
+                    () -> answering.sendHeaders(EarlyHeaders.create())));
+    ServerCall.Listener<Q> listener = Contexts.interceptCall(context, answering, headers, next);
     return call.getMethodDescriptor().getType() == MethodType.UNARY
         ? new NotingListener<>(listener, scope)
         : listener;
@@ -74,6 +86,7 @@ public final class CallInterceptor implements ServerInterceptor {
   /** Adds the scope's response headers. */
   private static final class AnsweringCall<Q, S> extends SimpleForwardingServerCall<Q, S> {
     private final CallScope scope;
+    private final AtomicBoolean headersSent = new AtomicBoolean();
 
     AnsweringCall(ServerCall<Q, S> call, CallScope scope) {
       super(call);
@@ -82,8 +95,10 @@ public final class CallInterceptor implements ServerInterceptor {
 
     @Override
     public void sendHeaders(Metadata headers) {
-      scope.addTo(headers);
-      super.sendHeaders(headers);
+      if (!headersSent.getAndSet(true)) {
+        scope.addTo(headers);
+        super.sendHeaders(headers);
+      }
     }
   }
 }

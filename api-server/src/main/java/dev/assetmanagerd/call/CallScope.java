@@ -118,6 +118,11 @@ public final class CallScope {
     return headers.leaseTtl();
   }
 
+  /** Whether the caller of PrepareAssets wants to keep leases. */
+  public boolean wantsLeases() {
+    return leaseTtl().isPresent() || sessionId().isPresent();
+  }
+
   /** The headers of PrepareAssets. */
   public PrepareHeaders prepare() {
     return headers.prepare();
@@ -185,7 +190,7 @@ public final class CallScope {
     return command.setIdempotency(key.withSuffix(suffix));
   }
 
-  /** Records the log index of a write, for the response header. */
+  /** Records the log index that the answer is based on, for the response header. */
   public void wrote(long index) {
     writeIndex.accumulateAndGet(index, Math::max);
   }
@@ -221,7 +226,7 @@ public final class CallScope {
   /**
    * Like {@link #doing(String)}.
    *
-   * @param timeLeft estimates the rest of the work; must not block
+   * @param timeLeft estimates the rest of the work, or is zero if it cannot; must not block
    */
   public synchronized void doing(String step, Supplier<Duration> timeLeft) {
     this.timeLeft = timeLeft;

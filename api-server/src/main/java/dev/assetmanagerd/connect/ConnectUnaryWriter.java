@@ -3,15 +3,20 @@ package dev.assetmanagerd.connect;
 import com.linecorp.armeria.common.HttpData;
 import com.linecorp.armeria.common.HttpHeaderNames;
 import com.linecorp.armeria.common.HttpResponse;
+import com.linecorp.armeria.common.HttpResponseWriter;
 import com.linecorp.armeria.common.HttpStatus;
 import com.linecorp.armeria.common.ResponseHeaders;
 import com.linecorp.armeria.common.ResponseHeadersBuilder;
+import com.linecorp.armeria.common.stream.ClosedStreamException;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/** Writes a Connect unary response. Sends nothing before the outcome is known. */
+/**
+ * Writes a Connect unary response. Sends nothing before the outcome is known, except {@link
+ * EarlyHeaders}.
+ */
 final class ConnectUnaryWriter implements ResponseWriter {
   private static final String ERROR_CONTENT_TYPE = "application/json";
 
@@ -20,6 +25,9 @@ final class ConnectUnaryWriter implements ResponseWriter {
   private final HttpResponse response = HttpResponse.of(future);
   private @Nullable Metadata headers;
   private @Nullable Envelope message;
+
+  /** The rest of a response whose headers were sent early. */
+  private @Nullable HttpResponseWriter begun;
 
   ConnectUnaryWriter(WireFormat.ResponseOptions options) {
     this.options = options;
@@ -33,6 +41,12 @@ final class ConnectUnaryWriter implements ResponseWriter {
   @Override
   public synchronized void headers(Metadata headers) {
     this.headers = headers;
+    if (EarlyHeaders.are(headers) && !future.isDone()) {
+      HttpResponseWriter stream = HttpResponse.streaming();
+      stream.write(head(HttpStatus.OK, options.contentType()).build());
+      begun = stream;
+      future.complete(stream);
+    }
   }
 
   @Override
@@ -42,6 +56,9 @@ final class ConnectUnaryWriter implements ResponseWriter {
 
   @Override
   public synchronized void close(Status status, Metadata trailers) {
+    if (begun != null) {
+      finish(begun, status, trailers);
+    }
     if (future.isDone()) {
       return;
     }
@@ -55,13 +72,10 @@ final class ConnectUnaryWriter implements ResponseWriter {
     }
     String contentType = outcome.isOk() ? options.contentType() : ERROR_CONTENT_TYPE;
     ResponseHeadersBuilder head =
-        ResponseHeaders.builder(HttpStatus.valueOf(ConnectCode.httpStatus(outcome.getCode())))
-            .set(HttpHeaderNames.CONTENT_TYPE, contentType)
-            .set(HttpHeaderNames.ACCEPT_ENCODING, Compression.ADVERTISED);
+        head(HttpStatus.valueOf(ConnectCode.httpStatus(outcome.getCode())), contentType);
     if (body.isCompressed()) {
       head.set(HttpHeaderNames.CONTENT_ENCODING, options.encoding().token());
     }
-    MetadataHeaders.forEach(headers, head::add);
     if (!outcome.isOk()) {
       RetryAfter.secondsIn(trailers)
           .ifPresent(seconds -> head.setLong(HttpHeaderNames.RETRY_AFTER, seconds));
@@ -69,6 +83,28 @@ final class ConnectUnaryWriter implements ResponseWriter {
     MetadataHeaders.forEach(trailers, (name, value) -> head.add("trailer-" + name, value));
     head.contentLength(body.payload().length);
     future.complete(HttpResponse.of(head.build(), HttpData.wrap(body.payload())));
+  }
+
+  private ResponseHeadersBuilder head(HttpStatus status, String contentType) {
+    ResponseHeadersBuilder head =
+        ResponseHeaders.builder(status)
+            .set(HttpHeaderNames.CONTENT_TYPE, contentType)
+            .set(HttpHeaderNames.ACCEPT_ENCODING, Compression.ADVERTISED);
+    MetadataHeaders.forEach(headers, head::add);
+    return head;
+  }
+
+  private void finish(HttpResponseWriter stream, Status status, Metadata trailers) {
+    begun = null;
+    Envelope body = status.isOk() ? message : null;
+    byte[] bytes = body == null ? options.errors().error(status, trailers) : body.payload();
+    if (stream.tryWrite(HttpData.wrap(bytes))) {
+      if (body == null) {
+        stream.close(ClosedStreamException.get());
+      } else {
+        stream.close();
+      }
+    }
   }
 
   @Override

@@ -40,14 +40,20 @@ public final class RpcHttpService implements HttpService {
       Attributes.Key.create("dev.assetmanagerd.connect.protocol");
 
   private final Map<String, RpcMethod> methods;
+  private final Set<String> earlyHeaders;
   private final CallStarter starter;
   private final JsonCodec json;
   private final ErrorJson errors;
   private final Set<RpcServerCall> openStreams = ConcurrentHashMap.newKeySet();
 
   RpcHttpService(
-      Map<String, RpcMethod> methods, CallStarter starter, JsonCodec json, ErrorJson errors) {
+      Map<String, RpcMethod> methods,
+      Set<String> earlyHeaders,
+      CallStarter starter,
+      JsonCodec json,
+      ErrorJson errors) {
     this.methods = methods;
+    this.earlyHeaders = earlyHeaders;
     this.starter = starter;
     this.json = json;
     this.errors = errors;
@@ -76,12 +82,14 @@ public final class RpcHttpService implements HttpService {
   /**
    * Request bodies are always streamed, because limits apply to messages and are reported in the
    * caller's protocol. A single response is sent in one piece. So a caller whose deadline passes at
-   * that moment gets all of it or nothing.
+   * that moment gets all of it or nothing. Methods with {@link EarlyHeaders} cannot have that.
    */
   @Override
   public ExchangeType exchangeType(RoutingContext routingContext) {
     RpcMethod method = methods.get(routingContext.path());
-    return method == null || method.responseStreaming()
+    return method == null
+            || method.responseStreaming()
+            || earlyHeaders.contains(method.schema().getName())
         ? ExchangeType.BIDI_STREAMING
         : ExchangeType.REQUEST_STREAMING;
   }

@@ -24,6 +24,7 @@ public final class RpcHttpServiceBuilder {
   private final Map<String, RpcMethod> methods = new LinkedHashMap<>();
   private final TypeRegistry.Builder types = TypeRegistry.newBuilder();
   private final Set<String> keepUnknown = new HashSet<>();
+  private final Set<String> earlyHeaders = new HashSet<>();
   private int maxMessageBytes = DEFAULT_MAX_MESSAGE_BYTES;
   private int maxStreamedMessageBytes = DEFAULT_MAX_MESSAGE_BYTES;
   private long maxTotalBytes = Runtime.getRuntime().maxMemory() / 4;
@@ -70,6 +71,16 @@ public final class RpcHttpServiceBuilder {
    */
   public RpcHttpServiceBuilder keepUnknownFields(String service) {
     keepUnknown.add(service);
+    return this;
+  }
+
+  /**
+   * Lets unary methods send {@link EarlyHeaders}.
+   *
+   * @param method their name, without that of the service
+   */
+  public RpcHttpServiceBuilder earlyHeaders(String method) {
+    earlyHeaders.add(method);
     return this;
   }
 
@@ -183,6 +194,7 @@ public final class RpcHttpServiceBuilder {
             threads);
     return new RpcHttpService(
         Collections.unmodifiableMap(new LinkedHashMap<>(methods)),
+        Set.copyOf(earlyHeaders),
         starter,
         new JsonCodec(registry),
         errors);

@@ -114,6 +114,12 @@ public final class RpcServer {
       return this;
     }
 
+    /** See {@link RpcHttpServiceBuilder#earlyHeaders}. */
+    public Builder earlyHeaders(String method) {
+      http.earlyHeaders(method);
+      return this;
+    }
+
     /** See {@link RpcHttpServiceBuilder#maxMessageBytes}. */
     public Builder maxMessageBytes(int maxMessageBytes) {
       http.maxMessageBytes(maxMessageBytes);

@@ -129,6 +129,9 @@ final class RpcServerCall extends ServerCall<Message, Message> implements Reques
 
   @Override
   public void sendHeaders(Metadata headers) {
+    if (EarlyHeaders.are(headers)) {
+      compressMessages = false; // Connect's headers would have to say so
+    }
     parts.writer().headers(headers);
   }
 

@@ -41,7 +41,7 @@ final class KeptLeases {
    * none. May block to look up the session.
    */
   Optional<AcquireLeases> wanted(CallScope scope, String preparedFor, Deadline deadline) {
-    if (scope.leaseTtl().isEmpty() && scope.sessionId().isEmpty()) {
+    if (!scope.wantsLeases()) {
       return Optional.empty();
     }
     AcquireLeases.Builder command =

@@ -5,26 +5,18 @@ import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.AssetFiles;
-import dev.assetmanagerd.asset.AssetReads;
 import dev.assetmanagerd.asset.SignatureCheck;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.PrepareHeaders;
-import dev.assetmanagerd.call.RegistryAccess;
-import dev.assetmanagerd.lease.LeaseLimits;
-import dev.assetmanagerd.lease.WorkingLeases;
-import dev.assetmanagerd.log.v1.AcquireLeases;
+import dev.assetmanagerd.prepare.AssetSource.Found;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.registry.ChannelRows;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.cache.LocalBlob;
-import dev.assetmanagerd.storage.place.FileAccess;
-import dev.assetmanagerd.storage.place.FileOwner;
 import dev.assetmanagerd.storage.place.PlacedFile;
 import dev.assetmanagerd.storage.place.Placement;
-import dev.assetmanagerd.storage.place.PlacementException;
 import dev.assetmanagerd.storage.place.PlacementItem;
 import dev.assetmanagerd.storage.place.PlacementMethod;
 import dev.assetmanagerd.storage.place.PlacementMode;
@@ -34,14 +26,9 @@ import io.grpc.Context;
 import io.grpc.Deadline;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
-import java.nio.file.InvalidPathException;
-import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermission;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.HashSet;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -49,24 +36,26 @@ import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Places assets into a VM's directory on this host. Holds leases on the assets until all files are
- * in place.
+ * Places assets into a VM's directory on this host.
+ *
+ * <p>A VM should not wait for the log. So a call first tries without leases: it reads the assets,
+ * and places the bytes that this host has. A deletion meanwhile counts as later. If bytes are
+ * missing or take long to copy, the call starts again under leases.
  */
 public final class Preparation {
   private static final Logger log = LoggerFactory.getLogger(Preparation.class);
-  private static final String KERNEL_FILE = "vmlinux";
-  private static final String ROOTFS_FILE = "rootfs.ext4";
-  private static final String METADATA_FILE = "metadata.json";
 
-  private final RegistryAccess registry;
-  private final WorkingLeases working;
-  private final KeptLeases kept;
+  /** How long a call waits for a copy without leases. The copying goes on while it takes them. */
+  private static final Duration WAIT_WITHOUT_LEASES = Duration.ofSeconds(1);
+
+  private final AssetSource cluster;
   private final RootfsCompanion companions;
   private final AssetFiles files;
   private final Executor fetchers;
@@ -79,8 +68,6 @@ public final class Preparation {
   private final AtomicBoolean warnedOfOwner = new AtomicBoolean();
 
   /**
-   * @param working takes the leases that protect assets while they are placed
-   * @param leases limits for the leases that callers keep
    * @param backend the backend that assets in the configured store are recorded with
    * @param blobs the configured store
    * @param ahead has copies made for further VMs
@@ -88,9 +75,7 @@ public final class Preparation {
    *     thread
    */
   public Preparation(
-      RegistryAccess registry,
-      WorkingLeases working,
-      LeaseLimits leases,
+      AssetSource cluster,
       StorageBackend backend,
       BlobReader blobs,
       AssetFiles files,
@@ -100,10 +85,8 @@ public final class Preparation {
       SignatureCheck signatures,
       PrepareOptions options,
       FailPoints failPoints) {
+    this.cluster = cluster;
     this.signatures = signatures;
-    this.registry = registry;
-    this.working = working;
-    this.kept = new KeptLeases(registry, leases);
     this.companions = new RootfsCompanion(backend, blobs, System::nanoTime);
     this.files = files;
     this.fetchers = fetchers;
@@ -148,157 +131,65 @@ public final class Preparation {
 
   private PrepareAssetsResponse prepared(CallScope scope, PrepareAssetsRequest request)
       throws IOException {
-    List<String> ids = PrepareRequests.ids(request);
-    Path target = targetPath(request.getTargetPath());
-    checkTarget(target);
-    if (!options.remoteCallers() && !OwnHost.contains(scope.caller())) {
-      throw ApiErrors.permissionDenied(
-          "target_path: is a directory of this node's host, and the caller is on another; ask the"
-              + " node on the caller's own host");
-    }
-    checkNamed(scope.prepare(), ids);
-    FileAccess access = access(scope.prepare());
-    Deadline fetchDeadline = fetchDeadline();
-    Deadline deadline = registry.deadline();
-    Optional<AcquireLeases> wanted = kept.wanted(scope, request.getPreparedFor(), deadline);
-    List<String> taken =
-        wanted.isPresent() && ids.stream().anyMatch(ChannelRows::isName)
-            ? kept.assetsOfFirstCall(scope, deadline).orElse(ids)
-            : ids;
-    String purpose =
-        request.getPreparedFor().isBlank() ? request.getTargetPath() : request.getPreparedFor();
-    Map<String, String> fileNames;
-    Map<String, String> channelAssets;
-    // These leases protect the assets from being deleted. Taking them is the only step that reads
-    // channels.
-    try (WorkingLeases.Held held = working.take(scope, taken, purpose, deadline)) {
-      channelAssets = channelAssets(ids, held.assets());
-      Optional<AcquireLeases> leases = wanted.map(terms -> KeptLeases.on(terms, held.assets()));
-      Set<String> signed = checkSigned(scope, held.assets(), deadline);
-      failPoints.hit(FailPoint.PREPARE_AFTER_LEASES);
-      try {
-        fileNames =
-            place(
-                scope,
-                scope.prepare().resolved(channelAssets),
-                held.assets(),
-                signed,
-                target,
-                access,
-                fetchDeadline);
-      } catch (IOException | RuntimeException e) {
-        if (ApiErrors.isDataLoss(e)) {
-          checkHeld(held);
-        }
-        throw e;
-      }
-      scope.done();
-      failPoints.hit(FailPoint.PREPARE_AFTER_PLACE);
-      Answers.checkAwaited();
-      leases.ifPresent(command -> kept.take(scope, command, registry.deadlineAfterTransfer()));
-    }
-    Map<String, String> paths = new LinkedHashMap<>();
-    fileNames.forEach((id, name) -> paths.put(id, target.resolve(name).toString()));
-    return PrepareAssetsResponse.newBuilder()
-        .putAllAssetPaths(paths)
-        .putAllChannelAssets(channelAssets)
-        .build();
-  }
-
-  private static Map<String, String> channelAssets(List<String> named, List<Asset> assets) {
-    return IntStream.range(0, named.size())
-        .filter(i -> ChannelRows.isName(named.get(i)))
-        .boxed()
-        .collect(Collectors.toMap(named::get, i -> assets.get(i).getId()));
-  }
-
-  /** Refuses assets that lack a signature, and returns the ids of those that need one. */
-  private Set<String> checkSigned(CallScope scope, List<Asset> leased, Deadline deadline) {
-    if (signatures.policy().isEmpty()) {
-      return Set.of();
-    }
-    // The assets are read again, because a lease may be granted without their labels.
-    return RegistryAccess.await(
-        registry.readApplied(
-            scope.writeIndex().orElseThrow(),
-            view -> {
-              Set<String> signed = new HashSet<>();
-              for (Asset asset : leased) {
-                Asset labelled =
-                    asset.toBuilder()
-                        .putAllLabels(
-                            AssetReads.found(view, "asset_ids", asset.getId()).getLabelsMap())
-                        .build();
-                signatures.registered(view, "asset_ids", labelled);
-                signatures.policy().ruleFor(labelled).ifPresent(rule -> signed.add(asset.getId()));
-              }
-              return signed;
-            }),
-        deadline);
-  }
-
-  /** Missing bytes are no data loss if the asset was deleted by force despite its lease. */
-  private void checkHeld(WorkingLeases.Held held) {
-    Optional<Asset> taken = held.taken(registry.deadline());
-    if (taken.isPresent()) {
-      throw ApiErrors.notFound(
-          "asset_ids: asset "
-              + ApiErrors.quoted(taken.get().getId())
-              + " was deleted by force while its file was put in place");
-    }
-  }
-
-  private static Path targetPath(String text) {
-    try {
-      return Path.of(text);
-    } catch (InvalidPathException e) {
-      throw ApiErrors.invalid("target_path", text, "is no path on this host");
-    }
-  }
-
-  /** Checks the directory before anything is fetched or leased. */
-  private void checkTarget(Path target) {
-    if (placement.isRoot(target)) {
-      throw ApiErrors.invalid(
-          "target_path",
-          target.toString(),
-          "is where all VMs have their directories; name one VM's below it");
-    }
-    try {
-      placement.checkTarget(target);
-    } catch (PlacementException e) {
-      throw refused(e);
-    }
+    List<String> references = PrepareRequests.ids(request);
+    VmDirectory directory = new VmDirectory(placement, options, scope, request.getTargetPath());
+    PrepareRequests.checkNamed(scope.prepare(), references);
+    Call call = new Call(scope, references, directory, fetchDeadline());
+    Optional<PrepareAssetsResponse> quick =
+        scope.wantsLeases() ? Optional.empty() : withoutLeases(call);
+    return quick.isPresent() ? quick.get() : underLeases(call, request);
   }
 
   /**
-   * Refuses names for assets that are not in this call, because a typing error would go unnoticed.
+   * @param references ids and channels
    */
-  private static void checkNamed(PrepareHeaders headers, List<String> ids) {
-    for (String id : headers.targetNames().keySet()) {
-      if (!ids.contains(id)) {
-        throw ApiErrors.invalid(
-            PrepareHeaders.TARGET_NAMES_NAME, id, "is none of the asset_ids of the call");
+  private record Call(
+      CallScope scope, List<String> references, VmDirectory directory, Deadline fetchDeadline) {}
+
+  /** Returns empty if nothing was placed, and the call needs leases. */
+  private Optional<PrepareAssetsResponse> withoutLeases(Call call) throws IOException {
+    List<Found> found = cluster.resolve(call.scope(), call.references());
+    if (!found.stream().map(Found::asset).allMatch(files::needsNoFetch)) {
+      return Optional.empty();
+    }
+    failPoints.hit(FailPoint.PREPARE_AFTER_READ);
+    Deadline limit = Deadline.after(WAIT_WITHOUT_LEASES.toNanos(), TimeUnit.NANOSECONDS);
+    AtomicBoolean tookLong = new AtomicBoolean();
+    BooleanSupplier awaited =
+        () -> {
+          tookLong.set(limit.isExpired());
+          return Answers.isAwaited() && !tookLong.get();
+        };
+    try {
+      return Optional.of(place(call, found, false, awaited));
+    } catch (StatusRuntimeException e) {
+      // Only leases can tell bytes that were deleted meanwhile from bytes that are lost.
+      if (Answers.isAwaited() && (tookLong.get() || ApiErrors.isDataLoss(e))) {
+        return Optional.empty();
       }
+      throw e;
     }
   }
 
-  /** Callers may choose root as the owner only if the operator has configured root. */
-  private FileAccess access(PrepareHeaders headers) {
-    if (headers.owner().isEmpty()) {
-      return options.access();
+  private PrepareAssetsResponse underLeases(Call call, PrepareAssetsRequest request)
+      throws IOException {
+    String holder = request.getPreparedFor();
+    String purpose = holder.isBlank() ? request.getTargetPath() : holder;
+    try (AssetSource.Leases leases =
+        cluster.lease(call.scope(), call.references(), holder, purpose)) {
+      failPoints.hit(FailPoint.PREPARE_AFTER_LEASES);
+      PrepareAssetsResponse response;
+      try {
+        response = place(call, leases.assets(), true, Answers::isAwaited);
+      } catch (IOException | RuntimeException e) {
+        if (ApiErrors.isDataLoss(e)) {
+          leases.checkHeld();
+        }
+        throw e;
+      }
+      leases.keep();
+      return response;
     }
-    FileOwner owner = headers.owner().get();
-    Optional<FileOwner> configured = options.access().owner();
-    boolean rootUser = configured.isPresent() && configured.get().uid() == 0;
-    boolean rootGroup = configured.isPresent() && configured.get().gid() == 0;
-    if ((owner.uid() == 0 && !rootUser) || (owner.gid() == 0 && !rootGroup)) {
-      throw ApiErrors.invalid(
-          PrepareHeaders.OWNER_NAME,
-          owner.toString(),
-          "must not name user or group 0, unless PREPARE_OWNER of this node does");
-    }
-    return new FileAccess(Optional.of(owner), options.access().permissions());
   }
 
   /** Must be called on the call's thread. */
@@ -309,26 +200,15 @@ public final class Preparation {
         : caller;
   }
 
-  /** Returns the file name of each asset id. */
-  private Map<String, String> place(
-      CallScope scope,
-      PrepareHeaders headers,
-      List<Asset> assets,
-      Set<String> signed,
-      Path target,
-      FileAccess access,
-      Deadline fetchDeadline)
-      throws IOException {
-    Map<String, String> names = new LinkedHashMap<>();
-    Map<String, String> ownerOfName = new HashMap<>();
-    for (Asset asset : assets) {
-      String name = fileName(asset, headers);
-      claim(ownerOfName, name, asset);
-      names.put(asset.getId(), name);
-    }
-    List<PlacementItem> items = new ArrayList<>();
-    Map<String, Asset> images = new HashMap<>();
-    scope.doing("the bytes of the assets are being fetched to this host");
+  private PrepareAssetsResponse place(
+      Call call, List<Found> found, boolean leased, BooleanSupplier awaited) throws IOException {
+    Set<String> signed = requireSigned(found);
+    List<Asset> assets = found.stream().map(Found::asset).toList();
+    Map<String, String> channelAssets = channelAssets(call.references(), assets);
+    FileNames names = new FileNames(call.scope().prepare().resolved(channelAssets).targetNames());
+    List<String> fileNames = assets.stream().map(names::claimFile).toList();
+    call.scope()
+        .doing("the bytes of the assets are being fetched to this host", files.timeLeft(assets));
     try (FetchedFiles fetched =
         FetchedFiles.hold(
             (asset, timeout) ->
@@ -337,38 +217,92 @@ public final class Preparation {
                     : files.hold(asset, timeout),
             companions,
             assets,
-            fetchDeadline,
-            fetchers)) {
+            call.fetchDeadline(),
+            leased ? fetchers : Runnable::run)) {
+      List<PlacementItem> items = new ArrayList<>();
       for (int i = 0; i < assets.size(); i++) {
         Asset asset = assets.get(i);
-        String file = fileName(asset, headers);
         items.add(
             new PlacementItem(
                 new PlacementSource.OfFile(fetched.path(i), asset.getChecksum()),
-                file,
+                fileNames.get(i),
                 options.mode(asset.getType())));
-        images.put(file, asset);
-        Optional<PlacementSource> companion = fetched.companion(i);
-        if (companion.isPresent()) {
-          String name = companionName(asset, headers);
-          claim(ownerOfName, name, asset);
-          items.add(new PlacementItem(companion.get(), name, PlacementMode.COPY));
+      }
+      for (int i = 0; i < assets.size(); i++) {
+        Asset asset = assets.get(i);
+        Optional<PlacementSource> metadata = fetched.companion(i);
+        if (metadata.isPresent()) {
+          items.add(
+              new PlacementItem(metadata.get(), names.claimMetadata(asset), PlacementMode.COPY));
+        } else if (!leased && companions.mayHaveOne(asset)) {
+          // A deletion removes the metadata before the blob.
+          var unused = cluster.resolve(call.scope(), List.of(asset.getId()));
         }
       }
       Answers.checkAwaited();
-      List<String> contents = assets.stream().map(Asset::getChecksum).toList();
-      scope.doing(
-          "the files are being copied",
-          () -> placement.copies().map(ready -> ready.timeLeft(contents)).orElse(Duration.ZERO));
-      int wanted = headers.ahead().orElse(options.ahead());
-      for (PlacedFile placed : place(items, target, access)) {
-        Asset image = images.get(String.valueOf(placed.path().getFileName()));
-        if (image != null && isCopy(placed.method())) {
-          ahead.want(image, target, wanted);
-        }
+      placeItems(call, assets, items, awaited);
+    }
+    call.scope().done();
+    failPoints.hit(FailPoint.PREPARE_AFTER_PLACE);
+    Answers.checkAwaited();
+    PrepareAssetsResponse.Builder response = PrepareAssetsResponse.newBuilder();
+    for (int i = 0; i < assets.size(); i++) {
+      response.putAssetPaths(
+          assets.get(i).getId(), call.directory().path().resolve(fileNames.get(i)).toString());
+    }
+    return response.putAllChannelAssets(channelAssets).build();
+  }
+
+  /**
+   * @param items begins with the files of the assets, in their order
+   */
+  private void placeItems(
+      Call call, List<Asset> assets, List<PlacementItem> items, BooleanSupplier awaited)
+      throws IOException {
+    VmDirectory directory = call.directory();
+    List<String> contents = assets.stream().map(Asset::getChecksum).toList();
+    call.scope()
+        .doing(
+            "the files are being copied",
+            () -> placement.copies().map(ready -> ready.timeLeft(contents)).orElse(Duration.ZERO));
+    List<PlacedFile> placed = directory.place(items, awaited);
+    counters.placed(placed);
+    int wanted = call.scope().prepare().ahead().orElse(options.ahead());
+    for (int i = 0; i < assets.size(); i++) {
+      PlacementMethod method = placed.get(i).method();
+      if (method == PlacementMethod.COPIED || method == PlacementMethod.READY) {
+        ahead.want(assets.get(i), directory.path(), wanted);
       }
     }
-    return names;
+    if (directory.locksOutGuest()
+        && items.stream().anyMatch(item -> item.mode() == PlacementMode.COPY)
+        && !warnedOfOwner.getAndSet(true)) {
+      log.warn(
+          "A JAILED VM CANNOT OPEN ITS DISK in {}, which belongs to this node's user. Set"
+              + " UNKEY_ASSETMANAGERD_PREPARE_OWNER to the jailer's uid:gid, or send the header"
+              + " Assetmanager-Owner, unless the caller changes the owner itself",
+          directory.path());
+    }
+  }
+
+  private static Map<String, String> channelAssets(List<String> named, List<Asset> assets) {
+    return IntStream.range(0, named.size())
+        .filter(i -> ChannelRows.isName(named.get(i)))
+        .boxed()
+        .collect(Collectors.toMap(named::get, i -> assets.get(i).getId()));
+  }
+
+  /** Refuses assets that lack a signature, and returns the ids of those that need one. */
+  private Set<String> requireSigned(List<Found> assets) {
+    Set<String> signed = new HashSet<>();
+    for (Found found : assets) {
+      signatures.requireSigned("asset_ids", found.asset(), found.signatures());
+      signatures
+          .policy()
+          .ruleFor(found.asset())
+          .ifPresent(rule -> signed.add(found.asset().getId()));
+    }
+    return signed;
   }
 
   /**
@@ -386,98 +320,5 @@ public final class Preparation {
     } finally {
       lasting.detach(callers);
     }
-  }
-
-  private static void claim(Map<String, String> ownerOfName, String name, Asset asset) {
-    String other = ownerOfName.putIfAbsent(name, asset.getId());
-    if (other != null) {
-      throw ApiErrors.invalid(
-          "asset_ids",
-          "assets "
-              + ApiErrors.quoted(other)
-              + " and "
-              + ApiErrors.quoted(asset.getId())
-              + " would both be the file "
-              + name);
-    }
-  }
-
-  private static String fileName(Asset asset, PrepareHeaders headers) {
-    String wanted = headers.targetNames().get(asset.getId());
-    if (wanted != null) {
-      return wanted;
-    }
-    return switch (asset.getType()) {
-      case ASSET_TYPE_KERNEL -> KERNEL_FILE;
-      case ASSET_TYPE_ROOTFS -> ROOTFS_FILE;
-      default -> baseName(asset);
-    };
-  }
-
-  private static String baseName(Asset asset) {
-    String path = asset.getLocation();
-    if (asset.getBackend() == StorageBackend.STORAGE_BACKEND_HTTP) {
-      path = path.replaceFirst("[?#].*$", "");
-    }
-    String name = path.substring(path.lastIndexOf('/') + 1);
-    try {
-      Placement.checkFileName(name);
-    } catch (PlacementException e) {
-      throw ApiErrors.invalid(
-          "asset_ids",
-          "asset "
-              + ApiErrors.quoted(asset.getId())
-              + ": its location ends in no name for a file; give it one in "
-              + PrepareHeaders.TARGET_NAMES_NAME);
-    }
-    return name;
-  }
-
-  /**
-   * A root file system with its own name may share the directory with another, so its metadata also
-   * gets a name of its own.
-   */
-  private static String companionName(Asset asset, PrepareHeaders headers) {
-    String wanted = headers.targetNames().get(asset.getId());
-    return wanted == null ? METADATA_FILE : wanted + "." + METADATA_FILE;
-  }
-
-  private static boolean isCopy(PlacementMethod method) {
-    return method == PlacementMethod.COPIED || method == PlacementMethod.READY;
-  }
-
-  private List<PlacedFile> place(List<PlacementItem> items, Path target, FileAccess access) {
-    try {
-      List<PlacedFile> placed = placement.place(target, items, access, Answers::isAwaited);
-      counters.placed(placed);
-      if (access.owner().isEmpty()
-          && !access.permissions().contains(PosixFilePermission.OTHERS_WRITE)
-          && items.stream().anyMatch(item -> item.mode() == PlacementMode.COPY)
-          && !warnedOfOwner.getAndSet(true)) {
-        log.warn(
-            "A JAILED VM CANNOT OPEN ITS DISK in {}, which belongs to this node's user. Set"
-                + " UNKEY_ASSETMANAGERD_PREPARE_OWNER to the jailer's uid:gid, or send the header"
-                + " Assetmanager-Owner, unless the caller changes the owner itself",
-            target);
-      }
-      return placed;
-    } catch (PlacementException e) {
-      throw refused(e);
-    }
-  }
-
-  private static StatusRuntimeException refused(PlacementException failure) {
-    String message = "target_path: " + failure.getMessage();
-    return switch (failure.reason()) {
-      case INVALID_NAME -> ApiErrors.invalid("target_path", String.valueOf(failure.getMessage()));
-      case OUTSIDE_ROOTS, PERMISSION -> ApiErrors.permissionDenied(message);
-      case OWNER_REFUSED ->
-          ApiErrors.failedPrecondition(
-              PrepareHeaders.OWNER_NAME + ", PREPARE_OWNER: " + failure.getMessage());
-      case IN_THE_WAY, READ_ONLY -> ApiErrors.failedPrecondition(message);
-      case SOURCE_MISSING, SOURCE_CHANGED -> ApiErrors.dataLoss(message);
-      case NO_SPACE -> ApiErrors.resourceExhausted(message);
-      case IO -> ApiErrors.unavailable(message);
-    };
   }
 }

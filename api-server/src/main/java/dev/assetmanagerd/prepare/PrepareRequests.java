@@ -3,6 +3,7 @@ package dev.assetmanagerd.prepare;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.PrepareHeaders;
 import dev.assetmanagerd.lease.LeaseLimits;
 import java.util.HashSet;
 import java.util.List;
@@ -41,5 +42,17 @@ final class PrepareRequests {
     }
     Fields.text("prepared_for", request.getPreparedFor(), Fields.MAX_NAME_CHARS);
     return ids;
+  }
+
+  /**
+   * Refuses names for assets that are not in this call, because a typing error would go unnoticed.
+   */
+  static void checkNamed(PrepareHeaders headers, List<String> ids) {
+    for (String id : headers.targetNames().keySet()) {
+      if (!ids.contains(id)) {
+        throw ApiErrors.invalid(
+            PrepareHeaders.TARGET_NAMES_NAME, id, "is none of the asset_ids of the call");
+      }
+    }
   }
 }

@@ -59,11 +59,15 @@ final class RootfsCompanion {
     this.nanoClock = nanoClock;
   }
 
+  boolean mayHaveOne(Asset asset) {
+    return asset.getType() == AssetType.ASSET_TYPE_ROOTFS
+        && asset.getBackend() == backend
+        && !Sha256.isLocationOfAny(asset.getLocation());
+  }
+
   /** Returns the metadata of an asset; empty if it has none. */
   Optional<PlacementSource> of(Asset asset) throws IOException {
-    if (asset.getType() != AssetType.ASSET_TYPE_ROOTFS
-        || asset.getBackend() != backend
-        || Sha256.isLocationOfAny(asset.getLocation())) {
+    if (!mayHaveOne(asset)) {
       return Optional.empty();
     }
     boolean far = backend != StorageBackend.STORAGE_BACKEND_LOCAL;

@@ -42,6 +42,8 @@ public enum FailPoint {
   BUILD_BEFORE_COMPLETE("build.before-complete"),
   /** The result is recorded; the waiting callers do not know it yet. */
   BUILD_AFTER_COMPLETE("build.after-complete"),
+  /** The assets to prepare are read, but not leased; no file is in place. */
+  PREPARE_AFTER_READ("prepare.after-read"),
   /** The assets to prepare are leased; no file is in place. */
   PREPARE_AFTER_LEASES("prepare.after-leases"),
   /** The files are in place; the client does not know it. */

@@ -34,6 +34,7 @@ import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
 import dev.assetmanagerd.prepare.CopiesAhead;
 import dev.assetmanagerd.prepare.Preparation;
 import dev.assetmanagerd.prepare.PrepareCounters;
+import dev.assetmanagerd.prepare.RegistryAssets;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.raft.LeadershipListener;
 import dev.assetmanagerd.raft.ReplicatedRegistry;
@@ -144,9 +145,12 @@ public final class AssetModule implements AutoCloseable {
     this.ahead = new CopiesAhead(placement.copies(), files, calls, config.prepare());
     this.preparation =
         new Preparation(
-            calls,
-            new WorkingLeases(calls, timer, "prepare:" + nodeId + ":", WorkingLeases.TTL),
-            config.leases(),
+            new RegistryAssets(
+                calls,
+                new WorkingLeases(calls, timer, "prepare:" + nodeId + ":", WorkingLeases.TTL),
+                config.leases(),
+                config.garbage().maxAge(),
+                clock),
             assets.backend(),
             blobs,
             files,

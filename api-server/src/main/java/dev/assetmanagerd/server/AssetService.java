@@ -92,7 +92,7 @@ final class AssetService
   public void registerAsset(
       RegisterAssetRequest request, StreamObserver<RegisterAssetResponse> response) {
     Answers.answerInTime(
-        Runnable::run, timer, "location", response, () -> registration.register(request));
+        Runnable::run, timer, "location", false, response, () -> registration.register(request));
   }
 
   @Override
@@ -139,8 +139,14 @@ final class AssetService
   public void prepareAssets(
       PrepareAssetsRequest request, StreamObserver<PrepareAssetsResponse> response) {
     CallScope scope = CallScope.current();
+    boolean earlyHeaders = !scope.wantsLeases(); // their ids are in a header
     Answers.answerInTime(
-        preparing, timer, "asset_ids", response, () -> preparation.prepare(scope, request));
+        preparing,
+        timer,
+        "asset_ids",
+        earlyHeaders,
+        response,
+        () -> preparation.prepare(scope, request));
   }
 
   @Override

@@ -131,6 +131,7 @@ final class NodeApi {
         .addServices(services)
         // Unknown fields in commands of a newer node must be refused here, not dropped.
         .keepUnknownFields(NodeServiceGrpc.SERVICE_NAME)
+        .earlyHeaders("PrepareAssets")
         .maxMessageBytes(MAX_MESSAGE_BYTES)
         .maxStreamedMessageBytes(MAX_UPLOAD_MESSAGE_BYTES)
         .corsOrigins(base.config().security().access().corsOrigins())

@@ -4,12 +4,17 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.common.collect.ObjectArrays;
 import com.google.common.io.Closer;
+import com.google.common.io.MoreFiles;
 import com.google.protobuf.Message;
 import com.google.protobuf.util.JsonFormat;
 import dev.assetmanagerd.api.v1.AcquireAssetRequest;
 import dev.assetmanagerd.api.v1.AcquireAssetResponse;
+import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.api.v1.BuildOptions;
 import dev.assetmanagerd.api.v1.GetAssetRequest;
 import dev.assetmanagerd.api.v1.GetAssetResponse;
+import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
+import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
 import dev.assetmanagerd.api.v1.QueryAssetsRequest;
 import dev.assetmanagerd.api.v1.QueryAssetsResponse;
 import dev.assetmanagerd.api.v1.ReleaseAssetRequest;
@@ -18,6 +23,7 @@ import dev.assetmanagerd.config.ConfigText;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.process.Logging;
+import dev.assetmanagerd.storage.place.ReadyCopies;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;
@@ -29,6 +35,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -45,6 +52,7 @@ import java.util.stream.IntStream;
  */
 public final class NodeRehearsal {
   private static final int NODES = 3;
+  private static final int LARGE_ROUNDS = 6;
   private static final Duration PATIENCE = Duration.ofMinutes(2);
   private static final String SERVICE = "/deploy.assetmanagerd.v1.AssetManagerService/";
 
@@ -76,16 +84,71 @@ public final class NodeRehearsal {
       node.get().firstReady().get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
     }
     Path image = Files.writeString(directory.resolve("image"), "an image");
-    command(ports, "asset", "upload", image.toString(), "--id=a", "--type=rootfs", "--label=a=b");
+    Path large = Files.write(directory.resolve("large"), largeImage());
+    command(ports, "asset", "upload", image.toString(), "--id=k", "--type=kernel");
+    command(ports, "asset", "upload", large.toString(), "--id=large", "--type=rootfs");
+    command(
+        ports,
+        "asset",
+        "upload",
+        image.toString(),
+        "--id=a",
+        "--type=rootfs",
+        "--label=docker_image=a");
     command(ports, "asset", "prepare", "a", "--target=" + directory.resolve("jails0/vm"));
     command(ports, "cluster", "status");
     command(ports, "gc", "--dry-run");
     for (int round = 0; round < rounds; round++) {
-      frequentCalls(ports.get(round % NODES), round % 4 == 0);
+      int node = round % NODES; // two of them are followers
+      boolean json = round % 4 == 0;
+      startPath(
+          ports.get(node),
+          json,
+          round < LARGE_ROUNDS ? "large" : "a",
+          directory.resolve("jails" + node + "/firecracker/vm" + round));
+      frequentCalls(ports.get(node), json);
     }
     for (String page : List.of("/readyz", "/metrics")) {
       read(open(ports.get(2 * NODES), page));
     }
+  }
+
+  /** Returns an image that is large enough for ready copies. */
+  private static byte[] largeImage() {
+    byte[] bytes = new byte[(int) ReadyCopies.LARGE_BYTES];
+    Arrays.fill(bytes, (byte) 1);
+    return bytes;
+  }
+
+  /** Makes the calls that a VM waits for, as metald does. */
+  private static void startPath(int port, boolean json, String image, Path jail)
+      throws IOException {
+    BuildOptions.Builder build =
+        BuildOptions.newBuilder().setEnableAutoBuild(true).setWaitForCompletion(true);
+    for (QueryAssetsRequest.Builder query :
+        List.of(
+            QueryAssetsRequest.newBuilder().setType(AssetType.ASSET_TYPE_KERNEL),
+            QueryAssetsRequest.newBuilder()
+                .setType(AssetType.ASSET_TYPE_ROOTFS)
+                .putLabelSelector("docker_image", "a"))) {
+      call(
+          port,
+          json,
+          "QueryAssets",
+          query.setBuildOptions(build),
+          QueryAssetsResponse.newBuilder());
+    }
+    call(
+        port,
+        json,
+        "PrepareAssets",
+        PrepareAssetsRequest.newBuilder()
+            .addAssetIds("k")
+            .addAssetIds(image)
+            .setTargetPath(Files.createDirectories(jail.resolve("root")).toString())
+            .setPreparedFor("vm"),
+        PrepareAssetsResponse.newBuilder());
+    MoreFiles.deleteRecursively(jail);
   }
 
   private static void frequentCalls(int port, boolean json) throws IOException {
@@ -108,12 +171,6 @@ public final class NodeRehearsal {
         "GetAsset",
         GetAssetRequest.newBuilder().setId("a"),
         GetAssetResponse.newBuilder());
-    call(
-        port,
-        json,
-        "QueryAssets",
-        QueryAssetsRequest.newBuilder().putLabelSelector("a", "b"),
-        QueryAssetsResponse.newBuilder());
   }
 
   private static void call(

@@ -261,9 +261,12 @@ class PreparingTest {
     AssetFiles files =
         new AssetFiles(StorageBackend.STORAGE_BACKEND_LOCAL, service.blobs, LocalCopies.none());
     return new Preparation(
-        registry,
-        new WorkingLeases(registry, timer, "prepare:test:", Duration.ofSeconds(60)),
-        config.leases(),
+        new RegistryAssets(
+            registry,
+            new WorkingLeases(registry, timer, "prepare:test:", Duration.ofSeconds(60)),
+            config.leases(),
+            config.garbage().maxAge(),
+            Clock.systemUTC()),
         StorageBackend.STORAGE_BACKEND_LOCAL,
         service.blobs,
         files,

@@ -12,6 +12,7 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import dev.assetmanagerd.api.v1.DeleteAssetRequest;
 import dev.assetmanagerd.api.v1.DeleteAssetResponse;
 import dev.assetmanagerd.api.v1.GarbageCollectRequest;
+import dev.assetmanagerd.api.v1.GarbageCollectResponse;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
 import dev.assetmanagerd.api.v1.StorageBackend;
@@ -30,7 +31,11 @@ import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.server.ServiceFixture;
+import dev.assetmanagerd.storage.place.FileAccess;
 import dev.assetmanagerd.storage.place.Placement;
+import dev.assetmanagerd.storage.place.PlacementItem;
+import dev.assetmanagerd.storage.place.PlacementMode;
+import dev.assetmanagerd.storage.place.PlacementSource;
 import io.grpc.Context;
 import io.grpc.Metadata;
 import io.grpc.Status;
@@ -40,12 +45,14 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Clock;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
@@ -56,10 +63,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class PreparingWithLeasesTest {
   @TempDir Path directory;
   private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
+  private final ExecutorService callers = Executors.newCachedThreadPool();
   private ServiceFixture service;
   private Path target;
 
@@ -78,24 +87,124 @@ class PreparingWithLeasesTest {
   void stop() {
     service.close();
     timer.shutdownNow();
+    callers.shutdownNow();
   }
 
   @Test
-  void assetsAreLeasedOnlyWhileTheyArePlaced() throws Exception {
-    List<Lease> during = new ArrayList<>();
-    FailPoints look =
-        point -> {
-          if (point == FailPoint.PREPARE_AFTER_PLACE) {
-            during.addAll(leases());
-          }
-        };
+  void hundredPreparesOfLocalBytesWriteOneCommandAtMost() {
+    service.registry.pass(Duration.ofMinutes(1));
+    long before = service.registry.index();
+
+    for (int i = 0; i < 100; i++) {
+      target = service.vmRoot.resolve("vm-" + i);
+      assertThat(answer(new Metadata()).leases()).isEmpty();
+    }
+
+    assertThat(service.registry.index() - before).isLessThanOrEqualTo(1);
+    assertThat(target.resolve("rootfs.ext4")).hasBinaryContent(bytes(7000, 2));
+  }
+
+  @Test
+  void answerNamesTheLogIndexThatItRead() throws Exception {
     CallScope scope = scope(new Metadata());
 
-    var unused = preparation(look, Duration.ofSeconds(60)).prepare(scope, request());
-    assertThat(during).extracting(Lease::getAssetId).containsExactly("k", "r");
-    assertThat(during).allMatch(lease -> lease.getAcquiredBy().equals("prepare:test:vm-1"));
+    var unused = preparation(FailPoints.off(), Duration.ofMinutes(1)).prepare(scope, request());
+
+    assertThat(scope.writeIndex()).hasValue(service.registry.index());
+  }
+
+  @Test
+  void assetsThatWereGarbageAreNotCollectedOnceTheyAreRead() throws Exception {
+    service.registry.pass(Duration.ofDays(8));
+    GarbageCollectRequest collect =
+        GarbageCollectRequest.newBuilder().setDeleteUnreferenced(true).build();
+    assertThat(
+            service
+                .stub()
+                .garbageCollect(collect.toBuilder().setDryRun(true).build())
+                .getDeletedAssetsList())
+        .hasSize(2);
+
+    GarbageCollectResponse collected =
+        prepareWhile(
+            FailPoint.PREPARE_AFTER_READ,
+            new Metadata(),
+            () -> service.stub().garbageCollect(collect));
+
+    assertThat(collected.getDeletedAssetsList()).isEmpty();
+  }
+
+  @Test
+  void deletionDuringAPrepareCountsAsLater() throws Exception {
+    service.close();
+    service = ServiceFixture.with(directory, Map.of("UNDELETE_WINDOW", "1h"), store -> store);
+    service.upload(kernel("k").setId("k"), bytes(5000, 1));
+    service.upload(rootfs("r").setId("r"), bytes(7000, 2));
+
+    assertThat(
+            prepareWhile(FailPoint.PREPARE_AFTER_READ, new Metadata(), () -> delete("r", false))
+                .getDeleted())
+        .isTrue();
+
+    assertThat(target.resolve("rootfs.ext4")).hasBinaryContent(bytes(7000, 2));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"k", "r"})
+  void bytesThatGoWithTheirAssetDuringAPrepareAreNoDataLoss(String id) {
+    assertThatThrownBy(
+            () -> prepareWhile(FailPoint.PREPARE_AFTER_READ, new Metadata(), () -> purge(id)))
+        .hasMessageStartingWith("NOT_FOUND");
+
+    assertThat(target).doesNotExist();
     assertThat(leases()).isEmpty();
-    assertThat(answer(new Metadata()).leases()).isEmpty();
+  }
+
+  @Test
+  void idThatGetsOtherBytesDuringAPrepareIsPreparedWithThose() throws Exception {
+    var unused =
+        prepareWhile(
+            FailPoint.PREPARE_AFTER_READ,
+            new Metadata(),
+            () -> {
+              var gone = purge("r");
+              service.upload(rootfs("r").setId("r"), bytes(7000, 3));
+              return gone;
+            });
+
+    assertThat(target.resolve("rootfs.ext4")).hasBinaryContent(bytes(7000, 3));
+    assertThat(leases()).isEmpty();
+  }
+
+  @Test
+  void callThatWaitsLongForItsDirectoryHoldsLeasesMeanwhile() throws Exception {
+    Placement placement = new Placement(List.of(service.vmRoot), Clock.systemUTC());
+    Files.writeString(Files.createDirectories(target).resolve("busy"), "old");
+    CompletableFuture<Boolean> busy = new CompletableFuture<>();
+    CompletableFuture<Boolean> goOn = new CompletableFuture<>();
+    PlacementItem replacement =
+        new PlacementItem(
+            new PlacementSource.OfBytes("new", new byte[1]), "busy", PlacementMode.COPY);
+    Future<?> earlier =
+        callers.submit(
+            () ->
+                placement.place(
+                    target,
+                    List.of(replacement),
+                    FileAccess.DEFAULT,
+                    () -> busy.complete(true) && goOn.join()));
+    busy.join();
+    Preparation preparation = preparation(FailPoints.off(), Duration.ofMinutes(1), placement);
+
+    Future<?> waiting = callers.submit(() -> preparation.prepare(scope(new Metadata()), request()));
+
+    Awaitility.await().until(() -> leases().size() == 2);
+    assertThat(leases()).allMatch(lease -> lease.getAcquiredBy().equals("prepare:test:vm-1"));
+    goOn.complete(true);
+    earlier.get();
+    waiting.get();
+    assertThat(target.resolve("vmlinux")).hasBinaryContent(bytes(5000, 1));
+    assertThat(leases()).isEmpty();
   }
 
   @Test
@@ -247,62 +356,75 @@ class PreparingWithLeasesTest {
           }
         };
 
-    var unused = preparation(slow, Duration.ofSeconds(1)).prepare(scope(new Metadata()), request());
+    var unused =
+        preparation(slow, Duration.ofSeconds(1))
+            .prepare(scope(header("assetmanager-lease-ttl", "1h")), request());
+
     assertThat(target.resolve("vmlinux")).exists();
-    assertThat(leases()).isEmpty();
+    assertThat(leases()).extracting(Lease::getAcquiredBy).containsExactly("vm-1", "vm-1");
   }
 
   @Test
-  void onlyForcedDeletionInterruptsAPreparation() throws Exception {
-    assertThat(prepareWhile(() -> delete("k", false)).getDeleted()).isFalse();
+  void onlyForcedDeletionInterruptsAPreparationUnderLeases() throws Exception {
+    Metadata keeping = header("assetmanager-lease-ttl", "1h");
+    assertThat(
+            prepareWhile(FailPoint.PREPARE_AFTER_LEASES, keeping, () -> delete("k", false))
+                .getDeleted())
+        .isFalse();
     assertThat(Files.readAllBytes(target.resolve("vmlinux"))).isEqualTo(bytes(5000, 1));
-    Path second = service.vmRoot.resolve("vm-2");
-    target = second;
-    StatusRuntimeException failure =
-        catchThrowableOfType(
-            StatusRuntimeException.class,
-            () ->
-                prepareWhile(
-                    () -> {
-                      DeleteAssetResponse deleted = delete("k", true);
-                      Awaitility.await().until(() -> service.registry.everything().size() == 1);
-                      return deleted;
-                    }));
+    target = service.vmRoot.resolve("vm-2");
 
-    assertThat(failure.getStatus().getCode()).as("%s", failure).isEqualTo(Status.Code.NOT_FOUND);
-    assertThat(failure).hasMessageContaining("\"k\" was deleted by force");
-    assertThat(second).doesNotExist();
-    assertThat(leases()).isEmpty();
+    assertThatThrownBy(
+            () -> prepareWhile(FailPoint.PREPARE_AFTER_LEASES, keeping, () -> purge("k")))
+        .hasMessageStartingWith("NOT_FOUND")
+        .hasMessageContaining("\"k\" was deleted by force");
+
+    assertThat(target).doesNotExist();
+    assertThat(leases()).extracting(Lease::getAssetId).containsExactly("r");
   }
 
-  private <T> T prepareWhile(Supplier<T> other) throws Exception {
+  /** Deletes one of the two assets, and waits until its blob is gone. */
+  private DeleteAssetResponse purge(String id) {
+    DeleteAssetResponse deleted = delete(id, true);
+    Awaitility.await().until(() -> service.registry.everything().size() == 1);
+    return deleted;
+  }
+
+  private <T> T prepareWhile(FailPoint when, Metadata headers, Supplier<T> other) throws Exception {
     AtomicReference<T> result = new AtomicReference<>();
     FailPoints meanwhile =
         point -> {
-          if (point == FailPoint.PREPARE_AFTER_LEASES) {
+          if (point == when) {
             result.set(other.get());
           }
         };
-    var unused =
-        preparation(meanwhile, Duration.ofSeconds(60)).prepare(scope(new Metadata()), request());
+    var unused = preparation(meanwhile, Duration.ofSeconds(60)).prepare(scope(headers), request());
     return Objects.requireNonNull(result.get());
   }
 
   private Preparation preparation(FailPoints failPoints, Duration workingTtl) {
+    return preparation(
+        failPoints, workingTtl, new Placement(List.of(service.vmRoot), Clock.systemUTC()));
+  }
+
+  private Preparation preparation(FailPoints failPoints, Duration workingTtl, Placement placement) {
     RegistryAccess registry =
         new RegistryAccess(service.registry, Duration.ofSeconds(5), Runnable::run);
     NodeConfig config = ServiceFixture.config(Map.of("PREPARE_REMOTE_CALLERS", "true"));
     AssetFiles files =
         new AssetFiles(StorageBackend.STORAGE_BACKEND_LOCAL, service.blobs, LocalCopies.none());
     return new Preparation(
-        registry,
-        new WorkingLeases(registry, timer, "prepare:test:", workingTtl),
-        config.leases(),
+        new RegistryAssets(
+            registry,
+            new WorkingLeases(registry, timer, "prepare:test:", workingTtl),
+            config.leases(),
+            config.garbage().maxAge(),
+            Clock.systemUTC()),
         StorageBackend.STORAGE_BACKEND_LOCAL,
         service.blobs,
         files,
         Runnable::run,
-        new Placement(List.of(service.vmRoot), Clock.systemUTC()),
+        placement,
         new CopiesAhead(Optional.empty(), files, registry, config.prepare()),
         SignatureCheck.none(),
         config.prepare(),

@@ -5,7 +5,6 @@ import static org.awaitility.Awaitility.await;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
-import dev.assetmanagerd.api.v1.ReleaseAssetRequest;
 import dev.assetmanagerd.clustertests.client.AssetClient;
 import dev.assetmanagerd.clustertests.client.CallFailedException;
 import dev.assetmanagerd.clustertests.client.RandomContent;
@@ -108,7 +107,7 @@ final class UploadCrashTest {
   }
 
   @Test
-  void leasesOfInterruptedPreparingLastAMinuteAtMost() throws Exception {
+  void interruptedPreparingLeavesNoLeaseAndCanBeRepeated() throws Exception {
     Asset asset = scene.upload(CrashScene.newContent());
     Path jail = cluster.jailerDirectory().resolve("vm-" + asset.getId());
     PrepareAssetsRequest request =
@@ -121,16 +120,8 @@ final class UploadCrashTest {
     scene.haltLeaderAt(
         FailPoint.PREPARE_AFTER_PLACE, client -> client.call(stub -> stub.prepareAssets(request)));
 
-    List<Lease> left = leases(asset);
-    assertThat(left)
-        .isNotEmpty()
-        .allSatisfy(lease -> assertThat(lease.getExpiresInMillis()).isBetween(1L, 60_000L));
+    assertThat(leases(asset)).isEmpty();
     prepare(request, asset);
-    for (Lease lease : left) {
-      ReleaseAssetRequest release =
-          ReleaseAssetRequest.newBuilder().setLeaseId(lease.getId()).build();
-      scene.client().call(stub -> stub.releaseAsset(release));
-    }
     scene.assertSettled();
   }
 

@@ -213,8 +213,7 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     Optional<Flight> fetch = flights.of(digest);
     return fetch.isEmpty()
         ? OptionalLong.empty()
-        : OptionalLong.of(
-            fetch.map(flight -> flight.partial).map(PartialBlob::position).orElse(0L));
+        : OptionalLong.of(fetch.map(flight -> flight.partial).map(PartialBlob::arrived).orElse(0L));
   }
 
   @Override

@@ -14,6 +14,7 @@ final class PartialBlob {
   private final long sizeBytes;
   private final Hashing.Digester digester = Hashing.newDigester();
   private volatile long position;
+  private volatile long arrived;
 
   /**
    * @param path of the file, which already has its final size
@@ -35,6 +36,15 @@ final class PartialBlob {
   /** Returns how many bytes are in the file and digested. */
   long position() {
     return position;
+  }
+
+  /** Returns how many bytes are in the file, also in ranges that are not digested yet. */
+  long arrived() {
+    return arrived;
+  }
+
+  void arrived(long bytes) {
+    arrived = bytes;
   }
 
   /** Adds the next bytes of the file to the digest. */

@@ -43,6 +43,7 @@ final class RangedTransfer {
   private final BlobSource source;
   private final PartialBlob partial;
   private final long sizeBytes;
+  private final long startBytes;
   private final FileChannel file;
   private final ExecutorService threads;
   private final BlobCacheOptions options;
@@ -73,6 +74,7 @@ final class RangedTransfer {
     this.source = source;
     this.partial = partial;
     this.sizeBytes = partial.sizeBytes();
+    this.startBytes = partial.position();
     this.file = file;
     this.threads = threads;
     this.options = options;
@@ -246,6 +248,7 @@ final class RangedTransfer {
         throw new IOException("abandoned");
       }
       received.add(n);
+      partial.arrived(startBytes + received.sum());
       answered.complete(true);
       counters.received(source.name()).add(n);
       write(buffer.flip(), at);

@@ -8,8 +8,18 @@ import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.FileTime;
+import java.time.Clock;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.DoubleConsumer;
 
 /**
@@ -18,12 +28,26 @@ import java.util.function.DoubleConsumer;
  */
 public final class SparseFiles {
   private static final int BLOCK_BYTES = 4096;
-  private static final int COPY_BYTES = 1 << 20;
+  private static final int COPY_BYTES = 256 << 10;
   private static final ByteBuffer ZEROS = ByteBuffer.allocate(BLOCK_BYTES).asReadOnlyBuffer();
 
   private static final int SEEK_DATA = 3;
   private static final int SEEK_HOLE = 4;
   private static final int ENXIO = 6;
+
+  /**
+   * Buffers that no copy uses now. A new one must be cleared, and is freed only by a collection.
+   */
+  private static final BlockingQueue<ByteBuffer> BUFFERS = new ArrayBlockingQueue<>(8);
+
+  /** The data of files by their version. Finding it takes two system calls for each part. */
+  private static final Map<Object, List<Data>> KNOWN_DATA = new ConcurrentHashMap<>();
+
+  private static final int MAX_KNOWN_FILES = 100;
+  private static final int MAX_KNOWN_PARTS = 10_000;
+
+  /** A file that changed more recently could change again without getting another time. */
+  private static final Duration SETTLED = Duration.ofSeconds(2);
 
   private SparseFiles() {}
 
@@ -103,18 +127,27 @@ public final class SparseFiles {
         FileChannel out =
             FileChannel.open(target, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE);
         EarlyFlush flush = new EarlyFlush(target)) {
-      return copy(source, in, out, flush, progress);
+      ByteBuffer buffer =
+          Objects.requireNonNullElseGet(
+              BUFFERS.poll(), () -> ByteBuffer.allocateDirect(COPY_BYTES));
+      long size = copy(source, in, out, buffer, flush, progress);
+      var unused = BUFFERS.offer(buffer);
+      return size;
     }
   }
 
   private static long copy(
-      Path source, FileChannel in, FileChannel target, EarlyFlush flush, DoubleConsumer progress)
+      Path source,
+      FileChannel in,
+      FileChannel target,
+      ByteBuffer buffer,
+      EarlyFlush flush,
+      DoubleConsumer progress)
       throws IOException {
     long size = in.size();
     if (size > 0) {
       writeAll(target, ByteBuffer.allocate(1), size - 1);
     }
-    ByteBuffer buffer = ByteBuffer.allocateDirect((int) Math.min(COPY_BYTES, size));
     List<Data> parts = dataOf(source);
     double all = (double) parts.stream().mapToLong(Data::bytes).sum();
     long done = 0;
@@ -136,6 +169,43 @@ public final class SparseFiles {
     return size;
   }
 
+  /** Compares two files, but not where both have holes. */
+  public static boolean haveSameBytes(Path first, Path second) throws IOException {
+    try (FileChannel one = FileChannel.open(first);
+        FileChannel other = FileChannel.open(second)) {
+      if (one.size() != other.size()) {
+        return false;
+      }
+      List<Data> parts = new ArrayList<>(findData(first));
+      parts.addAll(findData(second));
+      parts.sort(Comparator.comparingLong(Data::start));
+      ByteBuffer ofOne = ByteBuffer.allocate(COPY_BYTES);
+      ByteBuffer ofOther = ByteBuffer.allocate(COPY_BYTES);
+      long at = 0;
+      for (Data part : parts) {
+        for (at = Math.max(at, part.start()); at < part.end(); at += ofOne.limit()) {
+          int length = (int) Math.min(COPY_BYTES, part.end() - at);
+          if (!fill(one, ofOne.clear().limit(length), at)
+              || !fill(other, ofOther.clear().limit(length), at)
+              || !ofOne.flip().equals(ofOther.flip())) {
+            return false;
+          }
+        }
+      }
+      return true;
+    }
+  }
+
+  /** Returns false if the file ends first. */
+  private static boolean fill(FileChannel file, ByteBuffer buffer, long origin) throws IOException {
+    while (buffer.hasRemaining()) {
+      if (file.read(buffer, origin + buffer.position()) < 0) {
+        return false;
+      }
+    }
+    return true;
+  }
+
   /**
    * Returns how many bytes of a file are not in holes, which is about what it takes on the disk.
    */
@@ -144,8 +214,27 @@ public final class SparseFiles {
     return Math.min(data, Files.size(file)); // the extents of a directory mean nothing
   }
 
-  /** Returns the whole file if the file system does not know its holes. */
   private static List<Data> dataOf(Path file) throws IOException {
+    Map<String, Object> version = Files.readAttributes(file, "unix:dev,ino,size,ctime");
+    List<Data> data = KNOWN_DATA.get(version);
+    if (data != null) {
+      return data;
+    }
+    Instant settled = Clock.systemUTC().instant().minus(SETTLED);
+    data = findData(file);
+    if (data.size() <= MAX_KNOWN_PARTS
+        && version.get("ctime") instanceof FileTime changed
+        && changed.toInstant().isBefore(settled)) {
+      if (KNOWN_DATA.size() >= MAX_KNOWN_FILES) {
+        KNOWN_DATA.clear();
+      }
+      KNOWN_DATA.put(version, data);
+    }
+    return data;
+  }
+
+  /** Returns the whole file if the file system does not know its holes. */
+  private static List<Data> findData(Path file) throws IOException {
     List<Data> whole = List.of(new Data(0, Files.size(file)));
     LibC libC = LibC.INSTANCE;
     if (libC == null) {

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.storage.place;
 
-import dev.assetmanagerd.storage.file.DurableFiles;
 import dev.assetmanagerd.storage.place.PlacementException.Reason;
 import dev.assetmanagerd.storage.place.PlacementRequest.Created;
 import java.io.IOException;
@@ -62,7 +61,9 @@ final class AllowedRoots {
    */
   HeldPath enter(Path directory, HeldPaths held, List<Created> created) throws IOException {
     Path root = rootOf(directory);
-    Files.createDirectories(root);
+    if (!Files.isDirectory(root)) {
+      Files.createDirectories(root); // slow if it exists, because it throws and catches
+    }
     Path real = root.toRealPath();
     HeldPath current = held.add(HeldPath.of(real, real));
     for (Path name : root.relativize(directory)) {
@@ -88,7 +89,6 @@ final class AllowedRoots {
     requireDirectory(next);
     if (made) {
       Files.setPosixFilePermissions(next.path(), PERMISSIONS); // regardless of the umask
-      DurableFiles.syncDirectory(parent.path());
     }
     return next;
   }

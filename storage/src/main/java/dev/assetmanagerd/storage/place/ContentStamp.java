@@ -2,6 +2,7 @@ package dev.assetmanagerd.storage.place;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.assetmanagerd.storage.file.SparseFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -40,7 +41,7 @@ final class ContentStamp {
     if (isOn(file, stamp) || COMPARED.contains(version)) {
       return true;
     }
-    boolean same = Files.mismatch(source.path(), file) < 0;
+    boolean same = SparseFiles.haveSameBytes(source.path(), file);
     if (same && !stamp.isEmpty() && Files.size(file) >= REMEMBERED_BYTES) {
       if (COMPARED.size() >= MAX_COMPARED) {
         COMPARED.clear();

@@ -215,11 +215,11 @@ final class CopyDirectory implements AutoCloseable {
       throws IOException {
     String stamp = source.stamp();
     SparseFiles.copy(source.path(), part, progress);
+    DurableFiles.syncFile(part); // first, or a power cut could leave a stamp without the bytes
     ContentStamp.put(part, stamp);
     if (!ContentStamp.isOn(part, stamp)) {
       throw new IOException("the file system does not keep extended attributes");
     }
-    DurableFiles.syncFile(part); // it may lie here when the power fails
   }
 
   int count(String content) throws IOException {

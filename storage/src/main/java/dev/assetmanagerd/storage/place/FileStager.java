@@ -8,7 +8,6 @@ import dev.assetmanagerd.storage.place.Copier.Copy;
 import dev.assetmanagerd.storage.place.PlacementException.Reason;
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.channels.FileChannel;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
@@ -133,8 +132,25 @@ final class FileStager {
     if (file.permissions().equals(READ_ONLY)) {
       LinkedBlobs.checkCopy(copy.source(), copy.file());
     }
-    ContentStamp.put(copy.file(), copy.source().stamp());
+    stamp(copy, file.cloned());
     handOver(copy.file(), file.permissions(), file.owner());
+  }
+
+  /**
+   * After a power cut, a file may have its stamp but not its bytes. So a copy is flushed before it
+   * is stamped. A small one gets neither, because comparing its bytes costs a repeated request less
+   * than a flush costs every request. A clone is only metadata, which is written in order.
+   */
+  private static void stamp(Copy copy, boolean cloned) throws IOException {
+    if (cloned) {
+      ContentStamp.put(copy.file(), copy.source().stamp());
+    } else if (ReadyCopies.isLarge(copy.source())) {
+      String stamp = copy.source().stamp();
+      if (!ContentStamp.isOn(copy.file(), stamp)) {
+        DurableFiles.syncFile(copy.file());
+        ContentStamp.put(copy.file(), stamp);
+      }
+    }
   }
 
   private static void checkSize(Path source, long sizeBytes, Path made) throws IOException {
@@ -229,18 +245,12 @@ final class FileStager {
     }
   }
 
-  /** Sets permissions and owner, and flushes the file. */
   private static void handOver(
       Path temp, Set<PosixFilePermission> permissions, Optional<FileOwner> owner)
       throws IOException {
-    // Opened first: afterwards, this process may not be allowed to read it.
-    try (FileChannel file =
-        FileChannel.open(temp, StandardOpenOption.READ, LinkOption.NOFOLLOW_LINKS)) {
-      DurableFiles.setPermissions(temp, PosixFilePermissions.toString(permissions));
-      if (owner.isPresent()) {
-        give(temp, owner.get());
-      }
-      file.force(true);
+    DurableFiles.setPermissions(temp, PosixFilePermissions.toString(permissions));
+    if (owner.isPresent()) {
+      give(temp, owner.get());
     }
   }
 

@@ -23,9 +23,9 @@ import java.util.function.BooleanSupplier;
  * <ul>
  *   <li>The directory is under an allowed root, by its name and after following symbolic links. If
  *       it is missing, it is created with mode 0755.
- *   <li>A file is created in a private directory beside its target, flushed, and renamed over the
- *       target. Existing files are never written to, chowned or chmodded: they may be hard links to
- *       a blob that all VMs share.
+ *   <li>A file is created in a private directory beside its target, and renamed over the target.
+ *       Existing files are never written to, chowned or chmodded: they may be hard links to a blob
+ *       that all VMs share.
  *   <li>Read-only files are hard links if no guest can write to the source (mode 0444, owned by
  *       root or this process's user). Otherwise they are read-only clones or copies. Writable files
  *       get the owner that the request names.
@@ -35,6 +35,8 @@ import java.util.function.BooleanSupplier;
  *       the right content, permissions and (if given) owner. A writable file whose content has
  *       changed is replaced atomically. Processes that have the old file open keep it; others that
  *       open the path get the requested content.
+ *   <li>Files need not survive a power cut, which ends the VM, too. But a later request never takes
+ *       what is left of a file for the whole.
  * </ul>
  *
  * <p>Owners of a target directory, or of one between it and the root, are not trusted (they may be
@@ -154,22 +156,23 @@ public final class Placement {
     checkTarget(targetDirectory);
     TargetNames.check(items);
     Path directory = targetDirectory.normalize();
-    long bytes = 0;
     try (PlacementTurns.Turn turn = turns.take(directory, wanted(items, access), awaited);
         Copier copier =
             copies.isPresent()
                 ? new ReadyCopier(copies.get(), directory, turn::isAwaited)
                 : Copier.AT_ONCE) {
-      for (PlacementItem item : items) {
-        bytes += size(item.source());
-      }
 
+      for (PlacementItem item : items) {
+        if (item.source() instanceof PlacementSource.OfFile file) {
+          FileStager.source(file.path());
+        }
+      }
       return new PlacementRequest(roots, reflink, copier, access, turn::isAwaited)
           .run(directory, items, FileTime.from(clock.instant().minus(ABANDONED_AFTER)));
     } catch (PlacementException e) {
       throw e;
     } catch (IOException e) {
-      throw translate(e, directory, bytes);
+      throw translate(e, directory, items);
     }
   }
 
@@ -195,7 +198,18 @@ public final class Placement {
     return ((PlacementSource.OfBytes) source).bytes().length;
   }
 
-  private static PlacementException translate(IOException e, Path directory, long bytes) {
+  private static PlacementException translate(
+      IOException e, Path directory, List<PlacementItem> items) {
+    long bytes = 0;
+    for (PlacementItem item : items) {
+      try {
+        bytes += size(item.source());
+      } catch (PlacementException missing) {
+        return missing; // its asset may have been deleted meanwhile
+      } catch (IOException unreadable) {
+        e.addSuppressed(unreadable);
+      }
+    }
     if (e instanceof SourceChangedException) {
       return new PlacementException(Reason.SOURCE_CHANGED, String.valueOf(e.getMessage()), e);
     }

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.storage.place;
 
-import dev.assetmanagerd.storage.file.DurableFiles;
 import dev.assetmanagerd.storage.file.Reflink;
 import dev.assetmanagerd.storage.place.FileStager.Staged;
 import java.io.IOException;
@@ -90,7 +89,6 @@ final class PlacementRequest {
         publish(staged.get(i), real.path().resolve(items.get(i).fileName()));
       }
     }
-    DurableFiles.syncDirectory(real.path());
     return staged;
   }
 

@@ -8,6 +8,7 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.Arrays;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -63,6 +64,26 @@ class SparseFilesTest {
 
     assertThat(temp.resolve("copy")).isEmptyFile();
     assertThat(SparseFiles.dataBytes(source)).isZero();
+  }
+
+  @Test
+  void oneChangedByteIsNoticedInDataAndInHolesOfEitherFile() throws IOException {
+    Random random = new Random(7);
+    byte[] bytes = Arrays.copyOf(patches(random), 200 * BLOCK);
+    Path source = write(bytes, random);
+    for (int i = 0; i < 50; i++) {
+      Path copy = temp.resolve("copy" + i);
+      SparseFiles.copy(source, copy);
+      assertThat(SparseFiles.haveSameBytes(source, copy)).isTrue();
+
+      int at = random.nextInt(bytes.length);
+      try (FileChannel file = FileChannel.open(copy, StandardOpenOption.WRITE)) {
+        file.write(ByteBuffer.wrap(new byte[] {(byte) ~bytes[at]}), at);
+      }
+
+      assertThat(SparseFiles.haveSameBytes(source, copy)).isFalse();
+      assertThat(SparseFiles.haveSameBytes(copy, source)).isFalse();
+    }
   }
 
   private Path write(byte[] bytes, Random random) throws IOException {

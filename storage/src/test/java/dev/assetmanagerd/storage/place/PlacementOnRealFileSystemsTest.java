@@ -3,6 +3,7 @@ package dev.assetmanagerd.storage.place;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
+import dev.assetmanagerd.storage.file.DurableFiles;
 import dev.assetmanagerd.storage.place.PlacementException.Reason;
 import dev.assetmanagerd.storage.testing.ScratchFileSystem;
 import java.nio.file.Files;
@@ -11,9 +12,12 @@ import java.nio.file.StandardOpenOption;
 import java.time.Clock;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Random;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Uses real file systems, which only root can mount. */
 @Tag("root")
@@ -62,17 +66,28 @@ class PlacementOnRealFileSystemsTest {
     }
   }
 
-  @Test
-  void placedFilesSurvivePowerLoss() throws Exception {
-    byte[] content = PlacementTest.content(4);
+  @ParameterizedTest
+  @CsvSource({"xfs, 4", "xfs, 20", "ext4, 4", "ext4, 20"})
+  void requestAfterAPowerLossTakesNoHalfFileForAWholeOne(String type, int mebibytes)
+      throws Exception {
+    byte[] content = new byte[mebibytes << 20];
+    new Random(1).nextBytes(content);
     Path blob = Files.write(temp.resolve("blob"), content);
-    try (ScratchFileSystem disk = ScratchFileSystem.xfs(temp)) {
-      place(disk, blob, PlacementMode.COPY);
+    List<PlacementItem> items =
+        List.of(
+            new PlacementItem(
+                new PlacementSource.OfFile(blob, "digest"), "disk", PlacementMode.COPY));
+    try (ScratchFileSystem disk =
+        type.equals("xfs") ? ScratchFileSystem.xfs(temp) : ScratchFileSystem.ext4(temp)) {
+      Placement placement = new Placement(List.of(disk.directory()), Clock.systemUTC());
+      Path vm = disk.directory().resolve("vm");
+      placement.place(vm, items);
+      DurableFiles.syncDirectory(vm); // names and attributes reach the disk, the bytes need not
 
       disk.losePower();
+      placement.place(vm, items);
 
-      assertThat(Arrays.mismatch(Files.readAllBytes(disk.directory().resolve("vm/disk")), content))
-          .isEqualTo(-1);
+      assertThat(Files.mismatch(vm.resolve("disk"), blob)).isEqualTo(-1);
     }
   }
 

@@ -1,0 +1,227 @@
+package dev.assetmanagerd.prepare;
+
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.asset.AssetReads;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.lease.LeaseLimits;
+import dev.assetmanagerd.lease.WorkingLeases;
+import dev.assetmanagerd.log.v1.AcquireLeases;
+import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.TouchAssets;
+import dev.assetmanagerd.registry.ChannelRows;
+import dev.assetmanagerd.registry.Idle;
+import dev.assetmanagerd.registry.RegistryView;
+import io.grpc.Deadline;
+import java.time.Clock;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+
+/** Takes the assets to prepare from this node's registry. */
+public final class RegistryAssets implements AssetSource {
+  /** A use is not recorded if the last one is younger than this. */
+  private static final Duration RECENT = Duration.ofSeconds(30);
+
+  /** The caller waits for the record of its use if the last one is older than this. */
+  private static final Duration OLD = Duration.ofHours(1);
+
+  /** Both times are at most this part of the age at which assets become garbage. */
+  private static final int PART_OF_MAX_AGE = 4;
+
+  private final RegistryAccess registry;
+  private final WorkingLeases working;
+  private final KeptLeases kept;
+  private final long recentSeconds;
+  private final long oldSeconds;
+  private final Clock clock;
+
+  /** Uses that are on their way to the log, so that many VMs at once write one command. */
+  private final Map<List<String>, CompletableFuture<Outcome>> recording = new ConcurrentHashMap<>();
+
+  /**
+   * @param unrecorded ids of the assets whose last use is not recent
+   * @param old whether the last use of one of them is old
+   */
+  private record Resolved(List<Found> assets, List<String> unrecorded, boolean old) {}
+
+  /**
+   * @param working takes the leases that protect assets while they are fetched or copied
+   * @param limits for the leases that callers keep
+   * @param maxAge how long an asset must be unused to be garbage
+   * @param clock wall time
+   */
+  public RegistryAssets(
+      RegistryAccess registry,
+      WorkingLeases working,
+      LeaseLimits limits,
+      Duration maxAge,
+      Clock clock) {
+    this.registry = registry;
+    this.working = working;
+    this.kept = new KeptLeases(registry, limits);
+    this.recentSeconds = Math.min(RECENT.toSeconds(), maxAge.toSeconds() / PART_OF_MAX_AGE);
+    this.oldSeconds = Math.min(OLD.toSeconds(), maxAge.toSeconds() / PART_OF_MAX_AGE);
+    this.clock = clock;
+  }
+
+  @Override
+  public List<Found> resolve(CallScope scope, List<String> references) {
+    Deadline deadline = registry.deadline();
+    Resolved read = read(scope, references, deadline);
+    if (read.unrecorded().isEmpty()) {
+      return read.assets();
+    }
+    CompletableFuture<Outcome> use = recordUse(read.unrecorded(), deadline);
+    if (read.old()
+        && RegistryAccess.await(use, deadline).getAssetsTouched().getCount()
+            < read.unrecorded().size()) {
+      return read(scope, references, deadline).assets(); // a collection may have come first
+    }
+    return read.assets();
+  }
+
+  private Resolved read(CallScope scope, List<String> references, Deadline deadline) {
+    return registry.readLinearizableAndWait(
+        deadline,
+        view -> {
+          scope.wrote(view.applied().index());
+          long now = clock.instant().getEpochSecond();
+          List<Found> assets = available(view, references);
+          List<Asset> unrecorded =
+              assets.stream()
+                  .map(Found::asset)
+                  .filter(asset -> view.isIdle(asset, Idle.at(now, recentSeconds)))
+                  .toList();
+          return new Resolved(
+              assets,
+              unrecorded.stream().map(Asset::getId).toList(),
+              unrecorded.stream().anyMatch(asset -> view.isIdle(asset, Idle.at(now, oldSeconds))));
+        });
+  }
+
+  /** Refuses what a command for leases refuses, with the same errors. */
+  private static List<Found> available(RegistryView view, List<String> references) {
+    List<Found> assets = new ArrayList<>();
+    Set<String> ids = new HashSet<>();
+    for (String reference : references) {
+      String field = "asset_ids[" + assets.size() + "]";
+      String id = AssetReads.resolved(view, field, reference);
+      String quoted = '"' + id + '"';
+      Asset asset =
+          view.asset(id)
+              .orElseThrow(() -> ApiErrors.notFound(field + ": no asset has the id " + quoted));
+      if (asset.getStatus() != AssetStatus.ASSET_STATUS_AVAILABLE) {
+        throw ApiErrors.failedPrecondition(
+            field + ": the asset " + quoted + " is " + asset.getStatus() + ", not AVAILABLE");
+      }
+      if (!ids.add(id)) {
+        throw ApiErrors.invalid(
+            field, "the asset " + quoted + " is named twice, through a channel");
+      }
+      assets.add(new Found(asset, view.signatures(id)));
+    }
+    return assets;
+  }
+
+  private CompletableFuture<Outcome> recordUse(List<String> ids, Deadline deadline) {
+    CompletableFuture<Outcome> use =
+        recording.computeIfAbsent(
+            ids,
+            same ->
+                registry.proposeToAnswer(
+                    CallScope.ofThisNode(),
+                    Command.newBuilder()
+                        .setTouchAssets(TouchAssets.newBuilder().addAllAssetIds(ids)),
+                    deadline));
+    // If this fails, the next VM finds the same last use and tries again.
+    var unused = use.whenComplete((outcome, failure) -> recording.remove(ids, use));
+    return use;
+  }
+
+  @Override
+  public Leases lease(CallScope scope, List<String> references, String holder, String purpose) {
+    Deadline deadline = registry.deadline();
+    Optional<AcquireLeases> wanted = kept.wanted(scope, holder, deadline);
+    List<String> taken =
+        wanted.isPresent() && references.stream().anyMatch(ChannelRows::isName)
+            ? kept.assetsOfFirstCall(scope, deadline).orElse(references)
+            : references;
+    WorkingLeases.Held held = working.take(scope, taken, purpose, deadline);
+    try {
+      return new Taken(
+          scope,
+          held,
+          wanted.map(terms -> KeptLeases.on(terms, held.assets())),
+          RegistryAccess.await(
+              registry.readApplied(
+                  scope.writeIndex().orElseThrow(),
+                  view -> held.assets().stream().map(asset -> complete(view, asset)).toList()),
+              deadline));
+    } catch (RuntimeException e) {
+      held.close();
+      throw e;
+    }
+  }
+
+  /** A lease may be granted without the labels of its asset, which decide about signatures. */
+  private static Found complete(RegistryView view, Asset leased) {
+    Asset now = AssetReads.found(view, "asset_ids", leased.getId());
+    return new Found(
+        leased.toBuilder().putAllLabels(now.getLabelsMap()).build(),
+        view.signatures(leased.getId()));
+  }
+
+  private final class Taken implements Leases {
+    private final CallScope scope;
+    private final WorkingLeases.Held held;
+    private final Optional<AcquireLeases> toKeep;
+    private final List<Found> assets;
+
+    Taken(
+        CallScope scope,
+        WorkingLeases.Held held,
+        Optional<AcquireLeases> toKeep,
+        List<Found> assets) {
+      this.scope = scope;
+      this.held = held;
+      this.toKeep = toKeep;
+      this.assets = assets;
+    }
+
+    @Override
+    public List<Found> assets() {
+      return assets;
+    }
+
+    @Override
+    public void checkHeld() {
+      Optional<Asset> deleted = held.taken(registry.deadline());
+      if (deleted.isPresent()) {
+        throw ApiErrors.notFound(
+            "asset_ids: asset "
+                + ApiErrors.quoted(deleted.get().getId())
+                + " was deleted by force while its file was put in place");
+      }
+    }
+
+    @Override
+    public void keep() {
+      toKeep.ifPresent(command -> kept.take(scope, command, registry.deadlineAfterTransfer()));
+    }
+
+    @Override
+    public void close() {
+      held.close();
+    }
+  }
+}
