@@ -5,7 +5,7 @@
 
   <groupId>dev.assetmanagerd</groupId>
   <artifactId>assetmanagerd</artifactId>
-  <version>0.1.0-SNAPSHOT</version>
+  <version>0.2.0-SNAPSHOT</version>
   <packaging>pom</packaging>
   <name>assetmanagerd</name>
   <description>Replicated asset manager for Firecracker hosts</description>
@@ -90,6 +90,7 @@
     <maven-resources-plugin.version>3.5.0</maven-resources-plugin.version>
     <maven-site-plugin.version>3.22.0</maven-site-plugin.version>
     <maven-surefire-plugin.version>3.6.1</maven-surefire-plugin.version>
+    <properties-maven-plugin.version>1.2.1</properties-maven-plugin.version>
     <protobuf-maven-plugin.version>3.10.3</protobuf-maven-plugin.version> <!-- 4 and newer need Maven 3.9 -->
     <spotless.version>3.11.0</spotless.version>
 
@@ -413,6 +414,26 @@
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-antrun-plugin</artifactId>
           <version>${maven-antrun-plugin.version}</version>
+        </plugin>
+        <plugin>
+          <!-- Reads build.version, in the modules that have deploy/package/version write it. -->
+          <groupId>org.codehaus.mojo</groupId>
+          <artifactId>properties-maven-plugin</artifactId>
+          <version>${properties-maven-plugin.version}</version>
+          <executions>
+            <execution>
+              <id>build-version</id>
+              <phase>generate-resources</phase>
+              <goals>
+                <goal>read-project-properties</goal>
+              </goals>
+              <configuration>
+                <files>
+                  <file>${project.build.directory}/version.properties</file>
+                </files>
+              </configuration>
+            </execution>
+          </executions>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>

@@ -5,7 +5,7 @@
   <parent>
     <groupId>dev.assetmanagerd</groupId>
     <artifactId>assetmanagerd</artifactId>
-    <version>0.1.0-SNAPSHOT</version>
+    <version>0.2.0-SNAPSHOT</version>
   </parent>
 
   <artifactId>assetmanagerd-api-server</artifactId>
@@ -173,6 +173,35 @@
   <build>
     <plugins>
       <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-antrun-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>build-version</id>
+            <phase>initialize</phase>
+            <goals>
+              <goal>run</goal>
+            </goals>
+            <configuration>
+              <target>
+                <exec executable="sh" outputproperty="printed" logError="true" failonerror="true">
+                  <arg file="${project.basedir}/../deploy/package/version"/>
+                  <arg value="${project.version}"/>
+                </exec>
+                <echo file="${project.build.directory}/version.properties" message="build.version=${printed}"/>
+                <!-- The launcher would take jars of other versions, too. -->
+                <delete dir="${project.build.directory}" includes="assetmanagerd-*.jar,lib/assetmanagerd-*.jar"
+                        excludes="**/*-${project.version}.jar"/>
+              </target>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
+        <groupId>org.codehaus.mojo</groupId>
+        <artifactId>properties-maven-plugin</artifactId>
+      </plugin>
+      <plugin>
         <groupId>io.github.ascopes</groupId>
         <artifactId>protobuf-maven-plugin</artifactId>
         <executions>
@@ -187,11 +216,15 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-jar-plugin</artifactId>
         <configuration>
+          <forceCreation>true</forceCreation> <!-- a commit may change nothing but the version -->
           <archive>
             <manifest>
               <mainClass>dev.assetmanagerd.server.Main</mainClass>
               <addDefaultImplementationEntries>true</addDefaultImplementationEntries>
             </manifest>
+            <manifestEntries>
+              <Implementation-Version>${build.version}</Implementation-Version>
+            </manifestEntries>
           </archive>
         </configuration>
       </plugin>

@@ -5,7 +5,7 @@
   <parent>
     <groupId>dev.assetmanagerd</groupId>
     <artifactId>assetmanagerd</artifactId>
-    <version>0.1.0-SNAPSHOT</version>
+    <version>0.2.0-SNAPSHOT</version>
     <relativePath>../../pom.xml</relativePath>
   </parent>
 
@@ -36,6 +36,35 @@
 
   <build>
     <plugins>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-antrun-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>build-version</id>
+            <phase>initialize</phase>
+            <goals>
+              <goal>run</goal>
+            </goals>
+            <configuration>
+              <target>
+                <exec executable="sh" outputproperty="printed" logError="true" failonerror="true">
+                  <arg file="${project.basedir}/version"/>
+                  <arg value="${project.version}"/>
+                </exec>
+                <echo file="${project.build.directory}/version.properties" message="build.version=${printed}"/>
+                <!-- Files of earlier builds have other names, and would stay. -->
+                <delete dir="${root}"/>
+                <delete dir="${project.build.directory}" includes="*.deb,*.changes,*.tar.gz"/>
+              </target>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
+        <groupId>org.codehaus.mojo</groupId>
+        <artifactId>properties-maven-plugin</artifactId>
+      </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-dependency-plugin</artifactId>
@@ -126,7 +155,7 @@
               <mainClass>dev.assetmanagerd.packaging.CommandFiles</mainClass>
               <arguments>
                 <argument>${root}</argument>
-                <argument>${project.version}</argument>
+                <argument>${build.version}</argument>
               </arguments>
             </configuration>
           </execution>
@@ -146,9 +175,10 @@
               <descriptors>
                 <descriptor>src/assembly/tar.xml</descriptor>
               </descriptors>
-              <finalName>assetmanagerd-${project.version}</finalName>
+              <finalName>assetmanagerd-${build.version}</finalName>
               <appendAssemblyId>false</appendAssemblyId>
               <attach>false</attach>
+              <tarLongFileMode>gnu</tarLongFileMode>
             </configuration>
           </execution>
         </executions>
@@ -164,7 +194,7 @@
               <goal>jdeb</goal>
             </goals>
             <configuration>
-              <deb>${project.build.directory}/assetmanagerd_[[version]]_all.deb</deb>
+              <deb>${project.build.directory}/assetmanagerd_${build.version}_all.deb</deb>
               <verbose>false</verbose>
               <dataSet>
                 <data>

@@ -4,7 +4,6 @@
   <formats>
     <format>tar.gz</format>
   </formats>
-  <baseDirectory>assetmanagerd-${project.version}</baseDirectory>
   <fileSets>
     <fileSet>
       <directory>${root}/usr/lib/assetmanagerd</directory>

@@ -173,6 +173,8 @@ class UpgradeRulesTest {
     "0.1.0, 0.1.0, 0.2.0, ok, ok",
     "0.1.0, 0.1.0, 0.1.1, ok, ok",
     "0.1.0, 0.2.0-SNAPSHOT, 0.2.0, ok, ok",
+    "0.1.0-SNAPSHOT, 0.2.0~20261226011649.0+e8447b49, 0.2.0+e8447b49, ok, ok",
+    "0.1.0-SNAPSHOT, 0.1.0-SNAPSHOT, 0.2.0~0.0+unknown, ok, ok",
     "0.1.0, 0.2.0, 0.1.3, ok, ok",
     "0.2.0, 0.2.0, 0.1.0, ok, warning",
     "0.1.0, 0.1.0, 0.3.0, ok, problem",
