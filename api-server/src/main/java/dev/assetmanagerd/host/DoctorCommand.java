@@ -129,6 +129,7 @@ final class DoctorCommand implements Callable<Integer> {
                 new Check("clock", HostChecks::clock),
                 new Check("java", HostChecks::java),
                 new Check("memory", () -> HostChecks.memory(jvmArguments)),
+                new Check(DependentUnits.CHECK, DependentUnits::check),
                 new Check("blob-store", () -> StoreChecks.store(config)),
                 new Check("placement", () -> StoreChecks.placement(config)),
                 new Check("ports", nodes::ports)),
