@@ -24,6 +24,7 @@ import java.util.Optional;
  * The checked configuration of a node. Printing it shows no secrets.
  *
  * @param api where the API listens
+ * @param shutdownDelay how long the node still takes calls after it was told to stop
  * @param shutdownTimeout how long calls in flight may take to finish when the node stops
  * @param log the log
  * @param limits limits on connections, calls and writes
@@ -43,6 +44,7 @@ import java.util.Optional;
  */
 public record NodeConfig(
     HostPort api,
+    Duration shutdownDelay,
     Duration shutdownTimeout,
     Log log,
     Limits limits,
@@ -295,6 +297,7 @@ public record NodeConfig(
   public NodeConfig withCluster(Cluster other) {
     return new NodeConfig(
         api,
+        shutdownDelay,
         shutdownTimeout,
         log,
         limits,

@@ -45,6 +45,7 @@ final class NodeConfigReader {
   private NodeConfig build() {
     return new NodeConfig(
         new HostPort(values.get(Options.ADDRESS), values.get(Options.PORT)),
+        values.get(Options.SHUTDOWN_DELAY),
         values.get(Options.SHUTDOWN_TIMEOUT),
         new NodeConfig.Log(
             values.get(LogOptions.LOG_LEVEL),

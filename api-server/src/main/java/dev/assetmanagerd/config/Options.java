@@ -21,6 +21,13 @@ final class Options {
       Option.of("PORT", OptionTypes.PORT, "8083", "Port of the API.");
   static final Option<String> ADDRESS =
       Option.of("ADDRESS", HOST, "0.0.0.0", "Address that the API listens on.");
+  static final Option<Duration> SHUTDOWN_DELAY =
+      Option.of(
+          "SHUTDOWN_DELAY",
+          Durations.ZERO_OR_MORE,
+          "0s",
+          "How long a node that stops still takes calls while it is not ready, so that proxies"
+              + " move its clients. The systemd service sets 3s.");
   static final Option<Duration> SHUTDOWN_TIMEOUT =
       Option.of(
           "SHUTDOWN_TIMEOUT",
@@ -355,7 +362,7 @@ final class Options {
   /** The table, in the order of the reference page. */
   static final List<OptionGroup> GROUPS =
       List.of(
-          new OptionGroup("Server", List.of(PORT, ADDRESS, SHUTDOWN_TIMEOUT)),
+          new OptionGroup("Server", List.of(PORT, ADDRESS, SHUTDOWN_DELAY, SHUTDOWN_TIMEOUT)),
           new OptionGroup("Log", LogOptions.ALL),
           new OptionGroup("Limits", LimitOptions.ALL),
           new OptionGroup(

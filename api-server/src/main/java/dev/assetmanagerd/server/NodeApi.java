@@ -21,6 +21,7 @@ import dev.assetmanagerd.console.v1.ConsoleServiceGrpc;
 import dev.assetmanagerd.host.Closing;
 import dev.assetmanagerd.host.StartException;
 import dev.assetmanagerd.node.v1.NodeServiceGrpc;
+import dev.assetmanagerd.raft.PeerSpec;
 import dev.assetmanagerd.watch.Watches;
 import dev.assetmanagerd.watch.v1.WatchServiceGrpc;
 import io.grpc.ServerServiceDefinition;
@@ -172,11 +173,19 @@ final class NodeApi {
     }
     pages.bindTo(builder);
     builder.decorator(HttpServers.closingConnections(member.health()::isStopping));
+    builder.decorator(new DivertedClients(this::otherMembers, base.io()));
     HttpServers.start(builder.build(), config.api(), "PORT", parts);
     log.info(
         "the API listens on {}{}",
         config.api(),
         base.security().identity().isPresent() ? " with TLS" : " without encryption");
+  }
+
+  private List<PeerSpec> otherMembers() {
+    return member.raft().membership().current().all().stream()
+        .filter(other -> !other.id().equals(member.options().nodeId()))
+        .map(other -> other.peer())
+        .toList();
   }
 
   /**

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.server;
 
+import com.google.common.util.concurrent.Uninterruptibles;
 import dev.assetmanagerd.build.Builds;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.host.Closing;
@@ -32,6 +33,7 @@ final class NodeServer implements AutoCloseable {
   private final NodeMonitor monitor;
   private final Builds builds;
   private final NodeApi api;
+  private final Duration shutdownDelay;
   private final Duration shutdownTimeout;
   private final Closing parts;
 
@@ -41,14 +43,15 @@ final class NodeServer implements AutoCloseable {
       NodeMonitor monitor,
       Builds builds,
       NodeApi api,
-      Duration shutdownTimeout,
+      NodeConfig config,
       Closing parts) {
     this.raft = raft;
     this.health = health;
     this.monitor = monitor;
     this.builds = builds;
     this.api = api;
-    this.shutdownTimeout = shutdownTimeout;
+    this.shutdownDelay = config.shutdownDelay();
+    this.shutdownTimeout = config.shutdownTimeout();
     this.parts = parts;
   }
 
@@ -104,13 +107,7 @@ final class NodeServer implements AutoCloseable {
     monitor.start();
     NodeParts.clusterJoin(base, member).ifPresent(join -> parts.add(join).start());
     return new NodeServer(
-        member.raft(),
-        member.health(),
-        monitor,
-        assets.builds().builds(),
-        api,
-        config.shutdownTimeout(),
-        parts);
+        member.raft(), member.health(), monitor, assets.builds().builds(), api, config, parts);
   }
 
   /** Completes when the node is ready for the first time. */
@@ -136,15 +133,18 @@ final class NodeServer implements AutoCloseable {
 
   /**
    * Stops the node. It first reports that it is not ready, sends callers that wait for builds to
-   * other nodes, and hands over leadership. Then it refuses new calls, and waits for those in
-   * flight up to the configured time. The other parts stop last.
+   * other nodes, and hands over leadership. It serves on until proxies have noticed. Then it
+   * refuses new calls, and waits for those in flight up to the configured time. The other parts
+   * stop last.
    */
   @Override
   public void close() {
+    long refuseAt = System.nanoTime() + shutdownDelay.toNanos();
     health.stopping();
     monitor.tick();
     builds.close();
     handOverLeadership();
+    Uninterruptibles.sleepUninterruptibly(Duration.ofNanos(refuseAt - System.nanoTime()));
     awaitCalls();
     parts.close();
   }

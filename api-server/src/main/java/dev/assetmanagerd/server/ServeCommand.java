@@ -86,7 +86,7 @@ final class ServeCommand implements Callable<Integer> {
       return Main.EXIT_REFUSED;
     }
     CompletableFuture<Stop> stop = toldToStop();
-    Duration stopBound = config.shutdownTimeout().plus(STOP_GRACE);
+    Duration stopBound = config.shutdownDelay().plus(config.shutdownTimeout()).plus(STOP_GRACE);
     haltIfNotStoppedIn(stopBound, stop);
     try (ServiceReport report = report(environment, stop, stopBound);
         NodeServer node = NodeServer.start(config, failPoints, stop, report::founding)) {

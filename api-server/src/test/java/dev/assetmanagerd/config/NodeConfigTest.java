@@ -66,6 +66,7 @@ class NodeConfigTest {
     Map<String, String> all = new HashMap<>();
     all.put("PORT", "9001");
     all.put("ADDRESS", "10.0.0.1");
+    all.put("SHUTDOWN_DELAY", "6s");
     all.put("SHUTDOWN_TIMEOUT", "7s");
     all.put("LOG_LEVEL", "debug");
     all.put("LOG_FORMAT", "json");
@@ -199,6 +200,7 @@ class NodeConfigTest {
         .isEqualTo(
             new NodeConfig(
                 new HostPort("10.0.0.1", 9001),
+                Duration.ofSeconds(6),
                 Duration.ofSeconds(7),
                 new NodeConfig.Log(LogLevel.DEBUG, LogFormat.JSON, 0.5, Duration.ofSeconds(8)),
                 new NodeConfig.Limits(

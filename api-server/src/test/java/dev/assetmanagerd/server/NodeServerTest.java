@@ -11,6 +11,7 @@ import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.api.v1.UploadAssetRequest;
 import dev.assetmanagerd.api.v1.UploadAssetResponse;
+import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.host.StartException;
 import dev.assetmanagerd.registry.FormatLevels;
 import io.grpc.ManagedChannel;
@@ -29,6 +30,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Base64;
+import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -224,6 +226,28 @@ class NodeServerTest {
         server.close();
       }
     }
+  }
+
+  @Test
+  void stoppingNodeTakesCallsDuringItsDelayAndClosesTheirConnections() throws Exception {
+    Map<String, String> environment = node.environment();
+    environment.put("UNKEY_ASSETMANAGERD_SHUTDOWN_DELAY", "3s");
+    NodeServer server = NodeServer.start(NodeConfig.read(environment));
+    CompletableFuture<Void> stopped;
+    try {
+      awaitReady();
+      assertThat(node.call(ASSETS + "ListAssets", "{}").headers().allValues("connection"))
+          .doesNotContain("close");
+    } finally {
+      stopped = CompletableFuture.runAsync(server::close);
+    }
+    Awaitility.await().until(() -> node.get(node.metricsPort, "/readyz").statusCode() == 503);
+
+    HttpResponse<String> answer = node.call(ASSETS + "ListAssets", "{}");
+
+    assertThat(stopped).succeedsWithin(Duration.ofSeconds(30));
+    assertThat(answer.statusCode()).isEqualTo(200);
+    assertThat(answer.headers().allValues("connection")).contains("close");
   }
 
   @Test
