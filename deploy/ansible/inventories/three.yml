@@ -15,6 +15,7 @@ all:
     assetmanagerd_package_file: files/assetmanagerd.deb
     assetmanagerd_tls_mode: file
     assetmanagerd_tls_peer_names: ["*.nodes.example"]
+    # For callers with certificates. metald and builderd may present none: see "TLS" in docs/operations/metald.md.
     assetmanagerd_access_policy:
       - "metald.example=consumer"
       - "builderd.example=producer"

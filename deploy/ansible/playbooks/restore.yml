@@ -18,6 +18,11 @@
         name: assetmanagerd.cluster.assetmanagerd
         tasks_from: preflight
 
+    - name: See that no other unit stops with the node
+      ansible.builtin.import_role:
+        name: assetmanagerd.cluster.assetmanagerd
+        tasks_from: dependents
+
     - name: Install the package
       ansible.builtin.import_role:
         name: assetmanagerd.cluster.assetmanagerd

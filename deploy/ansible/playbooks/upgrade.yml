@@ -8,6 +8,11 @@
   gather_facts: true
   gather_subset: [min]
   tasks:
+    - name: See that no other unit stops with the node
+      ansible.builtin.import_role:
+        name: assetmanagerd.cluster.assetmanagerd
+        tasks_from: dependents
+
     - name: Put the leader last
       ansible.builtin.import_role:
         name: assetmanagerd.cluster.assetmanagerd
@@ -25,3 +30,11 @@
       ansible.builtin.import_role:
         name: assetmanagerd.cluster.assetmanagerd
         tasks_from: upgrade
+
+# Last: the proxy leaves it to the nodes to send clients back to their own host, and nodes of 0.1 do not.
+- name: Upgrade the proxy for clients
+  hosts: "{{ assetmanagerd_proxy_group | default('assetmanagerd_proxy') }}"
+  become: true
+  gather_facts: false
+  roles:
+    - role: assetmanagerd.cluster.assetmanagerd_proxy

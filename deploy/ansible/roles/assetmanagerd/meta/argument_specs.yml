@@ -41,7 +41,7 @@ argument_specs:
         type: int
         default: 9467
       assetmanagerd_package_file:
-        description: A .deb on the controller. Not set, the package comes from the hosts' package sources.
+        description: A .deb on the controller; a relative path may begin beside the inventory. Not set, the package comes from the hosts' package sources.
         type: str
         default: ""
       assetmanagerd_package_version:

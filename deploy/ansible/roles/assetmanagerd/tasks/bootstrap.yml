@@ -34,6 +34,12 @@
     - not assetmanagerd__bare
     - assetmanagerd__is_voter or assetmanagerd__cluster.rc | default(0) == 0
 
+- name: Wait for the founders, before listeners wait for them in vain
+  ansible.builtin.include_tasks: await.yml
+  when:
+    - not ansible_check_mode
+    - assetmanagerd__is_voter
+
 # Listeners found nothing: they join when there is somebody who leads.
 - name: Join the new cluster as a listener
   when:

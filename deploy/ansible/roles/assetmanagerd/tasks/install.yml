@@ -8,7 +8,7 @@
 
 - name: Leave a node that runs with its program
   ansible.builtin.debug:
-    msg: "{{ assetmanagerd_node_id }} runs another version than is wanted here; the playbook assetmanagerd.cluster.upgrade changes it"
+    msg: "{{ assetmanagerd_node_id }} runs another package than is wanted here; the playbook assetmanagerd.cluster.upgrade changes it"
   when:
     - assetmanagerd__running
-    - assetmanagerd__package is changed
+    - assetmanagerd__other_package

@@ -20,8 +20,13 @@
     mode: "0644"
 
 - name: Start the node for the first time
-  ansible.builtin.systemd:
-    name: assetmanagerd.service
-    state: started
-    enabled: true
-    daemon_reload: true
+  block:
+    - name: Start the service
+      ansible.builtin.systemd:
+        name: assetmanagerd.service
+        state: started
+        enabled: true
+        daemon_reload: true
+  rescue:
+    - name: Say why it does not start
+      ansible.builtin.include_tasks: await.yml

@@ -1,4 +1,13 @@
 ---
+# Joins the run that the package has begun. The second run is for a first one that began with the former program.
+# Without the archive, the node only starts more slowly.
+- name: Have the class archive ready
+  ansible.builtin.systemd:
+    name: assetmanagerd-classes.service
+    state: started
+  loop: [1, 2]
+  failed_when: false
+
 - name: See that the others can do without this node
   ansible.builtin.include_tasks: gate.yml
   vars:
@@ -20,20 +29,22 @@
   until: assetmanagerd__transfer.rc == 0
   when: assetmanagerd_node_id in (assetmanagerd__members.stdout | from_json).members | selectattr('leader') | map(attribute='nodeId')
 
-- name: Stop the node
+- name: Let systemd read the service again
   ansible.builtin.systemd:
     name: assetmanagerd.service
-    state: stopped
-
-- name: Install the package
-  ansible.builtin.include_tasks: unpack.yml
-
-- name: Start the node
-  ansible.builtin.systemd:
-    name: assetmanagerd.service
-    state: started
     enabled: true
     daemon_reload: true
+
+# The node drains the proxies by itself: see SHUTDOWN_DELAY.
+- name: Restart the node
+  block:
+    - name: Restart the service
+      ansible.builtin.systemd:
+        name: assetmanagerd.service
+        state: restarted
+  rescue:
+    - name: Say why it does not start
+      ansible.builtin.include_tasks: await.yml
 
 - name: Keep that the node was restarted
   ansible.builtin.set_fact:

@@ -7,3 +7,8 @@
     # The role's own file is the one that counts.
     dpkg_options: force-confold,force-confdef
   when: assetmanagerd__package is not skipped
+
+- name: Install another package of the same version
+  ansible.builtin.command: dpkg --install --force-confold --force-confdef /var/cache/assetmanagerd/assetmanagerd.deb
+  changed_when: true
+  when: assetmanagerd__contents.stdout | default('') | length > 0

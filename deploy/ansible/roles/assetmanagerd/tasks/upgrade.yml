@@ -6,6 +6,13 @@
 - name: Compare the package
   ansible.builtin.import_tasks: package.yml
 
+# The node has its jars open, and goes on with them. The new program checks the new configuration.
+- name: Install the package
+  ansible.builtin.include_tasks: unpack.yml
+  when:
+    - not ansible_check_mode
+    - assetmanagerd__other_package
+
 - name: Configure the node
   ansible.builtin.import_tasks: configure.yml
 
@@ -24,4 +31,4 @@
   ansible.builtin.include_tasks: restart.yml
   when:
     - not ansible_check_mode
-    - assetmanagerd__package is changed or assetmanagerd__newer.stdout | length > 0 or not assetmanagerd__running
+    - assetmanagerd__other_package or assetmanagerd__newer.stdout | length > 0 or not assetmanagerd__running

@@ -24,6 +24,7 @@ assetmanagerd__other_endpoints: >-
   {{ its.assetmanagerd_address | default(its.ansible_host | default(host)) }}:{{ assetmanagerd_api_port }}{{ '' if loop.last else ',' }}{%- endfor -%}
 
 assetmanagerd__package_name: "assetmanagerd{{ (assetmanagerd_package_version | length > 0) | ternary('=' ~ assetmanagerd_package_version, '') }}"
+assetmanagerd__other_package: "{{ assetmanagerd__package is changed or assetmanagerd__contents is changed }}"
 
 assetmanagerd__etc: /etc/assetmanagerd
 assetmanagerd__env_file: "{{ assetmanagerd__etc }}/assetmanagerd.env"

@@ -21,7 +21,7 @@ argument_specs:
       assetmanagerd_proxy_tls:
         description:
           - Whether nodes are asked for their health over TLS, with C(proxy.crt) and C(proxy.key). Such a certificate needs no role.
-          - Otherwise, with SPIFFE, it counts whether a node takes connections.
+          - Otherwise, with SPIFFE, it counts whether a node takes connections, and whether the node of the same host is stopping.
         type: bool
       assetmanagerd_proxy_tls_source:
         description: A directory on the controller with C(ca.crt), C(proxy.crt) and C(proxy.key).
