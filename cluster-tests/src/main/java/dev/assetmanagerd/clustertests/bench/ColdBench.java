@@ -28,7 +28,7 @@ final class ColdBench {
     this.report = report;
   }
 
-  void run() throws Exception {
+  void run(boolean onlyWrites) throws Exception {
     report.heading("Cold and warm: three nodes and three members of etcd");
     Optional<Path> binary = EtcdCluster.binary();
     if (binary.isEmpty()) {
@@ -42,8 +42,10 @@ final class ColdBench {
         EtcdCluster etcd =
             EtcdCluster.start(binary.get(), options.directory().resolve("cold-etcd"))) {
       report.line("etcd %s.", etcd.version());
-      cold(cluster, etcd);
-      warm(cluster, etcd);
+      if (!onlyWrites) {
+        cold(cluster, etcd);
+      }
+      warm(cluster, etcd, onlyWrites);
     }
   }
 
@@ -89,30 +91,46 @@ final class ColdBench {
     return (System.nanoTime() - begin) / 1e6;
   }
 
-  private void warm(TestCluster cluster, EtcdCluster etcd) {
+  private void warm(TestCluster cluster, EtcdCluster etcd, boolean onlyWrites) {
     List<String> assets = SampleAssets.create(cluster.leader(), "warm", CALLERS);
     List<List<String>> rows = new ArrayList<>();
     try (GrpcLoads leader = new GrpcLoads(List.of(cluster.leader().apiAddress()));
         GrpcLoads theirs = new GrpcLoads(List.of(etcd.leader()))) {
       compare(
           "writes",
+          cluster,
           leader.leases(assets),
           theirs.etcdPuts(CALLERS, CallBench.ETCD_VALUE_BYTES),
           rows);
     }
-    try (GrpcLoads follower = new GrpcLoads(List.of(cluster.follower().apiAddress()));
-        GrpcLoads theirs = new GrpcLoads(List.of(etcd.follower()))) {
-      compare("reads at a follower", follower.reads(assets), theirs.etcdReads(CALLERS), rows);
+    if (!onlyWrites) {
+      try (GrpcLoads follower = new GrpcLoads(List.of(cluster.follower().apiAddress()));
+          GrpcLoads theirs = new GrpcLoads(List.of(etcd.follower()))) {
+        compare(
+            "reads at a follower",
+            cluster,
+            follower.reads(assets),
+            theirs.etcdReads(CALLERS),
+            rows);
+      }
     }
     report.table(
         List.of(
-            "calls", "in flight", "calls/s", "p50, p99 ms", "etcd, calls/s", "× etcd", "failed"),
+            "calls",
+            "in flight",
+            "calls/s",
+            "p50, p99 ms",
+            "CPU of all nodes, µs a call",
+            "etcd, calls/s",
+            "× etcd",
+            "failed"),
         rows);
   }
 
-  private void compare(String name, Load load, Load etcd, List<List<String>> rows) {
+  private void compare(
+      String name, TestCluster cluster, Load load, Load etcd, List<List<String>> rows) {
     List<Integer> steps = List.of(1, 16, CALLERS);
-    Contender ours = new Contender(name, load, null);
+    Contender ours = new Contender(name, load, cluster);
     Contender theirs = new Contender(name, etcd, null);
     for (int inFlight : List.of(CALLERS, 1)) {
       var unused = ClosedLoop.run(load, inFlight, options.settle(), options.warmUp());
@@ -132,6 +150,7 @@ final class ColdBench {
               Integer.toString(inFlight),
               we.callsPerSecond().text("%.0f"),
               String.format(Locale.ROOT, "%.2f, %.2f", we.latencyMs(50), we.latencyMs(99)),
+              we.cpuMicrosPerCall().text("%.0f"),
               they.callsPerSecond().text("%.0f"),
               we.callsPerSecond().over(they.callsPerSecond()).text("%.2f"),
               Long.toString(we.failures() + they.failures())));

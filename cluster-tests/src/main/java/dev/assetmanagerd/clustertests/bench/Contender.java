@@ -2,6 +2,7 @@ package dev.assetmanagerd.clustertests.bench;
 
 import dev.assetmanagerd.clustertests.TestCluster;
 import dev.assetmanagerd.node.v1.WriteCounters;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
@@ -22,7 +23,7 @@ final class Contender {
   /**
    * Creates a contender without results.
    *
-   * @param cluster its leader's write counters are recorded; null for none
+   * @param cluster its CPU time and its leader's write counters are recorded; null for none
    */
   Contender(String name, Load load, @Nullable TestCluster cluster) {
     this.name = name;
@@ -40,9 +41,22 @@ final class Contender {
 
   void takeTurn(int inFlight, BenchOptions options) {
     WriteCounters before = counters();
+    long cpuBefore = cpuNanos();
+    long begin = System.nanoTime();
     Measurement measured = ClosedLoop.run(load, inFlight, options.settle(), options.measured());
+    double cores = (double) (cpuNanos() - cpuBefore) / (System.nanoTime() - begin);
     WriteCounters after = counters();
-    byConcurrency.computeIfAbsent(inFlight, none -> new Results()).add(measured, before, after);
+    at(inFlight).add(measured, cores, before, after);
+  }
+
+  private long cpuNanos() {
+    return cluster == null
+        ? 0
+        : cluster.running().stream()
+            .flatMap(node -> ProcessHandle.of(node.pid()).stream())
+            .flatMap(process -> process.info().totalCpuDuration().stream())
+            .mapToLong(Duration::toNanos)
+            .sum();
   }
 
   Results at(int inFlight) {
@@ -64,14 +78,17 @@ final class Contender {
   /** All results at one concurrency. */
   static final class Results {
     private final List<Double> callsPerSecond = new ArrayList<>();
+    private final List<Double> cpuMicrosPerCall = new ArrayList<>();
     private final Histogram latencies = new Histogram(3);
     private long failures;
     private long commands;
     private long entries;
     private long transactions;
 
-    private void add(Measurement measured, WriteCounters before, WriteCounters after) {
+    private void add(
+        Measurement measured, double cores, WriteCounters before, WriteCounters after) {
       callsPerSecond.add(measured.callsPerSecond());
+      cpuMicrosPerCall.add(cores * 1e6 / measured.callsPerSecond());
       latencies.add(measured.latencies());
       failures += measured.failures();
       commands += after.getCommands() - before.getCommands();
@@ -81,6 +98,10 @@ final class Contender {
 
     Spread callsPerSecond() {
       return new Spread(callsPerSecond);
+    }
+
+    Spread cpuMicrosPerCall() {
+      return new Spread(cpuMicrosPerCall);
     }
 
     double latencyMs(double percentile) {

@@ -38,8 +38,9 @@ public final class Main {
     if (names.contains("all")) {
       names = ALL;
     }
-    if (names.isEmpty() || !ALL.containsAll(names)) {
-      System.err.println("usage: bench [--quick] all | " + String.join(" | ", ALL));
+    // "writes" is a part of "cold".
+    if (names.isEmpty() || !names.stream().allMatch(n -> ALL.contains(n) || n.equals("writes"))) {
+      System.err.println("usage: bench [--quick] all | writes | " + String.join(" | ", ALL));
       System.exit(2);
     }
     Path target = Path.of(System.getProperty("bench.target", "target")).toAbsolutePath();
@@ -64,7 +65,8 @@ public final class Main {
       throws Exception {
     switch (name) {
       case "start" -> new StartBench(options, report, quick).run();
-      case "cold" -> new ColdBench(options, report).run();
+      case "cold" -> new ColdBench(options, report).run(false);
+      case "writes" -> new ColdBench(options, report).run(true);
       case "a" -> new CallBench(options, report).run();
       case "b" -> new GarbageBench(options, report).run();
       case "keepalive" -> new KeepaliveBench(options, report).run();
