@@ -19,14 +19,6 @@ import org.jspecify.annotations.Nullable;
  * and cannot spoil its neighbours in the transaction.
  */
 final class Applier {
-  /**
-   * Rows that one entry forgets of each table at most: more than the commands of an entry usually
-   * add, or the tables would grow while it is busy.
-   */
-  private static final int PRUNED_MAX = 1024;
-
-  /** The same below level 3. */
-  private static final int PRUNED_BEFORE_MAX = 256;
 
   private static final Outcome CHECKED =
       Outcome.newBuilder().setReplicasChecked(ReplicasChecked.getDefaultInstance()).build();
@@ -35,7 +27,6 @@ final class Applier {
       Outcome.newBuilder().setOperationNoted(OperationNoted.getDefaultInstance()).build();
 
   private final AssetCommands assets;
-  private final LeaseBook leaseBook;
   private final LeaseCommands leases;
   private final ReleaseCommands releases;
   private final SessionCommands sessions;
@@ -51,7 +42,6 @@ final class Applier {
   private final ImportCommands imports;
   private final BackupCommands backups;
   private final MemberNotes members;
-  private final QuotaBook quotaBook;
   private final QuotaCommands quotas;
   private final Replies replies;
   private final AuditTrail audit;
@@ -64,15 +54,15 @@ final class Applier {
     this.builds = new BuildCommands(sql, tally);
     this.buildSteps = new BuildSteps(sql, tally);
     this.blobs = new BlobCommands(sql, tally);
-    this.quotaBook = new QuotaBook(sql);
+    QuotaBook quotaBook = new QuotaBook(sql);
     this.quotas = new QuotaCommands(sql, quotaBook);
     this.uploads = new UploadCommands(sql, quotaBook);
     this.assets = new AssetCommands(sql, builds, uploads, quotaBook, tally);
-    this.leaseBook = new LeaseBook(sql, tally);
-    this.leases = new LeaseCommands(sql, leaseBook);
-    this.releases = new ReleaseCommands(sql, leaseBook);
-    this.sessions = new SessionCommands(sql, leaseBook);
     this.changes = new ChangeCapture(sql);
+    LeaseBook leaseBook = new LeaseBook(sql, tally);
+    this.leases = new LeaseCommands(sql, leaseBook, changes);
+    this.releases = new ReleaseCommands(sql, leaseBook, changes);
+    this.sessions = new SessionCommands(sql, leaseBook);
     this.undeletes = new UndeleteCommands(sql, assets, quotaBook);
     this.deletion = new DeletionCommands(sql, quotaBook, undeletes, changes, tally);
     this.channels = new ChannelCommands(sql, changes);
@@ -166,15 +156,6 @@ final class Applier {
   /** What the row of progress is to hold of the audit trail; null where it does already. */
   byte @Nullable [] unsavedAuditTail() {
     return audit.unsavedTail();
-  }
-
-  /** Forgets a little of what is kept for a time only. To be called when the clock has moved. */
-  void prune(long clockMillis) {
-    int most = formatLevel < 3 ? PRUNED_BEFORE_MAX : PRUNED_MAX;
-    replies.prune(clockMillis, most);
-    leaseBook.prune(clockMillis, most);
-    uploads.prune(clockMillis);
-    quotaBook.prune(clockMillis, formatLevel, most);
   }
 
   private Outcome apply(Command command, EntryTime time) {

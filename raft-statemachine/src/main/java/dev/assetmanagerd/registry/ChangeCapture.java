@@ -28,6 +28,9 @@ final class ChangeCapture {
 
   private static final int CACHED_BYTES_MAX = 1 << 20;
 
+  private static final String COUNTERS =
+      "SELECT lease_count, last_accessed_at FROM assets WHERE id = ?";
+
   // Each reports id, asset and details.
   private static final String ASSET = "ROW.id, ROW.id";
   private static final String LEASE = "ROW.id, ROW.asset_id, ROW.acquired_by, ROW.session_id";
@@ -56,7 +59,7 @@ final class ChangeCapture {
   /** Assets that the command has purged together with marking them. */
   private final Map<String, Asset> purged = new HashMap<>();
 
-  /** Saves two queries for each lease. */
+  /** Assets without their counters. Saves three queries for each lease. */
   private final Map<String, Asset> assets = new HashMap<>();
 
   private int cachedBytes;
@@ -180,6 +183,21 @@ final class ChangeCapture {
                   .setErrorMessage(columns.get(5)));
       default -> change;
     };
+  }
+
+  /**
+   * Returns the same as {@link AssetRows#find}, but reads only the counters if the asset is cached.
+   * Outcomes are made from it, so the cache must drop an asset when anything else of it changes.
+   */
+  Optional<Asset.Builder> currentAsset(String id) {
+    Asset cached = assets.get(id);
+    if (cached == null) {
+      return AssetRows.find(sql, id);
+    }
+    return sql.first(
+        COUNTERS,
+        row -> cached.toBuilder().setReferenceCount(row.small(1)).setLastAccessedAt(row.integer(2)),
+        id);
   }
 
   private Optional<Asset> asset(String id) {

@@ -39,9 +39,6 @@ final class LeaseBook {
           + " SET asset_id = excluded.asset_id, released_at = excluded.released_at";
   private static final String REMEMBERED =
       "SELECT asset_id FROM released_leases WHERE lease_id = ? AND released_at > ?";
-  private static final String FORGET =
-      "DELETE FROM released_leases WHERE lease_id IN (SELECT lease_id FROM released_leases"
-          + " WHERE released_at <= ? ORDER BY released_at, lease_id LIMIT ?)";
   private static final String REMEMBER_SESSION =
       "INSERT INTO released_leases (lease_id, asset_id, released_at)"
           + " SELECT id, asset_id, ? FROM leases WHERE session_id = ?"
@@ -171,14 +168,5 @@ final class LeaseBook {
     int ended = sql.update(DELETE_LEASES_OF_SESSION, sessionId);
     sql.updateOne(DELETE_SESSION, sessionId);
     return ended;
-  }
-
-  /**
-   * Deletes old records of released leases.
-   *
-   * @param limit maximum number of records
-   */
-  void prune(long clockMillis, int limit) {
-    sql.update(FORGET, clockMillis - REMEMBERED_MILLIS, limit);
   }
 }

@@ -34,10 +34,12 @@ final class LeaseCommands {
 
   private final Sql sql;
   private final LeaseBook book;
+  private final ChangeCapture changes;
 
-  LeaseCommands(Sql sql, LeaseBook book) {
+  LeaseCommands(Sql sql, LeaseBook book, ChangeCapture changes) {
     this.sql = sql;
     this.book = book;
+    this.changes = changes;
   }
 
   Outcome acquire(AcquireAsset command, EntryTime time) {
@@ -49,7 +51,7 @@ final class LeaseCommands {
       return refused;
     }
     ChannelRows channels = new ChannelRows(sql, time.formatLevel());
-    Optional<Asset.Builder> found = AssetRows.find(sql, channels.resolve(command.getAssetId()));
+    Optional<Asset.Builder> found = changes.currentAsset(channels.resolve(command.getAssetId()));
     refused =
         found.isEmpty()
             ? channels.notFound("asset_id", command.getAssetId())
@@ -84,7 +86,7 @@ final class LeaseCommands {
     for (String reference : command.getAssetIdsList()) {
       String field = "asset_ids[" + assets.size() + "]";
       String id = channels.resolve(reference);
-      Optional<Asset.Builder> found = AssetRows.find(sql, id);
+      Optional<Asset.Builder> found = changes.currentAsset(id);
       refused =
           found.isEmpty() ? channels.notFound(field, reference) : unavailable(found.get(), field);
       if (refused != null) {

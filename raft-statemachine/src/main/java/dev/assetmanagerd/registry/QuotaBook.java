@@ -36,10 +36,6 @@ final class QuotaBook {
           + " WHERE r.id = ? AND r.expires_at > ? ORDER BY r.kind, r.name, r.value";
   private static final String RESERVED_BYTES =
       "SELECT coalesce(max(bytes), 0) FROM quota_reservations WHERE id = ? AND expires_at > ?";
-  private static final String PRUNE =
-      "DELETE FROM quota_reservations WHERE (kind, name, value, id) IN ("
-          + " SELECT kind, name, value, id FROM quota_reservations WHERE expires_at <= ?"
-          + " ORDER BY expires_at, id LIMIT ?)";
 
   private final Sql sql;
   private final QuotaRows rows;
@@ -217,17 +213,6 @@ final class QuotaBook {
   void release(String id, EntryTime time) {
     if (time.formatLevel() >= QuotaSchema.LEVEL && !id.isEmpty()) {
       sql.update(RELEASE, id);
-    }
-  }
-
-  /**
-   * Deletes expired reservations.
-   *
-   * @param limit maximum number of rows
-   */
-  void prune(long clockMillis, int formatLevel, int limit) {
-    if (formatLevel >= QuotaSchema.LEVEL) {
-      sql.update(PRUNE, clockMillis, limit);
     }
   }
 

@@ -87,8 +87,6 @@ public final class RegistryWriter {
   public void begin() {
     require(State.IDLE);
     sql.update("BEGIN IMMEDIATE");
-    state = State.FAILED;
-    clock = Progress.read(sql).clock();
     state = State.OPEN;
   }
 
@@ -109,7 +107,7 @@ public final class RegistryWriter {
     clock = Applier.check(entry, clock);
     List<Outcome> outcomes = applier.apply(entry, clock.millis(), index);
     if (clock.millis() > before) {
-      applier.prune(clock.millis());
+      Pruning.prune(sql, clock.millis(), applier.formatLevel());
     }
     state = State.OPEN;
     return outcomes;
@@ -163,6 +161,7 @@ public final class RegistryWriter {
       return;
     }
     sql.rollback();
+    clock = Progress.read(sql).clock();
     applier.reload();
     applier.tally().rollback();
     state = State.IDLE;

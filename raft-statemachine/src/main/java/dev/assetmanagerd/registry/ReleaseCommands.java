@@ -32,10 +32,12 @@ final class ReleaseCommands {
 
   private final Sql sql;
   private final LeaseBook book;
+  private final ChangeCapture changes;
 
-  ReleaseCommands(Sql sql, LeaseBook book) {
+  ReleaseCommands(Sql sql, LeaseBook book, ChangeCapture changes) {
     this.sql = sql;
     this.book = book;
+    this.changes = changes;
   }
 
   /** Releasing a lease again succeeds for a while, even if its asset was deleted. */
@@ -52,7 +54,7 @@ final class ReleaseCommands {
           Rule.RULE_LEASE_NOT_FOUND, "lease_id", "no lease has the id \"" + id + "\"");
     }
     LeaseReleased.Builder released = LeaseReleased.newBuilder();
-    AssetRows.find(sql, assetId.get()).ifPresent(released::setAsset);
+    changes.currentAsset(assetId.get()).ifPresent(released::setAsset);
     return Outcome.newBuilder().setLeaseReleased(released).build();
   }
 

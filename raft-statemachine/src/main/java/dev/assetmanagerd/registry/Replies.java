@@ -23,9 +23,6 @@ final class Replies {
       "INSERT INTO replies (key, fingerprint, outcome, recorded_at) VALUES (?, ?, ?, ?)"
           + " ON CONFLICT (key) DO UPDATE SET fingerprint = excluded.fingerprint,"
           + " outcome = excluded.outcome, recorded_at = excluded.recorded_at";
-  private static final String FORGET =
-      "DELETE FROM replies WHERE rowid IN (SELECT rowid FROM replies WHERE recorded_at <= ?"
-          + " ORDER BY recorded_at, key LIMIT ?)";
 
   private final Sql sql;
 
@@ -86,15 +83,6 @@ final class Replies {
         && marked.getRefusedCount() > 0
         && marked.getRefusedList().stream()
             .allMatch(refusal -> refusal.getWhy() == DeletionMarked.Why.WHY_NOT_FOUND);
-  }
-
-  /**
-   * Deletes old outcomes.
-   *
-   * @param limit maximum number of outcomes
-   */
-  void prune(long clockMillis, int limit) {
-    sql.update(FORGET, clockMillis - KEPT_MILLIS, limit);
   }
 
   private record Reply(ByteString fingerprint, ByteString outcome) {}

@@ -38,9 +38,6 @@ final class UploadCommands {
   /** How long a completed upload is remembered. */
   static final long COMPLETED_MILLIS = 3_600_000;
 
-  /** Low, because each upload may have thousands of parts. */
-  private static final int PRUNED_MAX = 2;
-
   private static final String COUNT =
       "SELECT count(*) FROM uploads WHERE asset_id = '' AND expires_at > ?";
   private static final String EXISTS = "SELECT 1 FROM uploads WHERE id = ?";
@@ -63,9 +60,6 @@ final class UploadCommands {
   private static final String DELETE_PARTS = "DELETE FROM upload_parts WHERE upload_id = ?";
   private static final String COMPLETE =
       "UPDATE uploads SET asset_id = ?, parts = 0, expires_at = ? WHERE id = ?";
-  private static final String PRUNE =
-      "DELETE FROM uploads WHERE id IN (SELECT id FROM uploads WHERE expires_at <= ?"
-          + " ORDER BY expires_at, id LIMIT ?)";
 
   private final Sql sql;
   private final UploadRows rows;
@@ -197,11 +191,6 @@ final class UploadCommands {
   void complete(String uploadId, String assetId, EntryTime time) {
     sql.updateOne(COMPLETE, assetId, time.after(COMPLETED_MILLIS), uploadId);
     sql.update(DELETE_PARTS, uploadId);
-  }
-
-  /** Deletes a few expired uploads. */
-  void prune(long clockMillis) {
-    sql.update(PRUNE, clockMillis, PRUNED_MAX);
   }
 
   private boolean isRepeated(AppendUpload command) {

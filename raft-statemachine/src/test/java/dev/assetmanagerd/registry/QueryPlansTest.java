@@ -97,7 +97,7 @@ class QueryPlansTest {
     apply(UploadTestCommands.open("u"), UploadTestCommands.append("u", 0, 5, "p"));
     apply(UploadTestCommands.complete("u", "a", 5), UploadTestCommands.complete("u", "a", 5));
     apply(UploadTestCommands.open("v"), UploadTestCommands.close("v"));
-    applier.prune(Long.MAX_VALUE);
+    Pruning.prune(sql, Long.MAX_VALUE, applier.formatLevel());
 
     assertLookUps(sql, 25);
   }
@@ -114,7 +114,7 @@ class QueryPlansTest {
     apply(UploadTestCommands.open(UploadTestCommands.opening("u").setQuota(claim)));
     apply(UploadTestCommands.append("u", 0, 9, "p"), QuotaTestCommands.reserve("r", claim, 0));
     apply(QuotaTestCommands.register("ci/one", asset, "r"), mark("a"));
-    applier.prune(Long.MAX_VALUE);
+    Pruning.prune(sql, Long.MAX_VALUE, applier.formatLevel());
 
     assertLookUps(sql, 25);
   }
