@@ -7,10 +7,9 @@ import dev.assetmanagerd.raft.ClusterUnavailableException.Reason;
 import io.grpc.Deadline;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.IdentityHashMap;
 import java.util.List;
-import java.util.Set;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
@@ -27,10 +26,11 @@ import org.jspecify.annotations.Nullable;
  *                  └── not proposed: again after a while
  * </pre>
  *
- * <p>A command that finds fewer than {@value #IN_FLIGHT_MAX} batches in flight goes at once, alone;
- * what arrives meanwhile shares the next one. What was certainly not proposed is tried again until
- * its deadline; what may have been is never tried again here, for only the caller knows whether
- * that would be right. Every future ends by its deadline.
+ * <p>A command that finds no batch in flight goes at once, alone; what arrives meanwhile shares the
+ * next one. That one does not wait if it is full, or if the last one is slow or went to another
+ * leader. What was certainly not proposed is tried again until its deadline; what may have been is
+ * never tried again here, for only the caller knows whether that would be right. Every future ends
+ * by its deadline.
  *
  * <p>Thread-safe.
  */
@@ -43,17 +43,22 @@ final class ProposalQueue {
   static final int WAITING_COMMANDS_MAX = 8192;
   static final long WAITING_BYTES_MAX = 32L << 20;
 
+  /** Batches in flight to one leader, if they are full or slow. */
+  private static final int IN_FLIGHT_MAX = 4;
+
   /**
-   * More in flight means smaller batches; fewer leave the pipeline idle. Measured with 1, 2 and 4
-   * on three nodes: no difference up to 16 callers, 4 best with hundreds.
+   * How long a batch holds back the next one. An entry costs much more than a command, so waiting
+   * for a larger batch pays, but not behind a batch that may be lost.
    */
-  static final int IN_FLIGHT_MAX = 4;
+  private static final long SLOW_MILLIS = 50;
 
   private static final long BACKOFF_MILLIS_MIN = 5;
   private static final long BACKOFF_MILLIS_MAX = 200;
 
   /** How long a batch whose commands have all expired may still occupy its place. */
   private static final long GRACE_MILLIS = 1_000;
+
+  private record Flight(@Nullable String leader, long sentNanos) {}
 
   private final RaftView raft;
   private final LeaderLog log;
@@ -63,10 +68,11 @@ final class ProposalQueue {
   private final Shedding shedding;
 
   private final ArrayDeque<PendingCommand> waiting = new ArrayDeque<>();
-  private final Set<List<PendingCommand>> sent = Collections.newSetFromMap(new IdentityHashMap<>());
+  private final IdentityHashMap<List<PendingCommand>, Flight> sent = new IdentityHashMap<>();
   private long waitingBytes;
   private int failuresInARow;
   private boolean pumpScheduled;
+  private boolean slowCheckScheduled;
   private int holds;
   private CompletableFuture<Void> idle = new CompletableFuture<>();
   private boolean closed;
@@ -151,7 +157,7 @@ final class ProposalQueue {
   void closeInFlight() {
     List<List<PendingCommand>> left;
     synchronized (this) {
-      left = List.copyOf(sent);
+      left = List.copyOf(sent.keySet());
     }
     var failure =
         new ClusterUnavailableException(
@@ -161,7 +167,7 @@ final class ProposalQueue {
 
   /** Commands that wait to be sent, or were and have no outcome yet. */
   synchronized int pending() {
-    return waiting.size() + sent.stream().mapToInt(List::size).sum();
+    return waiting.size() + sent.keySet().stream().mapToInt(List::size).sum();
   }
 
   /** Refuses what comes from now on and fails what waits. */
@@ -231,7 +237,7 @@ final class ProposalQueue {
           misdirected = takeMisdirected();
         }
         boolean held = here && holds > 0;
-        if (!waiting.isEmpty() && sent.size() < IN_FLIGHT_MAX && !closed && !held) {
+        if (!waiting.isEmpty() && !closed && !held && maySend(leader)) {
           if (ready && !pumpScheduled) {
             batch = takeBatch();
           } else {
@@ -240,7 +246,7 @@ final class ProposalQueue {
           }
         }
         if (!batch.isEmpty()) {
-          sent.add(batch);
+          sent.put(batch, new Flight(leader, System.nanoTime()));
         }
       }
       misdirected.forEach(pending -> pending.fail(new NotLeaderException(leader)));
@@ -249,6 +255,39 @@ final class ProposalQueue {
       }
       send(batch, here ? null : leader);
     }
+  }
+
+  /** If the answer changes with time alone, this also schedules the next pump. */
+  private boolean maySend(@Nullable String leader) {
+    int inFlight = 0;
+    long waitMillis = 0;
+    for (Flight flight : sent.values()) {
+      if (Objects.equals(flight.leader(), leader)) {
+        inFlight++;
+        long ageMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - flight.sentNanos());
+        waitMillis = Math.max(waitMillis, SLOW_MILLIS - ageMillis);
+      }
+    }
+    if (inFlight >= IN_FLIGHT_MAX) {
+      return false;
+    }
+    if (waitMillis == 0
+        || waiting.size() >= BATCH_COMMANDS_MAX
+        || waitingBytes >= BATCH_BYTES_MAX) {
+      return true;
+    }
+    if (!slowCheckScheduled) {
+      slowCheckScheduled = true;
+      timers.after(
+          waitMillis,
+          () -> {
+            synchronized (this) {
+              slowCheckScheduled = false;
+            }
+            executor.execute(this::pump);
+          });
+    }
+    return false;
   }
 
   private List<PendingCommand> takeMisdirected() {
