@@ -82,7 +82,8 @@ record NodeMember(
                     "caught-up",
                     raft::caughtUp,
                     "no leader is known, or not all is applied that was committed at the start"),
-                new HealthCheck("blob-store", base.probe()::problem)));
+                new HealthCheck("blob-store", base.probe()::problem),
+                WarmUp.start(raft, base.placement(), base.io())));
     base.security()
         .tls()
         .ifPresent(

@@ -119,6 +119,43 @@ public final class Placement {
   }
 
   /**
+   * Places and removes small files in the first root that exists, so that the JVM has compiled this
+   * code before a VM waits for it.
+   *
+   * @param again asked before each round
+   */
+  public void warmUp(BooleanSupplier again) throws IOException {
+    Optional<Path> root = roots.all().stream().filter(Files::isDirectory).findFirst();
+    if (root.isEmpty()) {
+      return;
+    }
+    StagingDirectory.sweep(root.get(), abandonedBefore());
+    Path directory = TargetNames.temp(root.get());
+    try {
+      PlacementSource bytes = new PlacementSource.OfBytes("warm-up", new byte[] {1});
+      Path source =
+          place(directory, List.of(new PlacementItem(bytes, "source", PlacementMode.LINK)))
+              .get(0)
+              .path();
+      List<PlacementItem> items =
+          List.of(
+              new PlacementItem(source, "kernel", PlacementMode.LINK),
+              new PlacementItem(source, "disk", PlacementMode.COPY));
+      while (again.getAsBoolean()) {
+        for (PlacedFile file : place(directory, items)) {
+          Files.delete(file.path());
+        }
+      }
+    } finally {
+      StagingDirectory.removeLogged(directory);
+    }
+  }
+
+  private FileTime abandonedBefore() {
+    return FileTime.from(clock.instant().minus(ABANDONED_AFTER));
+  }
+
+  /**
    * Checks whether a file may have this name.
    *
    * @throws PlacementException when not, with {@link Reason#INVALID_NAME}
@@ -168,7 +205,7 @@ public final class Placement {
         }
       }
       return new PlacementRequest(roots, reflink, copier, access, turn::isAwaited)
-          .run(directory, items, FileTime.from(clock.instant().minus(ABANDONED_AFTER)));
+          .run(directory, items, abandonedBefore());
     } catch (PlacementException e) {
       throw e;
     } catch (IOException e) {

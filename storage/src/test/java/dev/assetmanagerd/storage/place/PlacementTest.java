@@ -28,6 +28,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -231,6 +232,19 @@ class PlacementTest {
 
     assertThat(inode(target.resolve("vmlinux"))).isNotEqualTo(inode(blob));
     assertThat(mode(target.resolve("vmlinux"))).isEqualTo("r--r--r--");
+  }
+
+  @Test
+  void warmUpLeavesNothingBehind() throws IOException {
+    Path root = Files.createDirectory(temp.resolve("warm"));
+    AtomicInteger rounds = new AtomicInteger();
+
+    new Placement(List.of(temp.resolve("missing"), root), Clock.systemUTC())
+        .warmUp(() -> rounds.incrementAndGet() < 3);
+
+    assertThat(rounds).hasValue(3);
+    assertThat(root).isEmptyDirectory();
+    assertThat(temp.resolve("missing")).doesNotExist();
   }
 
   @Test
