@@ -29,6 +29,9 @@ final class ChannelModel implements CallModel<Set<ChannelState>> {
 
   @Override
   public @Nullable Set<ChannelState> step(Set<ChannelState> state, Call call) {
+    if (!call.input().candidates().isEmpty() && !call.isUnknown() && !call.isOk()) {
+      return state; // about an asset; Projection and PrepareRaces judge that
+    }
     Set<ChannelState> possible = new HashSet<>();
     for (ChannelState channel : state) {
       for (ChannelState before : meanwhile(channel)) {

@@ -52,7 +52,7 @@ public final class Leaderless {
 
   /** Excludes garbage collections, because they succeed without a write if they find nothing. */
   private static boolean showsLeader(Call call) {
-    return call.isOk() && call.kind().isWrite() && call.kind() != Kind.COLLECT;
+    return call.isOk() && call.mustWrite() && call.kind() != Kind.COLLECT;
   }
 
   /**

@@ -34,6 +34,7 @@ public final class OutcomesCheck implements HistoryCheck {
         .forEach(findings::add);
     findings.addAll(SessionRefusals.unexplained(history));
     findings.addAll(RegisterRefusals.unexplained(history));
+    findings.addAll(PrepareRaces.of(history).unexplained());
     Map<String, String> figures = new LinkedHashMap<>();
     figures.put("calls", Integer.toString(history.calls().size()));
     figures.put(

@@ -20,6 +20,7 @@ import dev.assetmanagerd.clustertests.chaos.history.History;
 import dev.assetmanagerd.clustertests.chaos.history.Kind;
 import dev.assetmanagerd.clustertests.chaos.history.Outcome;
 import dev.assetmanagerd.clustertests.chaos.history.Seen;
+import dev.assetmanagerd.clustertests.chaos.history.Terms;
 import dev.assetmanagerd.clustertests.chaos.history.Value;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -92,7 +93,9 @@ final class Projection {
       case RELEASE -> release(call);
       case DELETE -> delete(call);
       case COLLECT -> collect(call);
-      case PREPARE -> prepare(call);
+      case PREPARE -> prepare(call, call.assets());
+      case PREPARE_BY_CHANNEL -> prepare(call, call.input().candidates());
+      case MOVE_CHANNEL -> move(call);
       case CLOSE_SESSION -> closeSession(call);
       case GET, LIST, QUERY -> read(call);
       case OPEN_SESSION, KEEP_SESSION -> {} // LeaseFacts handles these
@@ -276,28 +279,56 @@ final class Projection {
     call.assets().forEach(id -> perhaps(asset(id), new Delete(false), call));
   }
 
-  /** The node holds its own leases while it prepares. Some of them remain if it fails. */
-  private void prepare(Call call) {
+  /** A prepare reads its assets, and the files show their content. */
+  private void prepare(Call call, List<String> ids) {
     call.value().ifPresent(value -> granted(call, value));
+    for (Seen seen : call.value().map(Value::seen).orElse(List.of())) {
+      AssetHistory asset = asset(seen.asset());
+      done(asset, new Present(asset.table().content(seen.content()), AssetOperation.ANY), call);
+    }
+    // With a session, it may be the session that does not exist or is full.
+    if (call.kind() == Kind.PREPARE
+        && ids.size() == 1
+        && call.input().session().isEmpty()
+        && Refusals.foundNoAsset(call)) {
+      done(asset(ids.get(0)), new Missing(), call);
+    }
+    ids.forEach(id -> leasesOfPrepare(call, asset(id)));
+  }
+
+  /**
+   * A node holds a lease of its own if it must fetch the bytes, and may leave it behind. A success
+   * without such a lease is the same as one whose lease ends at once. So that lease is not
+   * optional: an optional one could begin at any later time, and would excuse a wrong count.
+   */
+  private static void leasesOfPrepare(Call call, AssetHistory asset) {
     int attempts = Math.max(1, call.nodes().size());
-    for (String id : call.assets()) {
-      AssetHistory asset = asset(id);
-      for (int i = 0; i < attempts; i++) {
-        Acquire working = passing(asset, call, i, 0);
-        if (i == 0 && call.isOk()) {
-          done(asset, working, call);
-        } else {
-          asset.perhaps(working, call.invokeNanos(), call.sequence());
-        }
+    boolean placed =
+        call.isOk() && call.facts().getOrDefault(Terms.TARGET, asset.asset()).equals(asset.asset());
+    for (int i = call.isOk() && !placed ? 1 : 0; i < attempts; i++) {
+      Acquire working = passing(asset, call, i, 0);
+      if (i == 0 && placed) {
+        done(asset, working, call);
+      } else {
+        asset.perhaps(working, call.invokeNanos(), call.sequence());
       }
-      for (int i = 0; i < unansweredEffects(call) && keeps(call); i++) {
-        unanswered(asset, call, attempts + i, call.input().ttlMillis());
-      }
+    }
+    for (int i = 0; i < unansweredEffects(call) && call.input().asksForLeases(); i++) {
+      unanswered(asset, call, attempts + i, call.input().ttlMillis());
     }
   }
 
-  private static boolean keeps(Call call) {
-    return call.input().ttlMillis() > 0 || !call.input().session().isEmpty();
+  /** A channel moves only to an available asset. */
+  private void move(Call call) {
+    if (call.input().candidates().isEmpty()) {
+      return;
+    }
+    AssetHistory asset = asset(call.input().term(Terms.TARGET));
+    if (call.isOk()) {
+      done(asset, new Present(AssetOperation.ANY, AssetOperation.ANY), call);
+    } else if (Refusals.foundNoAsset(call)) {
+      done(asset, new Missing(), call);
+    }
   }
 
   private void closeSession(Call call) {

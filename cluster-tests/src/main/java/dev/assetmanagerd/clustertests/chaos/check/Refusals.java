@@ -58,7 +58,17 @@ final class Refusals {
   /** Returns whether a call of this kind may end like this. */
   static boolean mayEndSo(Call call) {
     String code = code(call);
-    return call.isOk() || PASSING.contains(code) || byState(call.kind()).contains(code);
+    return call.isOk()
+        || PASSING.contains(code)
+        || byState(call.kind()).contains(code)
+        || (!call.input().candidates().isEmpty() && NOT_USABLE.contains(code));
+  }
+
+  /** Returns whether a call was refused because an asset was not available. */
+  static boolean foundNoAsset(Call call) {
+    return call.outcome() instanceof Outcome.Fail fail
+        && NOT_USABLE.contains(fail.code())
+        && !fail.message().startsWith("target_path");
   }
 
   /**

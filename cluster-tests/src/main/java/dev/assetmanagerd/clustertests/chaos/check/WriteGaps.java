@@ -36,7 +36,7 @@ public record WriteGaps(List<Gap> gaps) {
 
   /** Returns the gaps of a history. */
   public static WriteGaps of(History history) {
-    List<Call> writes = history.calls().stream().filter(call -> call.kind().isWrite()).toList();
+    List<Call> writes = history.calls().stream().filter(Call::mustWrite).toList();
     if (writes.isEmpty()) {
       return new WriteGaps(List.of());
     }

@@ -27,7 +27,7 @@ public record Amounts(long faults, long writes, long reads) {
       return new Amounts(faults + 1, writes, reads);
     }
     if (event instanceof Call call && call.isOk()) {
-      return call.kind().isWrite()
+      return call.mustWrite()
           ? new Amounts(faults, writes + 1, reads)
           : new Amounts(faults, writes, reads + 1);
     }

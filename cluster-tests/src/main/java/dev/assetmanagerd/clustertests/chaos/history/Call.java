@@ -65,6 +65,14 @@ public record Call(
     return outcome instanceof Outcome.Fail fail && fail.code().equals(code);
   }
 
+  /**
+   * Returns whether the call cannot succeed without a write to the log. A prepare can, unless it
+   * keeps leases.
+   */
+  public boolean mustWrite() {
+    return kind.isWrite() && (!kind.makesFiles() || input.asksForLeases());
+  }
+
   /** Returns the answer of a successful call. */
   public Optional<Value> value() {
     return outcome instanceof Outcome.Ok ok ? Optional.of(ok.value()) : Optional.empty();

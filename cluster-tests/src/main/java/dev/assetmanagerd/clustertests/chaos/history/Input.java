@@ -1,6 +1,8 @@
 package dev.assetmanagerd.clustertests.chaos.history;
 
+import com.google.common.base.Splitter;
 import com.google.common.collect.ImmutableSortedMap;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
@@ -43,6 +45,23 @@ public record Input(
   /** Returns a term, or an empty string if the request does not have it. */
   public String term(String name) {
     return terms.getOrDefault(name, "");
+  }
+
+  /** Returns whether a prepare with this input keeps leases. */
+  public boolean asksForLeases() {
+    return ttlMillis > 0 || !session.isEmpty();
+  }
+
+  /** Returns the assets of {@link Terms#CANDIDATES}, or none. */
+  public List<String> candidates() {
+    return Splitter.on(',').omitEmptyStrings().splitToList(term(Terms.CANDIDATES));
+  }
+
+  /** Returns a copy for a channel that points to one of these assets, which may be deleted. */
+  public Input withCandidates(List<String> assets) {
+    Map<String, String> more = new HashMap<>(terms);
+    more.put(Terms.CANDIDATES, String.join(",", assets));
+    return new Input(leases, ttlMillis, session, force, content, relaxed, more);
   }
 
   /** Returns a copy with these leases. */

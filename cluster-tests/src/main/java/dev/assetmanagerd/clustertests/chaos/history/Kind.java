@@ -101,7 +101,7 @@ public enum Kind {
     return this == PREPARE || this == PREPARE_BY_CHANNEL || this == PREPARE_UNDELETED;
   }
 
-  /** Returns whether the call changes the registry and so needs a leader with a quorum. */
+  /** Returns whether the call may change the registry. See also {@link Call#mustWrite}. */
   public boolean isWrite() {
     return write;
   }

@@ -8,6 +8,12 @@ public final class Terms {
   /** The asset that a channel moves to when the hosts are warm. Empty if there is none. */
   public static final String WARMING = "warming";
 
+  /**
+   * The assets that a channel may point to, with commas between them. Only for channels whose
+   * former targets are deleted; calls on those also belong to the histories of the assets.
+   */
+  public static final String CANDIDATES = "candidates";
+
   /** The revision of a channel, or of an asset's labels. */
   public static final String REVISION = "revision";
 

@@ -1,6 +1,9 @@
 package dev.assetmanagerd.clustertests.chaos.history;
 
-/** What a call is about. Each topic has its own model, and no call belongs to two. */
+/**
+ * What a call is about. Each topic has its own model. Only calls with {@link Terms#CANDIDATES}
+ * belong to two.
+ */
 public enum Topic {
   /** An asset and its leases. */
   ASSET,

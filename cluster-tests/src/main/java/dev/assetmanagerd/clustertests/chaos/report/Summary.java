@@ -1,5 +1,6 @@
 package dev.assetmanagerd.clustertests.chaos.report;
 
+import dev.assetmanagerd.clustertests.chaos.check.PrepareRaces;
 import dev.assetmanagerd.clustertests.chaos.check.Verdict;
 import dev.assetmanagerd.clustertests.chaos.check.Verdict.Finding;
 import dev.assetmanagerd.clustertests.chaos.check.WriteGaps;
@@ -30,6 +31,7 @@ public final class Summary {
     figures(text, history);
     verdicts(text, verdicts);
     calls(text, history);
+    races(text, history);
     faults(text, history);
     findings(text, verdicts);
     return text.toString();
@@ -100,6 +102,25 @@ public final class Summary {
                 count[0],
                 count[1],
                 count[2]));
+  }
+
+  private static void races(StringBuilder text, History history) {
+    PrepareRaces races = PrepareRaces.of(history);
+    line(text, "%n## Prepares that overlapped a change of their asset or channel%n");
+    line(text, "| change | prepares | by channel | keeping leases | ok | refused |");
+    line(text, "|---|---|---|---|---|---|");
+    for (PrepareRaces.Rival rival : PrepareRaces.Rival.values()) {
+      List<Call> prepares = races.with(rival);
+      line(
+          text,
+          "| %s | %d | %d | %d | %d | %d |",
+          rival.name().toLowerCase(Locale.ROOT),
+          prepares.size(),
+          prepares.stream().filter(call -> call.kind() == Kind.PREPARE_BY_CHANNEL).count(),
+          prepares.stream().filter(call -> call.input().asksForLeases()).count(),
+          prepares.stream().filter(Call::isOk).count(),
+          prepares.stream().filter(call -> !call.isOk() && !call.isUnknown()).count());
+    }
   }
 
   private static void faults(StringBuilder text, History history) {

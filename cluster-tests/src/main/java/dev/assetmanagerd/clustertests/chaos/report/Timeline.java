@@ -206,7 +206,7 @@ public final class Timeline {
 
   private static String colour(Call call) {
     if (call.outcome() instanceof Outcome.Ok) {
-      return call.kind().isWrite() ? "#2e7d32" : "#1565c0";
+      return call.mustWrite() ? "#2e7d32" : "#1565c0";
     }
     return call.isUnknown() ? "#ef6c00" : "#9e9e9e";
   }

@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,6 +25,9 @@ final class Catalogue {
   /** The number of permanent blobs that assets can be registered for. */
   static final int ANCHORS = 4;
 
+  /** The number of assets that only the {@link Racers} use. */
+  static final int CONTESTED = 14;
+
   private static final int HOT_MAX = 10;
   private static final double HOT_SHARE = 0.4;
   private static final int CONTENTS = 2;
@@ -33,6 +37,7 @@ final class Catalogue {
   private final String run;
   private final List<AssetSpec> assets = new ArrayList<>();
   private final List<AssetSpec> hot;
+  private final List<AssetSpec> contested = new ArrayList<>();
   private final List<Content> anchors;
   private final Map<String, AssetSpec> byId = new HashMap<>();
 
@@ -47,6 +52,14 @@ final class Catalogue {
     for (int i = 0; i < count; i++) {
       AssetSpec asset = asset(i, random);
       assets.add(asset);
+      byId.put(asset.id(), asset);
+    }
+    for (int i = 0; i < CONTESTED; i++) {
+      // Each has its own group, which nobody lists, and its own bytes, so that blobs are deleted.
+      AssetType type = i % 2 == 0 ? AssetType.ASSET_TYPE_KERNEL : AssetType.ASSET_TYPE_DISK_IMAGE;
+      AssetSpec asset =
+          new AssetSpec(run + "-x" + i, count + i, type, true, false, contents(CONTENTS, random));
+      contested.add(asset);
       byId.put(asset.id(), asset);
     }
     this.hot =
@@ -92,8 +105,14 @@ final class Catalogue {
     return anchors;
   }
 
+  /** Returns the assets of the {@link Racers}: kernels and disk images in turn. */
+  List<AssetSpec> contested() {
+    return List.copyOf(contested);
+  }
+
+  /** Returns all ids that a collection may take. */
   List<String> ids() {
-    return assets.stream().map(AssetSpec::id).toList();
+    return Stream.concat(assets.stream(), contested.stream()).map(AssetSpec::id).toList();
   }
 
   /** Returns the asset with this id, or null if it belongs to somebody else. */

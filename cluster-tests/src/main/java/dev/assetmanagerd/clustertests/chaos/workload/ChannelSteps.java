@@ -151,10 +151,14 @@ final class ChannelSteps {
 
   private Value told(Channel channel) {
     revision = channel.getCurrent().getRevision();
+    return value(channel);
+  }
+
+  static Value value(Channel channel) {
     boolean givenUp = !channel.getWarming().getError().isEmpty();
     return Value.saying(
         Map.of(
-            Terms.REVISION, Long.toString(revision),
+            Terms.REVISION, Long.toString(channel.getCurrent().getRevision()),
             Terms.TARGET, channel.getCurrent().getAssetId(),
             Terms.WARMING, givenUp ? "" : channel.getWarming().getAssetId()));
   }

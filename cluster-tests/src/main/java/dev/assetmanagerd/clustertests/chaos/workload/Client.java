@@ -48,10 +48,7 @@ final class Client implements Runnable {
     this.leases = new LeaseSteps(ground, caller, name);
     this.session = new SessionSteps(ground, caller, name);
     this.prepares =
-        ground
-            .options()
-            .jails()
-            .map(jails -> new PrepareSteps(ground, caller, session, jails, name));
+        ground.options().jails().map(jails -> new PrepareSteps(ground, caller, jails, name));
     this.mix = prepares.isPresent() ? Mix.ofAll() : Mix.ofAll().without(Step.PREPARE);
     ground.catalogue().share(number, ground.options().clients()).stream()
         .limit(WANTED_MAX)
@@ -100,7 +97,7 @@ final class Client implements Runnable {
       case DELETE -> assets.delete(any);
       case COLLECT ->
           assets.collect(IDLE_SECONDS_LEAST + caller.random().nextInt(IDLE_SECONDS_MORE));
-      case PREPARE -> prepares.orElseThrow().prepare();
+      case PREPARE -> prepares.orElseThrow().prepareAny(session.current());
       case GET -> want(any, assets.get(any));
       case LIST -> assets.list(any);
       case QUERY -> assets.query(any);

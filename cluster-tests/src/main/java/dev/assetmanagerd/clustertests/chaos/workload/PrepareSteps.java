@@ -6,6 +6,8 @@ import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
 import dev.assetmanagerd.clustertests.chaos.history.Input;
 import dev.assetmanagerd.clustertests.chaos.history.Kind;
+import dev.assetmanagerd.clustertests.chaos.history.Seen;
+import dev.assetmanagerd.clustertests.chaos.history.Terms;
 import dev.assetmanagerd.clustertests.chaos.history.Value;
 import dev.assetmanagerd.clustertests.chaos.workload.RecordedCalls.End;
 import dev.assetmanagerd.clustertests.chaos.workload.RecordedCalls.Ended;
@@ -34,53 +36,77 @@ import java.util.SplittableRandom;
 final class PrepareSteps {
   private static final String LEASE_TTL = "assetmanager-lease-ttl";
   private static final String LEASES = "assetmanager-leases";
-  private static final int TTL_SECONDS = 4;
+  private static final long TTL_MILLIS = 4_000;
   private static final double PAIR_SHARE = 0.3;
   private static final byte[] GUEST_BYTES = "guest".getBytes(StandardCharsets.US_ASCII);
 
   private final Ground ground;
   private final Caller caller;
-  private final SessionSteps session;
   private final Path jail;
   private final String holder;
   private int calls;
 
-  PrepareSteps(Ground ground, Caller caller, SessionSteps session, Path jails, String holder) {
+  PrepareSteps(Ground ground, Caller caller, Path jails, String holder) {
     this.ground = ground;
     this.caller = caller;
-    this.session = session;
     this.jail = jails.resolve(holder);
     this.holder = holder;
   }
 
-  void prepare() {
-    List<AssetSpec> assets = chosen();
-    List<String> ids = assets.stream().map(AssetSpec::id).toList();
+  /** Prepares random assets, and often keeps leases, some of them in the client's session. */
+  void prepareAny(Optional<String> session) {
+    int dice = caller.random().nextInt(10);
+    Input input =
+        dice < 5
+            ? Input.NONE.withTtlMillis(TTL_MILLIS)
+            : dice < 7 ? session.map(Input.NONE::withSession).orElse(Input.NONE) : Input.NONE;
+    prepare(chosen(), input);
+  }
+
+  /** Prepares assets by their ids, and keeps the leases that the input asks for. */
+  void prepare(List<AssetSpec> assets, Input input) {
+    call(Kind.PREPARE, ids(assets), assets, input);
+  }
+
+  /** Prepares the target of a channel, which is one of the candidates. */
+  void prepare(String channel, List<AssetSpec> candidates, Input input) {
+    call(
+        Kind.PREPARE_BY_CHANNEL,
+        List.of(channel),
+        candidates,
+        input.withCandidates(ids(candidates)));
+  }
+
+  static List<String> ids(List<AssetSpec> assets) {
+    return assets.stream().map(AssetSpec::id).toList();
+  }
+
+  private void call(Kind kind, List<String> names, List<AssetSpec> candidates, Input input) {
+    List<String> ids = ids(candidates);
     Path target = jail.resolve(Integer.toString(calls++));
-    Keeping keeping = keeping();
-    if (keeping.isAsked()) {
+    if (input.asksForLeases()) {
       ids.forEach(ground.book()::acquiring);
     }
     PrepareAssetsRequest request =
         PrepareAssetsRequest.newBuilder()
-            .addAllAssetIds(ids)
+            .addAllAssetIds(names)
             .setTargetPath(target.toString())
             .setPreparedFor(holder)
             .build();
     Ended<Answer<PrepareAssetsResponse>> ended =
         caller
-            .call(Kind.PREPARE, ids, keeping.input())
-            .with(keeping.headers())
-            // Each node that is asked holds leases on the assets while it works. If it cannot
-            // release them, they last a while longer.
+            .call(kind, names, input)
+            .with(headers(input))
+            // A node that fetches the bytes holds leases meanwhile. If it cannot release them,
+            // they last a while longer.
             .first(() -> ids.forEach(ground.book()::acquiring))
-            .unary(AssetManagerServiceGrpc.getPrepareAssetsMethod(), request, this::value);
-    Answer<PrepareAssetsResponse> answer = ended.answer();
-    if (answer != null) {
-      look(assets, answer.message().getAssetPathsMap());
+            .unary(
+                AssetManagerServiceGrpc.getPrepareAssetsMethod(),
+                request,
+                answer -> value(kind, names, input, answer));
+    if (ended.isOk()) {
       leave(target);
-      compareKept(ids, keeping, answer.headers());
-    } else if (ended.end() == End.REFUSED && keeping.isAsked()) {
+    } else if (ended.end() == End.REFUSED && input.asksForLeases()) {
       ids.forEach(ground.book()::refused);
     }
   }
@@ -96,28 +122,38 @@ final class PrepareSteps {
     return chosen;
   }
 
-  /** Requests leases that stay after preparing. */
-  private record Keeping(Input input, Map<String, String> headers) {
-    boolean isAsked() {
-      return !headers.isEmpty();
+  private static Map<String, String> headers(Input input) {
+    if (input.ttlMillis() > 0) {
+      return Map.of(LEASE_TTL, input.ttlMillis() / 1000 + "s");
     }
+    return input.session().isEmpty() ? Map.of() : Map.of(SessionSteps.HEADER, input.session());
   }
 
-  private Keeping keeping() {
-    int dice = caller.random().nextInt(10);
-    Optional<String> current = session.current();
-    if (dice < 5) {
-      return new Keeping(
-          Input.NONE.withTtlMillis(TTL_SECONDS * 1000L), Map.of(LEASE_TTL, TTL_SECONDS + "s"));
+  /** Checks the files and the leases. The history gets the content that each file had. */
+  private Value value(
+      Kind kind, List<String> names, Input input, Answer<PrepareAssetsResponse> answer) {
+    PrepareAssetsResponse message = answer.message();
+    List<String> ids =
+        names.stream().map(name -> message.getChannelAssetsOrDefault(name, name)).toList();
+    List<Seen> seen = new ArrayList<>();
+    for (String id : ids) {
+      AssetSpec asset = ground.catalogue().find(id);
+      if (asset == null || !message.containsAssetPaths(id)) {
+        ground.violations().violated(names + " was prepared, and the answer is " + message);
+      } else {
+        Path file = Path.of(message.getAssetPathsOrThrow(id));
+        seen.add(Seen.available(id, Seen.NOT_SAID, look(asset, file)));
+      }
     }
-    return dice < 7 && current.isPresent()
-        ? new Keeping(
-            Input.NONE.withSession(current.get()), Map.of(SessionSteps.HEADER, current.get()))
-        : new Keeping(Input.NONE, Map.of());
-  }
-
-  private Value value(Answer<PrepareAssetsResponse> answer) {
-    return Value.granted(List.of(), leases(answer.headers()));
+    Map<String, String> leases = leases(answer.headers());
+    if (!leases.keySet().equals(input.asksForLeases() ? Set.copyOf(ids) : Set.of())) {
+      ground
+          .violations()
+          .violated("prepared were %s with %s, and kept is %s".formatted(ids, input, leases));
+    }
+    Map<String, String> facts =
+        kind == Kind.PREPARE_BY_CHANNEL ? Map.of(Terms.TARGET, ids.get(0)) : Map.of();
+    return new Value(seen, leases, List.of(), false, false, facts);
   }
 
   /** Parses {@code asset1=lease1, asset2=lease2}. */
@@ -132,31 +168,6 @@ final class PrepareSteps {
     return leases;
   }
 
-  private void compareKept(List<String> ids, Keeping keeping, Map<String, String> headers) {
-    Map<String, String> leases = leases(headers);
-    Set<String> asked = keeping.isAsked() ? Set.copyOf(ids) : Set.of();
-    if (!leases.keySet().equals(asked)) {
-      ground
-          .violations()
-          .violated("prepared were %s with %s, and kept is %s".formatted(ids, keeping, leases));
-    }
-  }
-
-  private void look(List<AssetSpec> assets, Map<String, String> paths) {
-    try {
-      for (AssetSpec asset : assets) {
-        String path = paths.get(asset.id());
-        if (path == null) {
-          ground.violations().violated(asset + " was prepared, and it is not said where");
-        } else {
-          look(asset, Path.of(path));
-        }
-      }
-    } catch (IOException e) {
-      throw new UncheckedIOException("cannot look at what was prepared", e);
-    }
-  }
-
   /** Deletes the directory if it is empty. A lost attempt may still be working in it. */
   private static void leave(Path target) {
     try {
@@ -166,18 +177,24 @@ final class PrepareSteps {
     }
   }
 
-  private void look(AssetSpec asset, Path file) throws IOException {
-    String found = Sha256Sum.of(file);
-    ground.violations().looked("prepared files compared");
-    if (!asset.canBe(found)) {
-      ground.violations().violated(asset + " was prepared as " + file + ", which is " + found);
-    } else if (!asset.isKernel()) {
-      writeInto(file);
-      if (!asset.uploaded()) {
-        lookAtSource(found);
+  /** Checks and deletes a prepared file, and returns its SHA-256. */
+  private String look(AssetSpec asset, Path file) {
+    try {
+      String found = Sha256Sum.of(file);
+      ground.violations().looked("prepared files compared");
+      if (!asset.canBe(found)) {
+        ground.violations().violated(asset + " was prepared as " + file + ", which is " + found);
+      } else if (!asset.isKernel()) {
+        writeInto(file);
+        if (!asset.uploaded()) {
+          lookAtSource(found);
+        }
       }
+      Files.deleteIfExists(file);
+      return found;
+    } catch (IOException e) {
+      throw new UncheckedIOException("cannot look at what was prepared", e);
     }
-    Files.deleteIfExists(file);
   }
 
   private static void writeInto(Path file) throws IOException {

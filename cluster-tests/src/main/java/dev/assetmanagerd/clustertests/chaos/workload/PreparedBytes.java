@@ -63,7 +63,7 @@ final class PreparedBytes {
     caller
         .call(kind, List.of(name), Input.NONE)
         .once()
-        // Each node that is asked holds a lease while it works, and longer if it fails.
+        // A node that fetches the bytes holds a lease meanwhile, and longer if it fails.
         .first(() -> candidates.forEach(ground.book()::acquiring))
         .unary(
             AssetManagerServiceGrpc.getPrepareAssetsMethod(),

@@ -112,7 +112,7 @@ final class UndeleteSteps {
                 UndeleteSteps::content));
   }
 
-  /** Uses force, because a node that failed while it prepared the asset leaves a lease. */
+  /** Uses force, because a node that failed while it fetched the asset leaves a lease. */
   private void delete(boolean now) {
     Duration window = Workload.UNDELETE_WINDOW;
     Caller.Wording call =

@@ -79,7 +79,11 @@ public final class Workload implements AutoCloseable {
     this.abort = abort;
     this.threads =
         Executors.newFixedThreadPool(
-            options.clients() + Beacon.WRITERS + Beacon.READERS + Curators.CLIENTS);
+            options.clients()
+                + Beacon.WRITERS
+                + Beacon.READERS
+                + Curators.CLIENTS
+                + Racers.CLIENTS);
   }
 
   /**
@@ -148,6 +152,17 @@ public final class Workload implements AutoCloseable {
               options.patience(),
               curatorRandom.split());
       workload.running.add(workload.threads.submit(curators.task(i, caller, workload.stop)));
+    }
+    if (options.jails().isPresent()) {
+      List<Caller> callers = new ArrayList<>();
+      for (int i = 0; i < Racers.CLIENTS; i++) {
+        int process = keeper + 1 + Curators.CLIENTS + i;
+        callers.add(
+            crew.caller(
+                process, nodes, Curators.ATTEMPT_MAX, options.patience(), curatorRandom.split()));
+      }
+      workload.running.add(
+          workload.threads.submit(new Racers(ground, callers, workload.threads, workload.stop)));
     }
     return workload;
   }
