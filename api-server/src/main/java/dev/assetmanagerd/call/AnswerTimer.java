@@ -36,7 +36,7 @@ final class AnswerTimer {
   private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
 
   /** Work is given up only if its estimate is this much too long, because estimates are rough. */
-  private static final double ESTIMATE_ERROR = 1.5;
+  private static final double ESTIMATE_ERROR = 1.3;
 
   private final CallScope scope = CallScope.current();
   private final long begin = System.nanoTime();

@@ -1,5 +1,8 @@
 package dev.assetmanagerd.call;
 
+import io.grpc.Status;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import com.google.protobuf.Message;
 import dev.assetmanagerd.connect.EarlyHeaders;
 import io.grpc.Context;
@@ -21,6 +24,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
  * headers from it. Refuses calls with malformed headers.
  */
 public final class CallInterceptor implements ServerInterceptor {
+  private static final Logger log = LoggerFactory.getLogger(CallInterceptor.class);
   private static final Metadata.Key<String> USER_AGENT =
       Metadata.Key.of("user-agent", Metadata.ASCII_STRING_MARSHALLER);
 
@@ -43,7 +47,7 @@ public final class CallInterceptor implements ServerInterceptor {
                 AnswerTimer.CLIENT,
                 new AnswerTimer.Client(
                     String.valueOf(headers.get(USER_AGENT)).startsWith("connect-go/"),
-                    () -> answering.sendHeaders(EarlyHeaders.create())));
+                    answering::sendHeadersEarly));
     ServerCall.Listener<Q> listener = Contexts.interceptCall(context, answering, headers, next);
     return call.getMethodDescriptor().getType() == MethodType.UNARY
         ? new NotingListener<>(listener, scope)
@@ -87,6 +91,7 @@ public final class CallInterceptor implements ServerInterceptor {
   private static final class AnsweringCall<Q, S> extends SimpleForwardingServerCall<Q, S> {
     private final CallScope scope;
     private final AtomicBoolean headersSent = new AtomicBoolean();
+    private volatile boolean early;
 
     AnsweringCall(ServerCall<Q, S> call, CallScope scope) {
       super(call);
@@ -99,6 +104,23 @@ public final class CallInterceptor implements ServerInterceptor {
         scope.addTo(headers);
         super.sendHeaders(headers);
       }
+    }
+
+    void sendHeadersEarly() {
+      early = true;
+      sendHeaders(EarlyHeaders.create());
+    }
+
+    @Override
+    public void close(Status status, Metadata trailers) {
+      if (early && !status.isOk()) {
+        log.warn(
+            "{} failed after its headers were sent, so its client may not learn why: {}: {}",
+            getMethodDescriptor().getBareMethodName(),
+            status.getCode(),
+            status.getDescription());
+      }
+      super.close(status, trailers);
     }
   }
 }

@@ -80,6 +80,7 @@ record DevNode(
     settings.put("PORT", Integer.toString(apiPort()));
     settings.put("RAFT_ADDRESS", "127.0.0.1");
     settings.put("DATA_DIR", directory().resolve("data").toString());
+    settings.put("CACHE_DIR", directory().resolve("cache").toString());
     settings.put("DATABASE_PATH", directory().resolve("assets.db").toString());
     settings.put("STORAGE_BACKEND", "local");
     settings.put("LOCAL_STORAGE_PATH", blobs(cluster).toString());

@@ -1,5 +1,7 @@
 package dev.assetmanagerd.prepare;
 
+import dev.assetmanagerd.call.Answers;
+import java.util.concurrent.TimeUnit;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.asset.AssetReads;
@@ -81,7 +83,7 @@ public final class RegistryAssets implements AssetSource {
     if (read.unrecorded().isEmpty()) {
       return read.assets();
     }
-    CompletableFuture<Outcome> use = recordUse(read.unrecorded(), deadline);
+    CompletableFuture<Outcome> use = recordUse(read.unrecorded());
     if (read.old()
         && RegistryAccess.await(use, deadline).getAssetsTouched().getCount()
             < read.unrecorded().size()) {
@@ -133,7 +135,7 @@ public final class RegistryAssets implements AssetSource {
     return assets;
   }
 
-  private CompletableFuture<Outcome> recordUse(List<String> ids, Deadline deadline) {
+  private CompletableFuture<Outcome> recordUse(List<String> ids) {
     CompletableFuture<Outcome> use =
         recording.computeIfAbsent(
             ids,
@@ -142,7 +144,8 @@ public final class RegistryAssets implements AssetSource {
                     CallScope.ofThisNode(),
                     Command.newBuilder()
                         .setTouchAssets(TouchAssets.newBuilder().addAllAssetIds(ids)),
-                    deadline));
+                    // Other callers may join, with more time than this one.
+                    Deadline.after(Answers.PATIENCE.toMillis(), TimeUnit.MILLISECONDS)));
     // If this fails, the next VM finds the same last use and tries again.
     var unused = use.whenComplete((outcome, failure) -> recording.remove(ids, use));
     return use;

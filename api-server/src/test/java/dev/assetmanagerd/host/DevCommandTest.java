@@ -110,7 +110,7 @@ class DevCommandTest {
   }
 
   private Process start() throws IOException {
-    Process dev =
+    ProcessBuilder command =
         new ProcessBuilder(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 "-Xmx128m",
@@ -127,8 +127,10 @@ class DevCommandTest {
                 "--metrics-port",
                 Integer.toString(metricsPort))
             .redirectErrorStream(true)
-            .redirectOutput(directory.resolve("output").toFile())
-            .start();
+            .redirectOutput(directory.resolve("output").toFile());
+    // With web assets, each node needs a cache of its own.
+    command.environment().put("UNKEY_ASSETMANAGERD_HTTP_SOURCE_HOSTS", "images.example");
+    Process dev = command.start();
     started.add(dev);
     return dev;
   }
