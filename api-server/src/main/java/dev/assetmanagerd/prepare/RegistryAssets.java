@@ -1,10 +1,9 @@
 package dev.assetmanagerd.prepare;
 
-import dev.assetmanagerd.call.Answers;
-import java.util.concurrent.TimeUnit;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.asset.AssetReads;
+import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.RegistryAccess;
@@ -28,6 +27,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 
 /** Takes the assets to prepare from this node's registry. */
 public final class RegistryAssets implements AssetSource {
