@@ -30,13 +30,13 @@ import io.grpc.StatusRuntimeException;
 import io.grpc.stub.MetadataUtils;
 import java.lang.reflect.Proxy;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.IntStream;
@@ -99,10 +99,12 @@ class ReadingTest {
                     Proxy.newProxyInstance(
                         BlobStore.class.getClassLoader(),
                         new Class<?>[] {BlobStore.class},
-                        (proxy, method, arguments) ->
-                            method.getName().equals("stat") && gone.getAndSet(false)
-                                ? Optional.empty()
-                                : method.invoke(store, arguments)));
+                        (proxy, method, arguments) -> {
+                          if (method.getName().equals("localFile") && gone.getAndSet(false)) {
+                            throw new NoSuchFileException("the blob");
+                          }
+                          return method.invoke(store, arguments);
+                        }));
     service.upload(kernel("k").setId("k-1"), bytes(1000, 1));
     gone.set(true);
 
