@@ -1,11 +1,11 @@
 ---
 # Joins the run that the package has begun. The second run is for a first one that began with the former program.
 # Without the archive, the node only starts more slowly.
-- name: Have the class archive ready
-  ansible.builtin.systemd:
-    name: assetmanagerd-classes.service
-    state: started
+# The systemd module does not wait for a unit that the package has started already.
+- name: Have the class archive ready  # noqa: command-instead-of-module
+  ansible.builtin.command: systemctl start assetmanagerd-classes.service
   loop: [1, 2]
+  changed_when: true
   failed_when: false
 
 - name: See that the others can do without this node
