@@ -64,7 +64,7 @@ final class RollingUpgradeTest {
       upgrade(cluster, leader, loops);
 
       Cli.ok(nodes, "cluster upgrade");
-      awaitLevel(cluster, 4);
+      awaitLevel(cluster, cluster.statuses(false).get(0).getFormatLevelMax());
       awaitMore(loops);
       ledgers = loops.stop();
     }

@@ -221,7 +221,7 @@ final class Migrations {
 
   /** The migrations to each level, from the level below. */
   private static final Map<Integer, List<List<String>>> RAISING =
-      Map.of(3, LevelThreeSchema.STEPS, 4, LevelFourSchema.STEPS);
+      Map.of(3, LevelThreeSchema.STEPS, 4, LevelFourSchema.STEPS, 5, LevelFiveSchema.STEPS);
 
   private final Sql sql;
 
