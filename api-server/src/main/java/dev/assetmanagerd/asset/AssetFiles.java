@@ -109,13 +109,53 @@ public final class AssetFiles {
     }
   }
 
+  /**
+   * Reads an asset's file again, because a copy of it was wrong. If it is damaged, the cache sets
+   * it aside; a file of a local store is refused until it changes.
+   *
+   * @return whether it is right
+   */
+  public boolean recheck(Asset asset, LocalBlob file, Duration timeout) throws IOException {
+    Sha256 digest = new Sha256(asset.getChecksum());
+    Optional<LocalBlobs> cache = cacheFor(asset);
+    if (cache.isPresent()) {
+      return cache.get().verify(digest);
+    }
+    verified.forget(digest);
+    return verified.isRight(file.path(), digest, timeout);
+  }
+
+  /** Whether a file of a local store with this checksum has failed a check, and is not repaired. */
+  public boolean isDamaged(String checksum) throws IOException {
+    return verified.isDamaged(checksum);
+  }
+
+  private boolean isDamaged(Asset asset, Path file) throws IOException {
+    return !asset.getChecksum().isEmpty()
+        && verified.isDamaged(file, new Sha256(asset.getChecksum()));
+  }
+
   /** Whether this host has the asset's bytes. Fetches nothing. */
   public boolean isHere(Asset asset) throws IOException {
+    return peek(asset).isPresent();
+  }
+
+  /** Returns the asset's file if this host has it. It is not held, and nothing is fetched. */
+  public Optional<Path> peek(Asset asset) throws IOException {
     Optional<LocalBlobs> cache = cacheFor(asset);
-    return cache.isPresent()
-        ? cache.get().has(new Sha256(asset.getChecksum()))
-        : asset.getBackend() == StorageBackend.STORAGE_BACKEND_LOCAL
-            && reader(asset).stat(asset.getLocation()).isPresent();
+    if (cache.isPresent()) {
+      return cache.get().peek(new Sha256(asset.getChecksum()));
+    }
+    if (asset.getBackend() != StorageBackend.STORAGE_BACKEND_LOCAL
+        || reader(asset).stat(asset.getLocation()).isEmpty()) {
+      return Optional.empty();
+    }
+    try {
+      Optional<Path> file = reader(asset).localFile(asset.getLocation());
+      return file.isPresent() && isDamaged(asset, file.get()) ? Optional.empty() : file;
+    } catch (NoSuchFileException e) {
+      return Optional.empty();
+    }
   }
 
   /** Whether {@link #hold} takes the asset's file from this host. Makes no I/O. */
@@ -267,7 +307,7 @@ public final class AssetFiles {
     }
   }
 
-  private static LocalBlob fromStore(BlobReader store, Asset asset) throws IOException {
+  private LocalBlob fromStore(BlobReader store, Asset asset) throws IOException {
     try {
       Path file =
           store
@@ -279,6 +319,9 @@ public final class AssetFiles {
                               + asset.getId()
                               + ": its store has no files on this host, and this node has no cache"));
       checkSize(asset, Files.size(file));
+      if (isDamaged(asset, file)) {
+        throw wrong(asset);
+      }
       return new FileOfStore(file);
     } catch (NoSuchFileException e) {
       throw missing(asset);

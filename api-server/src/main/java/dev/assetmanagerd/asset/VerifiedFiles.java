@@ -59,6 +59,11 @@ final class VerifiedFiles {
   private final ConcurrentMap<Reading, CompletableFuture<Boolean>> running =
       new ConcurrentHashMap<>();
 
+  /** Inode and change time of the files that had wrong bytes. Any repair changes one of them. */
+  private final Map<Stored, Object> damaged = new ConcurrentHashMap<>();
+
+  private record Stored(Path file, Sha256 digest) {}
+
   private final Opener opener;
 
   VerifiedFiles() {
@@ -104,6 +109,43 @@ final class VerifiedFiles {
     }
   }
 
+  /** Makes the next {@link #isRight} read the file again. */
+  void forget(Sha256 digest) {
+    synchronized (verified) {
+      verified.remove(digest);
+    }
+  }
+
+  /** Whether a file had wrong bytes when it was last read, and has not changed since. */
+  boolean isDamaged(Path file, Sha256 digest) throws IOException {
+    Stored stored = new Stored(file, digest);
+    Object then = damaged.get(stored);
+    if (then == null) {
+      return false;
+    }
+    boolean unchanged = Files.exists(file) && then.equals(changeOf(file));
+    if (!unchanged) {
+      damaged.remove(stored, then);
+    }
+    return unchanged;
+  }
+
+  /**
+   * Whether a file that should have this digest {@linkplain #isDamaged(Path, Sha256) is damaged}.
+   */
+  boolean isDamaged(String checksum) throws IOException {
+    for (Stored stored : damaged.keySet()) {
+      if (stored.digest().hex().equals(checksum) && isDamaged(stored.file(), stored.digest())) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private static Object changeOf(Path file) throws IOException {
+    return Files.readAttributes(file, "unix:ino,ctime");
+  }
+
   private boolean isRemembered(Reading reading) {
     synchronized (verified) {
       return reading.version().equals(verified.get(reading.digest()));
@@ -128,12 +170,16 @@ final class VerifiedFiles {
 
   private boolean isRightNow(Reading reading, Deadline deadline) throws IOException {
     long size = reading.version().sizeBytes();
+    Object change = changeOf(reading.file());
     Hashing.Digester digest = Hashing.newDigester();
     long bytes;
     try (ReadableByteChannel channel = opener.open(reading.file())) {
       bytes = CallReads.readUncut(FIELD, channel, size, deadline, digest::update);
     }
     if (bytes != size || !digest.finish().equals(reading.digest())) {
+      if (damaged.size() < MAX_REMEMBERED) {
+        damaged.put(new Stored(reading.file(), reading.digest()), change);
+      }
       return false;
     }
     if (reading.version().equals(Version.of(reading.file()))) {

@@ -5,19 +5,23 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.asset.AssetFiles;
+import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallThreads;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.registry.AssetQuery;
 import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.storage.place.PlacementException;
 import dev.assetmanagerd.storage.place.PlacementMode;
 import dev.assetmanagerd.storage.place.PlacementSource;
 import dev.assetmanagerd.storage.place.ReadyCopies;
 import dev.assetmanagerd.telemetry.Meters;
+import io.grpc.Deadline;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -32,7 +36,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Decides which images have ready copies. An image gets them when a VM was prepared from it, when
  * it is prefetched, or when it has the label {@code prepare_ahead=true}. It loses them when it is
- * deleted, when they wait for a day, or when the disk is nearly full. Thread-safe.
+ * deleted, when its file on this host is damaged, replaced or evicted, when they wait for a day, or
+ * when the disk is nearly full. Thread-safe.
  */
 public final class CopiesAhead implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(CopiesAhead.class);
@@ -44,6 +49,9 @@ public final class CopiesAhead implements AutoCloseable {
 
   /** How often the copies of a labelled image are checked while no VM uses it. */
   private static final Duration RECHECK = Duration.ofMinutes(10);
+
+  /** How long to wait for the leader to confirm that an image is deleted. */
+  private static final Duration CONFIRM_TIMEOUT = Duration.ofSeconds(2);
 
   private static final int THREADS = 2;
   private static final int MAX_LABELLED = 20;
@@ -117,30 +125,68 @@ public final class CopiesAhead implements AutoCloseable {
   public void make(Asset asset, LocalBlob file) throws IOException {
     if (copies.isPresent() && options.mode(asset.getType()) == PlacementMode.COPY) {
       for (Path root : copies.get().roots()) {
-        copies
-            .get()
-            .keep(
-                options.ahead(),
-                root,
-                new PlacementSource.OfFile(file.path(), asset.getChecksum()));
+        keep(copies.get(), asset, file, root, options.ahead());
       }
     }
   }
 
-  /** Number of ready copies of an asset. Blocks for I/O. */
-  public int count(Asset asset) {
-    return (int)
-        copies.stream()
-            .flatMap(ready -> ready.all().stream())
-            .filter(copy -> copy.content().equals(asset.getChecksum()))
-            .count();
+  /** Number of ready copies that VMs can get of an asset. Blocks for I/O. */
+  public int count(Asset asset) throws IOException {
+    if (copies.isEmpty() || asset.getSizeBytes() < ReadyCopies.LARGE_BYTES) {
+      return 0;
+    }
+    return files
+        .peek(asset)
+        .map(file -> copies.get().count(new PlacementSource.OfFile(file, asset.getChecksum())))
+        .orElse(0);
   }
 
   private void keep(ReadyCopies ready, Asset asset, Path target, int count) {
-    try (LocalBlob file = files.hold(asset, options.fetchTimeout())) {
-      ready.keep(count, target, new PlacementSource.OfFile(file.path(), asset.getChecksum()));
+    try {
+      if (exists(asset.getChecksum())) {
+        try (LocalBlob file = files.hold(asset, options.fetchTimeout())) {
+          keep(ready, asset, file, target, count);
+        }
+      }
     } catch (IOException | RuntimeException e) {
       log.info("No copy of asset {} is made ahead: {}", asset.getId(), e.toString());
+    }
+  }
+
+  private void keep(ReadyCopies ready, Asset asset, LocalBlob file, Path target, int count)
+      throws IOException {
+    String checksum = asset.getChecksum();
+    try {
+      ready.keep(
+          count, target, new PlacementSource.OfFile(file.path(), checksum), () -> exists(checksum));
+    } catch (IOException e) {
+      if (e instanceof PlacementException refused
+          && refused.reason() == PlacementException.Reason.SOURCE_CHANGED
+          && !files.recheck(asset, file, options.fetchTimeout())) {
+        log.error(
+            "{} is damaged: it does not have the checksum of asset {}", file.path(), asset.getId());
+        throw files.isCached(asset)
+            ? ApiErrors.unavailable("the cached file was damaged; the next call fetches it again")
+            : AssetFiles.wrong(asset);
+      }
+      // A plain IOException would be reported as a failure of the blob store.
+      throw ApiErrors.unavailable(
+          "PREPARE_ROOTS: copying to " + target + " failed: " + e.getMessage());
+    }
+  }
+
+  /** Whether an asset has these bytes. This node may not have applied a new asset yet. */
+  private boolean exists(String checksum) {
+    if (registry.readLocal(view -> view.hasContent(checksum))) {
+      return true;
+    }
+    try {
+      return registry.readLinearizableAndWait(
+          Deadline.after(CONFIRM_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS),
+          view -> view.hasContent(checksum));
+    } catch (RuntimeException e) {
+      log.debug("The leader does not confirm that {} is deleted: {}", checksum, e.toString());
+      return false;
     }
   }
 
@@ -151,11 +197,15 @@ public final class CopiesAhead implements AutoCloseable {
               .filter(asset -> options.mode(asset.getType()) == PlacementMode.COPY)
               .toList();
       Instant now = Clock.systemUTC().instant();
+      ready.deleteStale();
+      Map<String, Boolean> existing = new HashMap<>();
       for (ReadyCopies.Ready copy : ready.all()) {
         boolean wanted =
             copy.since().isAfter(now.minus(UNUSED))
                 || labelled.stream().anyMatch(asset -> asset.getChecksum().equals(copy.content()));
-        if (!wanted || !registry.readLocal(view -> view.hasContent(copy.content()))) {
+        if (!wanted
+            || files.isDamaged(copy.content())
+            || !existing.computeIfAbsent(copy.content(), this::exists)) {
           ready.delete(copy);
         }
       }

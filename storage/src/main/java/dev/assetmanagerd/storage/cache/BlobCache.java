@@ -4,6 +4,7 @@ import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.blob.Sha256;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
+import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -206,6 +207,17 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
   @Override
   public boolean has(Sha256 digest) {
     return contents.peek(digest).isPresent();
+  }
+
+  @Override
+  public Optional<Path> peek(Sha256 digest) {
+    Optional<CacheEntry> entry = contents.peek(digest);
+    Path file = files.path(digest);
+    if (entry.isPresent() && Files.notExists(file)) {
+      contents.lost(entry.get());
+      return Optional.empty();
+    }
+    return entry.map(there -> file);
   }
 
   @Override

@@ -2,6 +2,7 @@ package dev.assetmanagerd.storage.cache;
 
 import dev.assetmanagerd.storage.blob.Sha256;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -54,8 +55,11 @@ public interface LocalBlobs {
    */
   boolean verify(Sha256 digest) throws IOException;
 
-  /** Whether the blob is here. This does not count as a use. */
+  /** Whether the blob was here at the last check. Makes no I/O, and does not count as a use. */
   boolean has(Sha256 digest);
+
+  /** Returns the file of a blob if it is on the disk. It is neither held nor counted as used. */
+  Optional<Path> peek(Sha256 digest);
 
   /** How many bytes of a blob have arrived; empty if it is not being fetched. */
   OptionalLong arrivedBytes(Sha256 digest);

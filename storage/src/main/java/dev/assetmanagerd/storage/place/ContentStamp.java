@@ -80,18 +80,22 @@ final class ContentStamp {
     }
   }
 
-  /** Returns whether a regular file certainly has this content. */
+  /** Returns whether a regular file has this stamp, and the time that it had when it got it. */
   static boolean isOn(Path file, String content) {
-    if (content.isEmpty()) {
-      return false;
-    }
+    return !content.isEmpty() && read(file).equals(content);
+  }
+
+  /** Returns the stamp of a regular file; empty if it has none, or its time has changed since. */
+  static String read(Path file) {
     try {
       UserDefinedFileAttributeView view = view(file);
       ByteBuffer found = ByteBuffer.allocate(view.size(ATTRIBUTE));
       view.read(ATTRIBUTE, found);
-      return UTF_8.decode(found.flip()).toString().equals(text(file, content));
+      String text = UTF_8.decode(found.flip()).toString();
+      String time = text(file, "");
+      return text.endsWith(time) ? text.substring(0, text.length() - time.length()) : "";
     } catch (IOException | UnsupportedOperationException e) {
-      return false; // it has none, or it cannot be read
+      return ""; // it has none, or it cannot be read
     }
   }
 

@@ -21,6 +21,7 @@ import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.DoubleConsumer;
@@ -153,10 +154,9 @@ final class CopyDirectory implements AutoCloseable {
    * @return false if there is none
    */
   boolean move(PlacementSource.OfFile source, Path target) throws IOException {
+    List<String> valid = source.validStamps();
     for (Path copy : finished(source.content())) {
-      if (isChanged(copy, source.stamp())) {
-        log.warn("{} or its blob has changed; the copy is deleted", copy);
-        Files.deleteIfExists(copy);
+      if (!valid.contains(stampOf(copy))) {
         continue;
       }
       try {
@@ -172,30 +172,54 @@ final class CopyDirectory implements AutoCloseable {
     return false;
   }
 
-  private static boolean isChanged(Path copy, String stamp) throws IOException {
-    Inode inode = Inode.of(copy);
-    boolean asMade =
-        inode != null
-            && inode.attributes().isRegularFile()
-            && inode.links() == 1
-            && inode.uid() == Inode.ownUid()
-            && ContentStamp.isOn(copy, stamp);
-    return !asMade && Files.exists(copy, LinkOption.NOFOLLOW_LINKS); // else another request has it
+  /** Returns the stamp of a copy; empty if somebody has changed or taken the copy. */
+  private static String stampOf(Path copy) throws IOException {
+    Inode inode;
+    try {
+      inode = Inode.read(copy, Set.of(LinkOption.NOFOLLOW_LINKS));
+    } catch (NoSuchFileException e) {
+      return "";
+    }
+    return inode.attributes().isRegularFile() && inode.links() == 1 && inode.uid() == Inode.ownUid()
+        ? ContentStamp.read(copy)
+        : "";
   }
 
-  /** Makes a copy. */
-  void add(PlacementSource.OfFile source, DoubleConsumer progress) throws IOException {
+  /** Deletes the copies that have changed, and those whose blob is gone or was replaced. */
+  void deleteStale() throws IOException {
+    for (Path copy : finished("*")) {
+
+      if (!isCurrent(stampOf(copy)) && Files.deleteIfExists(copy)) {
+        log.info("{} is deleted, because it has changed, or its blob has changed or is gone", copy);
+      }
+    }
+  }
+
+  private static boolean isCurrent(String stamp) {
+    try {
+      Optional<PlacementSource.OfFile> source = PlacementSource.OfFile.ofStamp(stamp);
+      return source.isPresent() && source.get().validStamps().contains(stamp);
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  /** Checks a copy before anybody can get it. */
+  interface Check {
+    /** Returns false if the check was skipped. */
+    boolean run(Path copy) throws IOException;
+  }
+
+  /** Makes a copy. Leaves nothing behind if {@code progress} or {@code check} throws. */
+  void add(PlacementSource.OfFile source, DoubleConsumer progress, Check check) throws IOException {
     String name = source.content() + "." + UUID.randomUUID();
     Path part = path.resolve(name + UNFINISHED);
-    withRoom(
-        () -> {
-          try {
-            create(source, part, progress);
-            return Files.move(part, path.resolve(name), StandardCopyOption.ATOMIC_MOVE);
-          } finally {
-            delete(part);
-          }
-        });
+    try {
+      create(source, part, progress, check);
+      Files.move(part, path.resolve(name), StandardCopyOption.ATOMIC_MOVE);
+    } finally {
+      delete(part);
+    }
   }
 
   /** Writes something. If the disk is full, deletes all finished copies and tries again. */
@@ -204,26 +228,40 @@ final class CopyDirectory implements AutoCloseable {
     try {
       return writing.run();
     } catch (IOException e) {
-      if (DiskFailure.of(e) != DiskFailure.NO_SPACE || !deleteAll()) {
+      if (!makeRoomAfter(e)) {
         throw e;
       }
       return writing.run();
     }
   }
 
-  private static void create(PlacementSource.OfFile source, Path part, DoubleConsumer progress)
+  /** Deletes all finished copies if a write has found the disk full. Returns whether it did. */
+  boolean makeRoomAfter(IOException failure) throws IOException {
+    return DiskFailure.of(failure) == DiskFailure.NO_SPACE && deleteAll();
+  }
+
+  private static void create(
+      PlacementSource.OfFile source, Path part, DoubleConsumer progress, Check check)
       throws IOException {
-    String stamp = source.stamp();
+    String unchecked = source.stamp(false);
+    String verified = source.stamp(true);
     SparseFiles.copy(source.path(), part, progress);
     DurableFiles.syncFile(part); // first, or a power cut could leave a stamp without the bytes
+    String stamp = check.run(part) ? verified : unchecked;
     ContentStamp.put(part, stamp);
     if (!ContentStamp.isOn(part, stamp)) {
       throw new IOException("the file system does not keep extended attributes");
     }
   }
 
-  int count(String content) throws IOException {
-    return finished(content).size();
+  /** Returns the number of copies that {@link #move} would give out. */
+  int count(PlacementSource.OfFile source) throws IOException {
+    List<String> valid = source.validStamps();
+    int count = 0;
+    for (Path copy : finished(source.content())) {
+      count += valid.contains(stampOf(copy)) ? 1 : 0;
+    }
+    return count;
   }
 
   List<Ready> all() throws IOException {

@@ -145,11 +145,10 @@ final class FileStager {
     if (cloned) {
       ContentStamp.put(copy.file(), copy.source().stamp());
     } else if (ReadyCopies.isLarge(copy.source())) {
-      String stamp = copy.source().stamp();
-      if (!ContentStamp.isOn(copy.file(), stamp)) {
+      if (!copy.source().validStamps().contains(ContentStamp.read(copy.file()))) {
         DurableFiles.syncFile(copy.file());
-        ContentStamp.put(copy.file(), stamp);
       }
+      ContentStamp.put(copy.file(), copy.source().stamp());
     }
   }
 

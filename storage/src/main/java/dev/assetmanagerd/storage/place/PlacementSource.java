@@ -3,6 +3,13 @@ package dev.assetmanagerd.storage.place;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /** Content of a placed file. */
 public sealed interface PlacementSource {
@@ -13,9 +20,49 @@ public sealed interface PlacementSource {
    * @param content SHA-256 of its bytes in hexadecimal; empty if it is not known
    */
   record OfFile(Path path, String content) implements PlacementSource {
-    /** What copies are stamped with. A damaged blob has another time after its repair. */
+    /**
+     * What copies are stamped with: the content, and the version of the file that they were made
+     * from. A restore may keep the inode and the modification time, but not the change time. That
+     * is left out if the file has hard links, because each new link changes it.
+     */
     String stamp() throws IOException {
-      return content.isEmpty() ? "" : content + "@" + Files.getLastModifiedTime(path).toMillis();
+      return stamp(false);
+    }
+
+    /**
+     * @param verified whether the copy has the checksum. It then stays valid if only the source's
+     *     change time changes, as with its first hard link
+     */
+    String stamp(boolean verified) throws IOException {
+      if (content.isEmpty()) {
+        return "";
+      }
+      Map<String, Object> file =
+          Files.readAttributes(path, "unix:ino,nlink,lastModifiedTime,ctime");
+      String version = file.get("ino") + "@" + nanos(file.get("lastModifiedTime"));
+      if (verified) {
+        version += "@verified";
+      } else if (Objects.equals(file.get("nlink"), 1)) {
+        version += "@" + nanos(file.get("ctime"));
+      }
+      return content + " " + version + " " + path;
+    }
+
+    /** Returns the stamps of copies that were made from the file as it is now. */
+    List<String> validStamps() throws IOException {
+      return content.isEmpty() ? List.of() : List.of(stamp(true), stamp(false));
+    }
+
+    private static long nanos(@Nullable Object time) {
+      return ((FileTime) Objects.requireNonNull(time)).to(TimeUnit.NANOSECONDS);
+    }
+
+    /** Returns the source that a {@link #stamp} names; empty if the text is no stamp. */
+    static Optional<OfFile> ofStamp(String stamp) {
+      String[] words = stamp.split(" ", 3);
+      return words.length < 3
+          ? Optional.empty()
+          : Optional.of(new OfFile(Path.of(words[2]), words[0]));
     }
   }
 

@@ -20,6 +20,9 @@ import org.slf4j.LoggerFactory;
 final class ReadyCopier implements Copier {
   private static final Logger log = LoggerFactory.getLogger(ReadyCopier.class);
 
+  /** How often a request waits for a further copy before it makes its own. */
+  private static final int MAX_RETRIES = 3;
+
   private final ReadyCopies ready;
   private final Path target;
   private final BooleanSupplier awaited;
@@ -58,33 +61,44 @@ final class ReadyCopier implements Copier {
     Set<Path> taken = take(directory, large);
     for (Copy copy : copies) {
       if (!large.contains(copy)) {
-        directory.withRoom(
-            () -> {
-              Files.deleteIfExists(copy.file());
-              return SparseFiles.copy(copy.source().path(), copy.file());
-            });
+        copyAtOnce(directory, copy);
       }
     }
     return taken;
   }
 
+  private static void copyAtOnce(CopyDirectory directory, Copy copy) throws IOException {
+    directory.withRoom(
+        () -> {
+          Files.deleteIfExists(copy.file());
+          return SparseFiles.copy(copy.source().path(), copy.file());
+        });
+  }
+
   /** Waits for all copies before it moves one, so a caller who gives up leaves all to the next. */
   private Set<Path> take(CopyDirectory directory, List<Copy> copies) throws IOException {
     Set<Path> withoutWaiting = new HashSet<>();
-    Map<String, Integer> needed = new HashMap<>();
+    Map<PlacementSource.OfFile, Integer> needed = new HashMap<>();
     List<PlacementSource.OfFile> missing = new ArrayList<>();
     for (Copy copy : copies) {
-      String content = copy.source().content();
-      if (needed.merge(content, 1, Integer::sum) <= directory.count(content)) {
+      if (needed.merge(copy.source(), 1, Integer::sum) <= directory.count(copy.source())) {
         withoutWaiting.add(copy.file());
       } else {
         missing.add(copy.source());
       }
     }
+    if (!missing.isEmpty()) {
+      directory.deleteStale(); // the new copies may need their space
+    }
     ready.awaitOneMore(directory, missing, awaited);
     for (Copy copy : copies) {
-      while (!directory.move(copy.source(), copy.file())) { // another caller was quicker
+      // Another caller may be quicker, or the source may keep changing.
+      for (int retries = 0; !directory.move(copy.source(), copy.file()); retries++) {
         withoutWaiting.remove(copy.file());
+        if (retries == MAX_RETRIES) {
+          copyAtOnce(directory, copy);
+          break;
+        }
         ready.awaitOneMore(directory, List.of(copy.source()), awaited);
       }
     }

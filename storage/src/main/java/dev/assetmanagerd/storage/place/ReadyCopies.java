@@ -1,10 +1,14 @@
 package dev.assetmanagerd.storage.place;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.assetmanagerd.storage.blob.Hashing;
 import dev.assetmanagerd.storage.file.Reflink;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import java.io.IOException;
 import java.io.InterruptedIOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -14,6 +18,7 @@ import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
@@ -35,6 +40,10 @@ import org.slf4j.LoggerFactory;
  * <p>All large copies are made here, on threads of their own. If a caller gives up, its copy is
  * finished, and the next caller gets it. Each copy is given away once.
  *
+ * <p>A copy is checked against its checksum before it waits for a VM. A VM that already waits for
+ * it gets it without that check, like any file that it copies itself. A copy is valid only as long
+ * as the file that it was made from is unchanged.
+ *
  * <p>Thread-safe; blocks for I/O.
  */
 public final class ReadyCopies implements AutoCloseable {
@@ -45,6 +54,7 @@ public final class ReadyCopies implements AutoCloseable {
   private static final int THREADS = 4;
   private static final int IDLE_SECONDS = 30;
   private static final long LOOK_MILLIS = 100;
+  private static final int HASH_BYTES = 256 << 10;
 
   private final AllowedRoots roots;
   private final Reflink reflink;
@@ -55,21 +65,27 @@ public final class ReadyCopies implements AutoCloseable {
   @GuardedBy("this")
   private final List<Making> making = new ArrayList<>();
 
-  /** A copy that is being made. Its {@link ReadyCopies} guards {@code claimed}. */
+  /** A copy that is being made. The flags change under the lock of its {@link ReadyCopies}. */
   private static final class Making {
     final CopyDirectory directory;
-    final String content;
+    final PlacementSource.OfFile source;
+
+    /** Whether it was begun before any VM asked for it. */
+    final boolean ahead;
+
     final CompletableFuture<Boolean> done = new CompletableFuture<>();
-    boolean claimed;
+    volatile boolean claimed;
+    volatile boolean cancelled;
     volatile long nanosLeft;
 
-    Making(CopyDirectory directory, String content) {
+    Making(CopyDirectory directory, PlacementSource.OfFile source, boolean ahead) {
       this.directory = directory;
-      this.content = content;
+      this.source = source;
+      this.ahead = ahead;
     }
 
-    boolean isOf(CopyDirectory wantedDirectory, String wantedContent) {
-      return directory == wantedDirectory && content.equals(wantedContent);
+    boolean isOf(CopyDirectory wantedDirectory, PlacementSource.OfFile wantedSource) {
+      return directory == wantedDirectory && source.equals(wantedSource);
     }
   }
 
@@ -165,32 +181,32 @@ public final class ReadyCopies implements AutoCloseable {
   /** Returns a copy in the making that nobody else waits for. */
   private synchronized Making claim(CopyDirectory directory, PlacementSource.OfFile source) {
     Making copy =
-        unclaimed(directory, source).findFirst().orElseGet(() -> begin(directory, source));
+        unclaimed(directory, source).findFirst().orElseGet(() -> begin(directory, source, false));
     copy.claimed = true;
     return copy;
   }
 
   @GuardedBy("this")
   private Stream<Making> unclaimed(CopyDirectory directory, PlacementSource.OfFile source) {
-    return making.stream().filter(copy -> !copy.claimed && copy.isOf(directory, source.content()));
+    return making.stream().filter(copy -> !copy.claimed && copy.isOf(directory, source));
   }
 
-  private synchronized Making begin(CopyDirectory directory, PlacementSource.OfFile source) {
-    Making copy = new Making(directory, source.content());
-    threads.execute(() -> make(copy, source));
+  private synchronized Making begin(
+      CopyDirectory directory, PlacementSource.OfFile source, boolean ahead) {
+    Making copy = new Making(directory, source, ahead);
+    threads.execute(() -> make(copy));
     making.add(copy);
     return copy;
   }
 
-  private void make(Making copy, PlacementSource.OfFile source) {
+  private void make(Making copy) {
     try {
-      long begin = System.nanoTime();
-      if (isWanted(copy, source)) {
-        copy.directory.add(
-            source,
-            done -> copy.nanosLeft = (long) ((System.nanoTime() - begin) * (1 - done) / done));
+      if (!copy.cancelled && isWanted(copy)) {
+        addWithRoom(copy);
       }
       ended(copy);
+      copy.done.complete(true);
+    } catch (CancellationException e) {
       copy.done.complete(true);
     } catch (IOException | RuntimeException | Error e) {
       ended(copy);
@@ -198,22 +214,84 @@ public final class ReadyCopies implements AutoCloseable {
     }
   }
 
+  /** Only a copy that a VM has asked for may take the space of other copies. */
+  private static void addWithRoom(Making copy) throws IOException {
+    try {
+      add(copy);
+    } catch (IOException e) {
+      if ((copy.ahead && !copy.claimed) || !copy.directory.makeRoomAfter(e)) {
+        throw e;
+      }
+      add(copy);
+    }
+  }
+
+  private static void add(Making copy) throws IOException {
+    long begin = System.nanoTime();
+    copy.directory.add(
+        copy.source,
+        done -> {
+          stopIfCancelled(copy);
+          copy.nanosLeft = (long) ((System.nanoTime() - begin) * (1 - done) / done);
+        },
+        file -> verify(copy, file));
+  }
+
+  /** Checks a copy against its checksum. Returns false as soon as a VM waits for it. */
+  private static boolean verify(Making copy, Path file) throws IOException {
+    Hashing.Digester digest = Hashing.newDigester();
+    ByteBuffer buffer = ByteBuffer.allocate(HASH_BYTES);
+    try (FileChannel bytes = FileChannel.open(file)) {
+      while (bytes.read(buffer.clear()) >= 0) {
+        stopIfCancelled(copy);
+        if (copy.claimed) {
+          return false;
+        }
+        digest.update(buffer.flip());
+      }
+    }
+    if (!digest.finish().hex().equals(copy.source.content())) {
+      throw new PlacementException(
+          PlacementException.Reason.SOURCE_CHANGED,
+          copy.source.path(),
+          "a copy of it does not have its checksum",
+          null);
+    }
+    return true;
+  }
+
+  private static void stopIfCancelled(Making copy) {
+    if (copy.cancelled) {
+      throw new CancellationException();
+    }
+  }
+
+  /** Stops a copy, unless a VM waits for it. Returns whether it stops. */
+  @CanIgnoreReturnValue
+  private synchronized boolean cancel(Making copy) {
+    if (!copy.claimed) {
+      copy.cancelled = true;
+      making.remove(copy);
+    }
+    return copy.cancelled;
+  }
+
   /** Callers who gave up must not fill the disk. One copy is always made for their next call. */
-  private boolean isWanted(Making copy, PlacementSource.OfFile source) throws IOException {
+  private boolean isWanted(Making copy) throws IOException {
     synchronized (this) {
       if (copy.claimed) {
         return true;
       }
     }
-    return copy.directory.count(copy.content) == 0
-        || copy.directory.hasRoomAhead(SparseFiles.dataBytes(source.path()));
+    return copy.directory.count(copy.source) == 0
+        || copy.directory.hasRoomAhead(SparseFiles.dataBytes(copy.source.path()));
   }
 
   /** Estimates when the copies of these contents that are being made will be finished. */
   public synchronized Duration timeLeft(Collection<String> contents) {
     return Duration.ofNanos(
         making.stream()
-            .filter(copy -> contents.contains(copy.content))
+            .filter(copy -> contents.contains(copy.source.content()))
             .mapToLong(copy -> copy.nanosLeft)
             .max()
             .orElse(0));
@@ -272,6 +350,17 @@ public final class ReadyCopies implements AutoCloseable {
    * @param target a root or a directory below it; VMs below that root get the copies
    */
   public void keep(int count, Path target, PlacementSource.OfFile source) throws IOException {
+    keep(count, target, source, () -> true);
+  }
+
+  /**
+   * Like {@link #keep(int, Path, PlacementSource.OfFile)}.
+   *
+   * @param wanted polled several times a second; the copying stops when it returns false
+   * @throws PlacementException with {@code SOURCE_CHANGED} if a copy has the wrong checksum
+   */
+  public void keep(int count, Path target, PlacementSource.OfFile source, BooleanSupplier wanted)
+      throws IOException {
     if (!isLarge(source)) {
       return;
     }
@@ -281,16 +370,56 @@ public final class ReadyCopies implements AutoCloseable {
       return;
     }
     long bytes = SparseFiles.dataBytes(source.path());
-    while (directory.hasRoomAhead(bytes)) {
+    directory.deleteStale();
+    // Copies may disappear as fast as they are made, so one call makes a limited number.
+    for (int made = 0;
+        made < count && wanted.getAsBoolean() && directory.hasRoomAhead(bytes);
+        made++) {
       Making copy;
-      int ready = directory.count(source.content());
+      int ready = directory.count(source);
       synchronized (this) {
         if (ready + unclaimed(directory, source).count() >= count) {
           return;
         }
-        copy = begin(directory, source);
+        copy = begin(directory, source, true);
       }
-      await(copy, () -> true);
+      await(
+          copy,
+          () -> {
+            if (!wanted.getAsBoolean()) {
+              cancel(copy);
+            }
+            return true;
+          });
+      if (copy.cancelled) {
+        return;
+      }
+    }
+  }
+
+  /** Returns the number of copies that VMs can get of a file. */
+  public int count(PlacementSource.OfFile source) {
+    int count = 0;
+    for (CopyDirectory directory : directories()) {
+      try {
+        count += directory.isGone() ? 0 : directory.count(source);
+      } catch (IOException e) {
+        log.debug("Cannot count the copies of {}: {}", source.path(), e.toString());
+      }
+    }
+    return count;
+  }
+
+  /** Deletes the copies that have changed, and those whose blob is gone or was replaced. */
+  public void deleteStale() {
+    for (CopyDirectory directory : directories()) {
+      try {
+        if (!directory.isGone()) {
+          directory.deleteStale();
+        }
+      } catch (IOException e) {
+        log.warn("Cannot check the copies of images: {}", e.toString());
+      }
     }
   }
 

@@ -2,7 +2,11 @@ package dev.assetmanagerd.storage.place;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.assertj.core.api.Assertions.assertThatIOException;
+import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.assetmanagerd.storage.blob.Hashing;
 import dev.assetmanagerd.storage.file.DurableFiles;
 import dev.assetmanagerd.storage.file.Reflink;
 import dev.assetmanagerd.storage.testing.ScratchFileSystem;
@@ -13,8 +17,10 @@ import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Clock;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
@@ -22,6 +28,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -49,7 +56,8 @@ class ReadyCopiesTest {
 
   @BeforeEach
   void makeImage() throws IOException {
-    image = new PlacementSource.OfFile(Files.write(temp.resolve("image"), content), "abc");
+    image =
+        new PlacementSource.OfFile(Files.write(temp.resolve("image"), content), sha256(content));
     use(Files.createDirectory(temp.resolve("jails")));
   }
 
@@ -197,7 +205,8 @@ class ReadyCopiesTest {
 
       assertThat(place("vm-1")).isEqualTo(PlacementMethod.READY);
       PlacementSource.OfFile next =
-          new PlacementSource.OfFile(Files.write(temp.resolve("next"), filled(LARGE)), "next");
+          new PlacementSource.OfFile(
+              Files.write(temp.resolve("next"), filled(LARGE)), sha256(filled(LARGE)));
       placement().place(vm("vm-2"), List.of(new PlacementItem(next, "disk", PlacementMode.COPY)));
 
       assertThat(Arrays.mismatch(Files.readAllBytes(disk("vm-2")), filled(LARGE))).isEqualTo(-1);
@@ -287,15 +296,69 @@ class ReadyCopiesTest {
   }
 
   @Test
-  void copiesOfADamagedBlobAreNotUsedAfterItsRepair() throws IOException {
-    Files.setLastModifiedTime(Files.write(image.path(), filled(LARGE)), FileTime.fromMillis(1000));
-    place("vm-1");
-    copies.keep(1, vm("any"), image);
+  void noCopyOfADamagedBlobWaitsForAVm() throws IOException {
+    overwriteKeepingTheTime(filled(LARGE));
 
-    Files.write(image.path(), content);
+    assertThatExceptionOfType(PlacementException.class)
+        .isThrownBy(() -> copies.keep(1, vm("any"), image))
+        .withMessageContaining("does not have its checksum");
+
+    assertThat(copies.all()).isEmpty();
+  }
+
+  @Test
+  void fileFromADamagedBlobIsReplacedAfterItsRepair() throws IOException {
+    overwriteKeepingTheTime(filled(LARGE));
+    place("vm-1");
+
+    overwriteKeepingTheTime(content);
 
     assertThat(place("vm-1")).isEqualTo(PlacementMethod.COPIED);
     assertThat(Arrays.mismatch(Files.readAllBytes(disk("vm-1")), content)).isEqualTo(-1);
+  }
+
+  @Test
+  void copyingEndsAlthoughNoCopyStays() throws IOException {
+    AtomicInteger made = new AtomicInteger();
+    ThreadPoolExecutor losing =
+        new ThreadPoolExecutor(1, 1, 0, TimeUnit.SECONDS, new LinkedBlockingQueue<>()) {
+          @Override
+          protected void beforeExecute(Thread thread, Runnable task) {
+            if (made.incrementAndGet() < 6) { // a limit, so that a failing test ends
+              copies.all().forEach(copies::delete);
+            }
+          }
+        };
+    copies = new ReadyCopies(List.of(jails), Reflink.UNSUPPORTED, losing);
+
+    copies.keep(2, vm("any"), image);
+
+    assertThat(made).hasValue(2);
+  }
+
+  @Test
+  @Tag("root")
+  void copiesMadeAheadDoNotTakeEachOthersLastInode() throws Exception {
+    try (ScratchFileSystem disk = ScratchFileSystem.tmpfs(temp, "size=400m,nr_inodes=6")) {
+      use(disk.directory());
+      try (ReadyCopies open = copies) {
+        assumeTrue(ContentStamp.isPossibleIn(jails), "needs extended attributes on tmpfs");
+        assertTimeoutPreemptively(
+            Duration.ofSeconds(20),
+            () -> assertThatIOException().isThrownBy(() -> open.keep(4, vm("any"), image)));
+        assertThat(open.all()).isNotEmpty();
+      }
+    }
+  }
+
+  /** Like a failing disk, or a restore with {@code cp -p}. */
+  private void overwriteKeepingTheTime(byte[] bytes) throws IOException {
+    FileTime time = Files.getLastModifiedTime(image.path());
+    Files.setLastModifiedTime(Files.write(image.path(), bytes), time);
+  }
+
+  private static String sha256(byte[] bytes) {
+    return HexFormat.of().formatHex(Hashing.newSha256().digest(bytes));
   }
 
   private ScratchFileSystem diskWithCopies() throws Exception {
