@@ -21,7 +21,7 @@ public final class FormatLevels {
   public static final int BASE = 2;
 
   /** The highest level that this program supports. */
-  public static final int HIGHEST = LevelFiveSchema.LEVEL;
+  public static final int HIGHEST = Migrations.highestLevel();
 
   /** The first level that records the caller of a command. */
   private static final int ORIGIN = 3;

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.registry;
 
+import java.util.Collections;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -235,6 +236,11 @@ final class Migrations {
    */
   static int version(int level) {
     return BASE_STEPS.size() + level - FormatLevels.BASE;
+  }
+
+  /** The highest level that there is a migration to. */
+  static int highestLevel() {
+    return Collections.max(RAISING.keySet());
   }
 
   /** The registry's level. */
