@@ -128,6 +128,8 @@ final class MethodRules {
     return Stream.of(
             reads(service, ANYBODY, "DownloadAsset"),
             reads(service, PRODUCERS, "GetUpload"),
+            // Whoever knows the id of an upload can write to it.
+            reads(service, OPERATORS, "ListUploads"),
             changes(
                 service, PRODUCERS, "OpenUpload", "WriteUpload", "CompleteUpload", "AbortUpload"))
         .flatMap(entries -> entries);
@@ -150,7 +152,8 @@ final class MethodRules {
             reads(prefetches, ANYBODY, "LocateAsset"),
             changes(prefetches, CONSUMERS, "PrefetchAsset"),
             reads(signatures, ANYBODY, "GetSignatures"),
-            changes(signatures, PRODUCERS, "AddSignature"))
+            changes(signatures, PRODUCERS, "AddSignature"),
+            changes(signatures, OPERATORS, "RemoveSignatures"))
         .flatMap(entries -> entries);
   }
 

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.asset;
 
+import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
@@ -15,7 +16,9 @@ import dev.assetmanagerd.call.PageToken;
 import dev.assetmanagerd.call.Pages;
 import dev.assetmanagerd.registry.AssetCursor;
 import dev.assetmanagerd.registry.AssetQuery;
+import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -71,6 +74,15 @@ public final class AssetRequests {
   public static StorageBackend backend(int number, StorageBackend configured) {
     StorageBackend given = Fields.anyBackend("backend", number);
     return given == StorageBackend.STORAGE_BACKEND_HTTP ? given : configured;
+  }
+
+  /** All signatures of an upload. */
+  public static List<ByteString> signatures(UploadAssetMetadata metadata) {
+    return signatures(metadata.getSignature(), metadata.getMoreSignaturesList());
+  }
+
+  static List<ByteString> signatures(ByteString first, List<ByteString> more) {
+    return first.isEmpty() ? more : Stream.concat(Stream.of(first), more.stream()).toList();
   }
 
   private static String caller(String field, String value) {

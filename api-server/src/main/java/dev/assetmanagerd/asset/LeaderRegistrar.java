@@ -1,6 +1,5 @@
 package dev.assetmanagerd.asset;
 
-import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.build.ArtifactRegistrar;
@@ -9,6 +8,7 @@ import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import java.io.IOException;
+import java.util.List;
 import java.util.OptionalLong;
 
 /**
@@ -53,7 +53,6 @@ public final class LeaderRegistrar implements ArtifactRegistrar {
             .setStatus(AssetStatus.ASSET_STATUS_AVAILABLE)
             .setChecksum(Fields.optionalChecksum("checksum", wanted.getChecksum()))
             .build();
-    return registration.register(
-        CallScope.ofThisNode(), asset, ByteString.EMPTY, OptionalLong.of(term));
+    return registration.register(CallScope.ofThisNode(), asset, List.of(), OptionalLong.of(term));
   }
 }

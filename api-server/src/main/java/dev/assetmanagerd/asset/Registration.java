@@ -15,7 +15,6 @@ import dev.assetmanagerd.log.v1.AssetRegistered;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.MarkDeleting;
 import dev.assetmanagerd.log.v1.Outcome;
-import dev.assetmanagerd.log.v1.RegisterAsset;
 import dev.assetmanagerd.storage.blob.BlobCompanion;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStat;
@@ -23,6 +22,7 @@ import dev.assetmanagerd.storage.blob.Sha256;
 import io.grpc.Deadline;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -37,6 +37,7 @@ public final class Registration {
   private final Map<StorageBackend, BlobReader> readers;
   private final StoredContent content;
   private final SignatureCheck signatures;
+  private final SignatureSlots slots;
   private final AssetSettings settings;
 
   /**
@@ -52,6 +53,7 @@ public final class Registration {
       SignatureCheck signatures,
       AssetSettings settings) {
     this.signatures = signatures;
+    this.slots = new SignatureSlots(registry, signatures);
     this.registry = registry;
     this.readers = copies.readers(settings.backend(), blobs);
     this.content = content;
@@ -64,7 +66,7 @@ public final class Registration {
         register(
             CallScope.current(),
             AssetRequests.register(request, settings),
-            request.getSignature(),
+            AssetRequests.signatures(request.getSignature(), request.getMoreSignaturesList()),
             OptionalLong.empty());
     return RegisterAssetResponse.newBuilder().setAsset(asset).build();
   }
@@ -73,24 +75,23 @@ public final class Registration {
    * Blocks until the asset is registered.
    *
    * @param wanted valid; size 0 and an empty checksum are replaced by those of the stored bytes
-   * @param signature empty for none
    * @param onlyInTerm if set, the asset is registered only while this term lasts
    */
-  Asset register(CallScope scope, Asset wanted, ByteString signature, OptionalLong onlyInTerm)
+  Asset register(CallScope scope, Asset wanted, List<ByteString> given, OptionalLong onlyInTerm)
       throws IOException {
     BlobReader store = reader(wanted.getBackend());
     Optional<Outcome> before = registry.replayed(scope, registry.deadline());
     if (before.isPresent()) {
       return before.get().getAssetRegistered().getAsset();
     }
-    signatures.announced(wanted, signature);
+    signatures.announced(wanted, given);
     Asset stored = checkedAgainstStorage(scope, store, wanted);
     Deadline deadline = registry.deadlineAfterTransfer();
     Asset asset = BuildLabels.addTo(stored, registry, deadline);
-    signatures.complete(asset, signature);
+    signatures.complete(asset, given);
+    List<ByteString> toStore = slots.toStore(asset, given, deadline);
     Command.Builder command =
-        Command.newBuilder()
-            .setRegisterAsset(RegisterAsset.newBuilder().setAsset(asset).setSignature(signature));
+        Command.newBuilder().setRegisterAsset(SignatureSlots.registering(toStore).setAsset(asset));
     onlyInTerm.ifPresent(command::setOnlyInTerm);
     AssetRegistered registered =
         registry.proposeAndWait(scope, scope.keyed(command), deadline).getAssetRegistered();
@@ -103,6 +104,7 @@ public final class Registration {
               + ApiErrors.quoted(asset.getLocation())
               + " were deleted while they were being registered");
     }
+    slots.confirm(registered, toStore, deadline);
     return registered.getAsset();
   }
 

@@ -1,9 +1,11 @@
 package dev.assetmanagerd.asset;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.registry.SignatureRows;
 import dev.assetmanagerd.signature.SignatureFormat;
 import dev.assetmanagerd.signature.SignaturePolicy;
 import dev.assetmanagerd.telemetry.Meters;
@@ -46,6 +48,7 @@ public final class SignatureCheck {
   }
 
   /** Throws {@code INVALID_ARGUMENT} unless this is a signature of a known form. */
+  @CanIgnoreReturnValue
   static ByteString wellFormed(ByteString signature) {
     try {
       SignatureFormat.check(signature);
@@ -57,24 +60,24 @@ public final class SignatureCheck {
 
   /**
    * Refuses a new asset before its bytes are sent or read, as far as that is possible without them.
-   *
-   * @param signature empty for none
    */
-  public void announced(Asset wanted, ByteString signature) {
-    if (signature.isEmpty()) {
-      complete(wanted, signature);
-    } else {
-      var unused = wellFormed(signature);
+  public void announced(Asset wanted, List<ByteString> signatures) {
+    if (signatures.size() > SignatureRows.SIGNATURES_MAX) {
+      throw ApiErrors.invalid(
+          "more_signatures",
+          "there are %d signatures; an asset may have %d"
+              .formatted(signatures.size(), SignatureRows.SIGNATURES_MAX));
+    }
+    signatures.forEach(SignatureCheck::wellFormed);
+    if (signatures.isEmpty()) {
+      complete(wanted, signatures);
     }
   }
 
-  /**
-   * Refuses a new asset whose checksum is known.
-   *
-   * @param signature empty for none
-   */
-  public void complete(Asset asset, ByteString signature) {
-    require("signature", asset, signature.isEmpty() ? List.of() : List.of(signature));
+  /** Refuses a new asset whose checksum is known. */
+  public void complete(Asset asset, List<ByteString> signatures) {
+    require(
+        "signature", asset, signatures, "; give a signature for each rule, with --signature FILE");
   }
 
   /**
@@ -89,14 +92,14 @@ public final class SignatureCheck {
 
   /** Like {@link #registered}, with signatures that were read already. */
   public void requireSigned(String field, Asset asset, List<ByteString> signatures) {
-    require(field + ": asset " + ApiErrors.quoted(asset.getId()), asset, signatures);
+    require(field + ": asset " + ApiErrors.quoted(asset.getId()), asset, signatures, "");
   }
 
-  private void require(String about, Asset asset, List<ByteString> signatures) {
+  private void require(String about, Asset asset, List<ByteString> signatures, String advice) {
     Optional<String> refusal = policy().refusal(asset, signatures);
     if (refusal.isPresent()) {
       refusals.increment();
-      throw ApiErrors.failedPrecondition(about + ": " + refusal.get());
+      throw ApiErrors.failedPrecondition(about + ": " + refusal.get() + advice);
     }
   }
 }

@@ -3,54 +3,131 @@ package dev.assetmanagerd.asset;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.call.Answers;
+import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.log.v1.AddSignature;
 import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.RemoveSignatures;
 import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.registry.SignatureRows;
+import dev.assetmanagerd.signature.SignatureFormat;
 import dev.assetmanagerd.signature.SignaturePolicy;
 import dev.assetmanagerd.signature.v1.AddSignatureRequest;
 import dev.assetmanagerd.signature.v1.AddSignatureResponse;
 import dev.assetmanagerd.signature.v1.GetSignaturesRequest;
 import dev.assetmanagerd.signature.v1.GetSignaturesResponse;
+import dev.assetmanagerd.signature.v1.RemoveSignaturesRequest;
+import dev.assetmanagerd.signature.v1.RemoveSignaturesResponse;
+import dev.assetmanagerd.signature.v1.SignatureDetails;
 import dev.assetmanagerd.signature.v1.SignatureServiceGrpc;
+import io.grpc.Deadline;
 import io.grpc.stub.StreamObserver;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
-/** Adds signatures to registered assets, and tells what the policy of this node makes of them. */
+/**
+ * Adds and removes signatures of registered assets, and tells what the policy of this node makes of
+ * them.
+ */
 public final class SignatureService implements SignatureServiceGrpc.AsyncService {
   private final RegistryAccess registry;
   private final SignatureCheck check;
+  private final SignatureSlots slots;
 
   public SignatureService(RegistryAccess registry, SignatureCheck check) {
     this.registry = registry;
     this.check = check;
+    this.slots = new SignatureSlots(registry, check);
   }
 
   @Override
   public void addSignature(
       AddSignatureRequest request, StreamObserver<AddSignatureResponse> response) {
-    Answers.answer(request, response, this::add);
+    Answers.answerBlocking(response, () -> add(CallScope.current(), request));
   }
 
-  private CompletableFuture<AddSignatureResponse> add(
-      CallScope scope, AddSignatureRequest request) {
+  private AddSignatureResponse add(CallScope scope, AddSignatureRequest request) {
     String id = Fields.id("asset_id", request.getAssetId());
+    ByteString signature = SignatureCheck.wellFormed(request.getSignature());
+    Deadline deadline = registry.deadline();
     Command.Builder command =
         Command.newBuilder()
             .setAddSignature(
                 AddSignature.newBuilder()
                     .setAssetId(id)
-                    .setSignature(SignatureCheck.wellFormed(request.getSignature())));
-    return registry
-        .propose(scope, scope.keyed(command), registry.deadline())
-        .thenCompose(
-            added ->
-                registry.readApplied(scope.writeIndex().orElseThrow(), view -> verdict(view, id)))
-        .thenApply(
-            verdict -> AddSignatureResponse.newBuilder().setRefusal(verdict.getRefusal()).build());
+                    .setSignature(slots.toAdd(id, signature, deadline)));
+    registry.proposeAndWait(scope, scope.keyed(command), deadline);
+    return AddSignatureResponse.newBuilder().setRefusal(refusalAfter(scope, id, deadline)).build();
+  }
+
+  @Override
+  public void removeSignatures(
+      RemoveSignaturesRequest request, StreamObserver<RemoveSignaturesResponse> response) {
+    Answers.answerBlocking(response, () -> remove(CallScope.current(), request));
+  }
+
+  private RemoveSignaturesResponse remove(CallScope scope, RemoveSignaturesRequest request) {
+    String id = Fields.id("asset_id", request.getAssetId());
+    int count = request.getSignatureIdsCount();
+    if (count == 0 || count > SignatureRows.SIGNATURES_MAX) {
+      throw ApiErrors.invalid(
+          "signature_ids",
+          "has %d ids; must have 1 to %d".formatted(count, SignatureRows.SIGNATURES_MAX));
+    }
+    Deadline deadline = registry.deadline();
+    if (registry.replayed(scope, deadline).isEmpty()) {
+      RemoveSignatures removal =
+          registry.readLinearizableAndWait(deadline, view -> removal(view, request));
+      registry.proposeAndWait(
+          scope, scope.keyed(Command.newBuilder().setRemoveSignatures(removal)), deadline);
+    }
+    return RemoveSignaturesResponse.newBuilder()
+        .setRefusal(refusalAfter(scope, id, deadline))
+        .build();
+  }
+
+  /** Refuses a removal after which VMs would no longer get the asset, unless it is forced. */
+  private RemoveSignatures removal(RegistryView view, RemoveSignaturesRequest request) {
+    Asset asset = AssetReads.found(view, "asset_id", request.getAssetId());
+    List<ByteString> present = view.signatures(asset.getId());
+    List<String> named = request.getSignatureIdsList();
+    for (String id : named) {
+      if (!ids(present).contains(id)) {
+        throw ApiErrors.notFound(
+            "signature_ids: the asset %s has no signature %s"
+                .formatted(ApiErrors.quoted(asset.getId()), ApiErrors.quoted(id)));
+      }
+    }
+    RemoveSignatures.Builder removal =
+        RemoveSignatures.newBuilder().setAssetId(asset.getId()).addAllSignatureIds(named);
+    SignaturePolicy policy = check.policy();
+    if (request.getForce() || policy.refusal(asset, present).isPresent()) {
+      return removal.build();
+    }
+    List<ByteString> rest =
+        present.stream().filter(signature -> !named.contains(SignatureRows.id(signature))).toList();
+    Optional<String> refusal = policy.refusal(asset, rest);
+    if (refusal.isPresent()) {
+      throw ApiErrors.failedPrecondition(
+          "signature_ids: without them, %s; add another signature first, or use --force"
+              .formatted(refusal.get()));
+    }
+    return removal.addAllRequiredIds(ids(rest)).build();
+  }
+
+  private static List<String> ids(List<ByteString> signatures) {
+    return signatures.stream().map(SignatureRows::id).toList();
+  }
+
+  /** The verdict after this call's change. A replayed call has made none, and has just read. */
+  private String refusalAfter(CallScope scope, String id, Deadline deadline) {
+    return RegistryAccess.await(
+            registry.readApplied(scope.writeIndex().orElse(0), view -> verdict(view, id, false)),
+            deadline)
+        .getRefusal();
   }
 
   @Override
@@ -62,18 +139,32 @@ public final class SignatureService implements SignatureServiceGrpc.AsyncService
   private CompletableFuture<GetSignaturesResponse> get(
       CallScope scope, GetSignaturesRequest request) {
     String id = Fields.idOrChannel("asset_id", request.getAssetId());
-    return registry.read(scope, registry.deadline(), view -> verdict(view, id));
+    return registry.read(
+        scope, registry.deadline(), view -> verdict(view, id, request.getWithDetails()));
   }
 
-  private GetSignaturesResponse verdict(RegistryView view, String id) {
+  private GetSignaturesResponse verdict(RegistryView view, String id, boolean withDetails) {
     Asset asset = AssetReads.found(view, "asset_id", id);
     List<ByteString> signatures = view.signatures(asset.getId());
     SignaturePolicy policy = check.policy();
     return GetSignaturesResponse.newBuilder()
         .setAssetId(asset.getId())
         .addAllSignatures(signatures)
+        .addAllDetails(
+            withDetails
+                ? signatures.stream().map(each -> details(policy, asset, each)).toList()
+                : List.of())
         .setRule(policy.ruleFor(asset).orElse(""))
         .setRefusal(policy.refusal(asset, signatures).orElse(""))
+        .build();
+  }
+
+  private static SignatureDetails details(
+      SignaturePolicy policy, Asset asset, ByteString signature) {
+    return SignatureDetails.newBuilder()
+        .setId(SignatureRows.id(signature))
+        .setForm(SignatureFormat.formOf(signature))
+        .addAllSigners(policy.signersOf(asset.getChecksum(), signature))
         .build();
   }
 }

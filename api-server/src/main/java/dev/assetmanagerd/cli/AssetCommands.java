@@ -50,7 +50,9 @@ import picocli.CommandLine.Parameters;
       PrefetchCommands.WhereCommand.class,
       LabelCommands.LabelCommand.class,
       LabelCommands.MoveCommand.class,
+      SignatureCommands.ListCommand.class,
       SignatureCommands.AddCommand.class,
+      SignatureCommands.RemoveCommand.class,
       SignatureCommands.VerifyCommand.class,
       AssetCommands.DeleteCommand.class,
       UndeleteCommands.ListCommand.class,
@@ -123,8 +125,16 @@ final class AssetCommands {
         names = "--signature",
         paramLabel = "FILE",
         converter = SignatureCommands.Signatures.class,
-        description = "A Sigstore bundle, or an Ed25519 signature of the SHA-256.")
-    ByteString signature = ByteString.EMPTY;
+        description = SignatureCommands.FORMS + " May be given several times.")
+    private List<ByteString> signatures = new ArrayList<>();
+
+    ByteString signature() {
+      return signatures.isEmpty() ? ByteString.EMPTY : signatures.get(0);
+    }
+
+    List<ByteString> moreSignatures() {
+      return signatures.stream().skip(1).toList();
+    }
   }
 
   @Command(
@@ -190,7 +200,8 @@ final class AssetCommands {
               .setBuildId(asset.buildId)
               .setSourceImage(asset.sourceImage)
               .setId(asset.id)
-              .setSignature(asset.signature)
+              .setSignature(asset.signature())
+              .addAllMoreSignatures(asset.moreSignatures())
               .build();
       RegisterAssetResponse response =
           change(client, channel -> assets(channel).registerAsset(request));

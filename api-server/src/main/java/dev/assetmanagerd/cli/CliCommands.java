@@ -10,27 +10,19 @@ import picocli.CommandLine.UnmatchedArgumentException;
 /** Adds the client commands to the program's command line. */
 public final class CliCommands {
   private static final ImmutableMap<String, Class<?>> NOUNS =
-      ImmutableMap.of(
-          "asset",
-          AssetCommands.class,
-          "channel",
-          ChannelCommands.class,
-          "lease",
-          LeaseCommands.class,
-          "session",
-          SessionCommands.class,
-          "build",
-          BuildCommands.class,
-          "gc",
-          GarbageCommand.class,
-          "quota",
-          QuotaCommands.class,
-          "cluster",
-          ClusterCommands.class,
-          "audit",
-          AuditCommands.class,
-          "import",
-          ImportCommand.class);
+      ImmutableMap.<String, Class<?>>builder()
+          .put("asset", AssetCommands.class)
+          .put("channel", ChannelCommands.class)
+          .put("lease", LeaseCommands.class)
+          .put("session", SessionCommands.class)
+          .put("upload", OpenUploadCommands.class)
+          .put("build", BuildCommands.class)
+          .put("gc", GarbageCommand.class)
+          .put("quota", QuotaCommands.class)
+          .put("cluster", ClusterCommands.class)
+          .put("audit", AuditCommands.class)
+          .put("import", ImportCommand.class)
+          .buildOrThrow();
 
   private CliCommands() {}
 

@@ -2,16 +2,10 @@ package dev.assetmanagerd.cli;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
-import dev.assetmanagerd.transfer.v1.AbortUploadRequest;
-import dev.assetmanagerd.transfer.v1.AbortUploadResponse;
-import dev.assetmanagerd.transfer.v1.CompleteUploadRequest;
-import dev.assetmanagerd.transfer.v1.OpenUploadRequest;
 import dev.assetmanagerd.transfer.v1.OpenUploadResponse;
 import dev.assetmanagerd.transfer.v1.SignedRequest;
-import dev.assetmanagerd.transfer.v1.TransferServiceGrpc;
-import dev.assetmanagerd.transfer.v1.TransferServiceGrpc.TransferServiceBlockingStub;
-import io.grpc.Channel;
 import io.grpc.Status;
+import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -34,58 +28,47 @@ final class DirectUpload {
   private static final Set<String> OF_CLIENT = Set.of("content-length", "host");
 
   private final NodeClient client;
+  private final UploadCalls calls;
 
   DirectUpload(NodeClient client) {
     this.client = client;
+    this.calls = new UploadCalls(client);
   }
 
   /**
    * @param checksum SHA-256 of the file
    */
-  Asset upload(UploadAssetMetadata metadata, String checksum, Path file, Progress progress)
-      throws IOException {
-    OpenUploadRequest request =
-        OpenUploadRequest.newBuilder()
-            .setMetadata(metadata)
-            .setChecksum(checksum)
-            .setDirect(true)
-            .build();
-    OpenUploadResponse opened = client.change(channel -> stub(channel).openUpload(request));
+  Asset upload(
+      UploadAssetMetadata metadata, String checksum, UploadedFile file, Progress progress) {
+    OpenUploadResponse opened = calls.open(metadata, checksum, true);
     String id = opened.getUpload().getId();
-    boolean sent = false;
-    try {
-      send(opened.getRequest(), file);
-      sent = true;
-    } finally {
-      if (!sent) {
-        abort(id);
-      }
-    }
-    progress.sent(metadata.getSizeBytes());
-    return complete(id);
+    return calls.finish(
+        id,
+        file,
+        () -> {
+          try {
+            send(opened.getRequest(), file.path());
+          } catch (RuntimeException e) {
+            calls.tryToAbort(id);
+            throw e;
+          }
+          progress.sent(metadata.getSizeBytes());
+        });
   }
 
-  private Asset complete(String id) {
+  private static HttpRequest.BodyPublisher body(Path file) {
     try {
-      // May be repeated: completing again returns the same asset.
-      return client.changeOnce(
-          channel ->
-              stub(channel)
-                  .completeUpload(CompleteUploadRequest.newBuilder().setUploadId(id).build())
-                  .getAsset());
-    } catch (CallFailedException e) {
-      if (e.code() == Status.Code.INVALID_ARGUMENT) {
-        abort(id); // the store has the wrong bytes, and no others will come
-      }
-      throw e;
+      return HttpRequest.BodyPublishers.ofFile(file);
+    } catch (FileNotFoundException e) {
+      throw new CallFailedException(Status.Code.INTERNAL, "cannot read the file: " + e);
     }
   }
 
-  private void send(SignedRequest signed, Path file) throws IOException {
+  private void send(SignedRequest signed, Path file) {
     long leftMillis = Math.max(1, client.deadline().timeRemaining(TimeUnit.MILLISECONDS));
     HttpRequest.Builder request =
         HttpRequest.newBuilder(URI.create(signed.getUrl()))
-            .method(signed.getMethod(), HttpRequest.BodyPublishers.ofFile(file))
+            .method(signed.getMethod(), body(file))
             .timeout(Duration.ofMillis(leftMillis));
     signed
         .getHeadersMap()
@@ -120,22 +103,5 @@ final class DirectUpload {
               + ": "
               + body.substring(0, Math.min(body.length(), MAX_SHOWN_CHARS)));
     }
-  }
-
-  /** Deletes the upload now. If that fails, the upload expires later. */
-  private void abort(String id) {
-    try {
-      AbortUploadResponse unused =
-          client.changeOnce(
-              channel ->
-                  stub(channel)
-                      .abortUpload(AbortUploadRequest.newBuilder().setUploadId(id).build()));
-    } catch (CallFailedException e) {
-      // The caller throws the reason why the upload failed, which matters more.
-    }
-  }
-
-  private static TransferServiceBlockingStub stub(Channel channel) {
-    return TransferServiceGrpc.newBlockingStub(channel);
   }
 }

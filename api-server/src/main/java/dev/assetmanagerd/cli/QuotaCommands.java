@@ -41,8 +41,12 @@ final class QuotaCommands {
                 "RESERVED ASSETS",
                 "DELETED",
                 "DELETED ASSETS")
-            .wideOnly("RESERVED", "RESERVED ASSETS", "DELETED ASSETS")
             .cut("FOR");
+    // There is no room for all columns, and reservations matter only while there are some.
+    table =
+        hasReservations(quotas)
+            ? table.wideOnly("RESERVED ASSETS", "DELETED ASSETS")
+            : table.wideOnly("RESERVED", "RESERVED ASSETS", "DELETED ASSETS");
     for (Quota quota : quotas) {
       table.add(
           text(quota.getSubject()),
@@ -56,6 +60,10 @@ final class QuotaCommands {
           Long.toString(quota.getDeletedAssets()));
     }
     return table;
+  }
+
+  private static boolean hasReservations(List<Quota> quotas) {
+    return quotas.stream().anyMatch(quota -> quota.getReservedAssets() > 0);
   }
 
   private static String text(Subject subject) {
@@ -155,7 +163,11 @@ final class QuotaCommands {
       ListQuotasResponse response =
           client.read(
               channel -> quotas(channel).listQuotas(ListQuotasRequest.getDefaultInstance()));
-      return print(response, table(response.getQuotasList()));
+      int exitCode = print(response, table(response.getQuotasList()));
+      if (output() == Output.table && hasReservations(response.getQuotasList())) {
+        err().println("unfinished uploads have reserved room; see \"upload list\"");
+      }
+      return exitCode;
     }
   }
 

@@ -5,6 +5,9 @@ import dev.assetmanagerd.signature.v1.AddSignatureRequest;
 import dev.assetmanagerd.signature.v1.AddSignatureResponse;
 import dev.assetmanagerd.signature.v1.GetSignaturesRequest;
 import dev.assetmanagerd.signature.v1.GetSignaturesResponse;
+import dev.assetmanagerd.signature.v1.RemoveSignaturesRequest;
+import dev.assetmanagerd.signature.v1.RemoveSignaturesResponse;
+import dev.assetmanagerd.signature.v1.SignatureDetails;
 import dev.assetmanagerd.signature.v1.SignatureServiceGrpc;
 import dev.assetmanagerd.text.FileText;
 import io.grpc.Status;
@@ -12,13 +15,18 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.ITypeConverter;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.TypeConversionException;
 
-/** {@code asset add-signature} and {@code asset verify}. */
+/** The commands of {@code asset} that list, add, remove and verify signatures. */
 final class SignatureCommands {
+  static final String FORMS = "A Sigstore bundle, or an ECDSA or Ed25519 signature of the SHA-256.";
+
   private SignatureCommands() {}
 
   /** Reads a signature file. */
@@ -49,11 +57,7 @@ final class SignatureCommands {
     @Parameters(index = "0", paramLabel = "ID", description = "Id of the asset.")
     private String id = "";
 
-    @Parameters(
-        index = "1",
-        paramLabel = "FILE",
-        converter = Signatures.class,
-        description = "A Sigstore bundle, or an Ed25519 signature of the SHA-256.")
+    @Parameters(index = "1", paramLabel = "FILE", converter = Signatures.class, description = FORMS)
     private ByteString signature = ByteString.EMPTY;
 
     @Override
@@ -68,6 +72,72 @@ final class SignatureCommands {
           response,
           Table.shown(
               response.getRefusal().isEmpty() ? "added" : "added, but " + response.getRefusal()));
+    }
+  }
+
+  @Command(
+      name = "signatures",
+      description =
+          "Lists the signatures of an asset, and which signers of the node's policy made them.")
+  static final class ListCommand extends RemoteCommand {
+    @Parameters(paramLabel = "ID|CHANNEL", description = "The asset.")
+    private String id = "";
+
+    @Override
+    int run(NodeClient client) {
+      GetSignaturesRequest request =
+          GetSignaturesRequest.newBuilder().setAssetId(id).setWithDetails(true).build();
+      GetSignaturesResponse response =
+          client.read(
+              channel -> SignatureServiceGrpc.newBlockingStub(channel).getSignatures(request));
+      if (response.getDetailsCount() < response.getSignaturesCount()) {
+        throw new CallFailedException(
+            Status.Code.UNIMPLEMENTED,
+            "the node runs an older program, which cannot list signatures");
+      }
+      Table table = new Table("SIGNATURE", "FORM", "SIGNER");
+      for (SignatureDetails details : response.getDetailsList()) {
+        table.add(details.getId(), details.getForm(), String.join(", ", details.getSignersList()));
+      }
+      return print(response, table);
+    }
+  }
+
+  @Command(name = "remove-signature", description = "Removes signatures from an asset.")
+  static final class RemoveCommand extends ChangeCommand {
+    @Parameters(index = "0", paramLabel = "ID", description = "Id of the asset.")
+    private String id = "";
+
+    @Parameters(
+        index = "1..*",
+        arity = "1..*",
+        paramLabel = "SIGNATURE",
+        description = "From \"asset signatures\".")
+    private List<String> signatures = new ArrayList<>();
+
+    @Option(
+        names = "--force",
+        description = "Removes them even if the node then refuses to prepare the asset.")
+    private boolean force;
+
+    @Override
+    int run(NodeClient client) {
+      RemoveSignaturesRequest request =
+          RemoveSignaturesRequest.newBuilder()
+              .setAssetId(id)
+              .addAllSignatureIds(signatures)
+              .setForce(force)
+              .build();
+      RemoveSignaturesResponse response =
+          change(
+              client,
+              channel -> SignatureServiceGrpc.newBlockingStub(channel).removeSignatures(request));
+      return print(
+          response,
+          Table.shown(
+              response.getRefusal().isEmpty()
+                  ? "removed"
+                  : "removed, but " + response.getRefusal()));
     }
   }
 

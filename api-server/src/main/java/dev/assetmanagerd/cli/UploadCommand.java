@@ -1,17 +1,17 @@
 package dev.assetmanagerd.cli;
 
-import com.google.common.hash.Hashing;
-import com.google.common.io.MoreFiles;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.api.v1.UploadAssetRequest;
 import dev.assetmanagerd.api.v1.UploadAssetResponse;
+import io.grpc.Status;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -22,7 +22,7 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "upload",
     description = {
-      "Stores a file as a new asset. The exit code is 8 if the stored bytes differ from the file.",
+      "Stores a file as a new asset. The exit code is 5 if the file changes meanwhile, and 8 if the stored bytes differ from it.",
       "With --resumable, an interrupted upload continues at the next node, or when the command is"
           + " run again.",
       "With --direct, the bytes go straight to a store such as S3 instead of through a node."
@@ -57,9 +57,7 @@ final class UploadCommand extends ChangeCommand {
       description = "Bytes per message, 1024 to 1048576. Default: ${DEFAULT-VALUE}.")
   private long chunkBytes;
 
-  @Option(
-      names = "--resumable",
-      description = "Continues the upload if it was interrupted. Reads the file twice.")
+  @Option(names = "--resumable", description = "Continues the upload if it was interrupted.")
   private boolean resumable;
 
   @Option(
@@ -71,9 +69,7 @@ final class UploadCommand extends ChangeCommand {
       })
   private @Nullable Path state;
 
-  @Option(
-      names = "--direct",
-      description = "Sends the bytes to the store, not through a node. Reads the file twice.")
+  @Option(names = "--direct", description = "Sends the bytes to the store, not through a node.")
   private boolean direct;
 
   @Override
@@ -84,20 +80,21 @@ final class UploadCommand extends ChangeCommand {
   @Override
   int run(NodeClient client) throws IOException {
     checkOptions();
-    long size = Files.size(file);
+    UploadedFile source = UploadedFile.at(file);
+    long size = source.before().size();
     UploadAssetMetadata metadata = metadata(size);
     String checksum;
     Asset stored;
     try (Progress shown = Progress.of(progress, metadata.getName(), size, err())) {
       if (direct || resumable) {
-        checksum = MoreFiles.asByteSource(file).hash(Hashing.sha256()).toString();
+        checksum = source.sha256();
         stored =
             direct
-                ? new DirectUpload(client).upload(metadata, checksum, file, shown)
-                : new ResumableUpload(client, file, state(), (int) chunkBytes, shown)
+                ? new DirectUpload(client).upload(metadata, checksum, source, shown)
+                : new ResumableUpload(client, source, state(), (int) chunkBytes, shown)
                     .upload(metadata, checksum);
       } else {
-        FileStream.Result<UploadAssetResponse> result = stream(client, metadata, shown);
+        FileStream.Result<UploadAssetResponse> result = stream(client, source, metadata, shown);
         checksum = result.checksum();
         stored = result.response().getAsset();
       }
@@ -148,23 +145,34 @@ final class UploadCommand extends ChangeCommand {
         .setBuildId(asset.buildId)
         .setSourceImage(asset.sourceImage)
         .setId(asset.id)
-        .setSignature(asset.signature)
+        .setSignature(asset.signature())
+        .addAllMoreSignatures(asset.moreSignatures())
         .build();
   }
 
   /** Uploads in one stream to one node. The next node gets the whole file again. */
   private FileStream.Result<UploadAssetResponse> stream(
-      NodeClient client, UploadAssetMetadata metadata, Progress shown) {
+      NodeClient client, UploadedFile uploaded, UploadAssetMetadata metadata, Progress shown)
+      throws IOException {
     FileStream.Source<UploadAssetRequest> source =
         new FileStream.Source<>(
-            file,
+            uploaded,
+            OptionalLong.of(uploaded.crc32c()),
             0,
             UploadAssetRequest.newBuilder().setMetadata(metadata).build(),
             bytes -> UploadAssetRequest.newBuilder().setChunk(bytes).build(),
             (int) chunkBytes);
-    return change(
-        client,
-        channel ->
-            FileStream.send(source, shown, AssetManagerServiceGrpc.newStub(channel)::uploadAsset));
+    try {
+      return change(
+          client,
+          channel ->
+              FileStream.send(
+                  source, shown, AssetManagerServiceGrpc.newStub(channel)::uploadAsset));
+    } catch (CallFailedException e) {
+      // The node refuses a file that has grown before the stream ends.
+      throw e.code() == Status.Code.INVALID_ARGUMENT && uploaded.wasWritten()
+          ? uploaded.changed()
+          : e;
+    }
   }
 }

@@ -10,9 +10,15 @@ import com.google.protobuf.ByteString;
  * @param json the text of a bundle; empty for a plain signature
  */
 record Detached(Form form, ByteString value, ByteString digest, String json) {
+  /** Whether this says itself that it is not for this checksum. */
+  boolean isForOtherThan(byte[] sha256) {
+    return !digest.isEmpty() && !digest.equals(ByteString.copyFrom(sha256));
+  }
+
   /** The forms that can be verified. */
   enum Form {
     ED25519("a plain Ed25519 signature"),
+    ECDSA("a plain ECDSA signature"),
     KEY_BUNDLE("a Sigstore bundle made with a key"),
     KEYLESS_BUNDLE("a keyless Sigstore bundle");
 

@@ -20,7 +20,9 @@ import java.nio.charset.StandardCharsets;
 import java.security.GeneralSecurityException;
 import java.security.cert.X509Certificate;
 import java.time.Instant;
+import java.util.List;
 import java.util.Optional;
+import java.util.regex.Pattern;
 
 /**
  * An identity that Sigstore's certificate authority vouches for. This is the only class that knows
@@ -29,7 +31,15 @@ import java.util.Optional;
 final class KeylessSigner implements Signer {
   private static final int MAX_REASON_CHARS = 200;
 
-  private final String identity;
+  /** They have the fields of version 0.1, whose media type alone sigstore-java 2.0.0 accepts. */
+  private static final Pattern NEWER_ROOTS =
+      Pattern.compile("application/vnd\\.dev\\.sigstore\\.trustedroot\\.v0\\.[12]\\+json");
+
+  private static final String KNOWN_ROOT =
+      "application/vnd.dev.sigstore.trustedroot+json;version=0.1";
+
+  private final Identity identity;
+  private final String rootFile;
   private final String issuer;
   private final KeylessVerifier verifier;
   private final VerificationOptions options;
@@ -39,15 +49,16 @@ final class KeylessSigner implements Signer {
    *
    * @throws IllegalArgumentException with a message that follows the name of the file
    */
-  KeylessSigner(String identity, String issuer, String trustedRoot) {
+  KeylessSigner(Identity identity, String issuer, String rootFile, String trustedRoot) {
+    this.rootFile = rootFile;
     this.identity = identity;
     this.issuer = issuer;
-    verifier = verifier(trustedRoot);
+    verifier = verifier(NEWER_ROOTS.matcher(trustedRoot).replaceAll(KNOWN_ROOT));
     options =
         VerificationOptions.builder()
             .addCertificateMatchers(
                 CertificateMatcher.fulcio()
-                    .subjectAlternativeName(StringMatcher.string(identity))
+                    .subjectAlternativeName(identity::matches)
                     .issuer(StringMatcher.string(issuer))
                     .build())
             .build();
@@ -121,6 +132,19 @@ final class KeylessSigner implements Signer {
 
   @Override
   public String name() {
-    return "the identity " + identity + " of the issuer " + issuer;
+    return "the identity " + identity.text() + " of the issuer " + issuer;
+  }
+
+  /** A pattern accepts many identities, and two Sigstore instances may vouch for the same one. */
+  @Override
+  public String nameIn(Detached signature) {
+    try {
+      Bundle bundle = Bundle.from(new StringReader(signature.json()));
+      List<?> name =
+          Certificates.getLeaf(bundle.getCertPath()).getSubjectAlternativeNames().iterator().next();
+      return "the identity %s of the issuer %s (%s)".formatted(name.get(1), issuer, rootFile);
+    } catch (BundleParseException | GeneralSecurityException e) {
+      throw new IllegalStateException("a verified bundle cannot be read", e);
+    }
   }
 }

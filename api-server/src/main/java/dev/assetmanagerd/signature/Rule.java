@@ -54,7 +54,7 @@ record Rule(String name, Set<AssetType> types, Map<String, String> labels, List<
     } catch (IllegalArgumentException e) {
       return Optional.of(String.valueOf(e.getMessage()));
     }
-    if (!signature.digest().isEmpty() && !signature.digest().equals(ByteString.copyFrom(sha256))) {
+    if (signature.isForOtherThan(sha256)) {
       return Optional.of("is for an image with another checksum");
     }
     Set<String> objections = new LinkedHashSet<>();

@@ -107,15 +107,17 @@ final class RuleBuilder {
   private Signer keyless(List<String> values) {
     Map<String, String> fields = new HashMap<>();
     values.forEach(value -> putPair(fields, value));
-    String identity = fields.get("identity");
+    String pattern = fields.get("identity-pattern");
+    String identity = fields.getOrDefault("identity", pattern);
     String issuer = fields.get("issuer");
     String root = fields.get("trusted-root");
     if (identity == null || issuer == null || root == null || fields.size() > 3) {
       throw new IllegalArgumentException(
-          "\"%s\" is not identity=NAME issuer=URL trusted-root=FILE"
+          "\"%s\" is not identity=NAME issuer=URL trusted-root=FILE, or the same with identity-pattern=PATTERN"
               .formatted(String.join(" ", values)));
     }
-    return fromFile(root, json -> new KeylessSigner(identity, issuer, json));
+    Identity accepted = pattern == null ? Identity.exactly(identity) : Identity.matching(pattern);
+    return fromFile(root, json -> new KeylessSigner(accepted, issuer, root, json));
   }
 
   private Signer fromFile(String file, Function<String, Signer> reader) {

@@ -6,17 +6,24 @@ import dev.assetmanagerd.signature.Detached.Form;
 import dev.assetmanagerd.text.FileText;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
+import java.util.Locale;
 
-/** Recognises the forms of a signature: Ed25519, raw or in Base64, and Sigstore bundles. */
+/**
+ * Recognises the forms of a signature: Ed25519 and ECDSA, raw or in Base64, and Sigstore bundles.
+ */
 public final class SignatureFormat {
   /** The size of the largest signature. */
   public static final int MAX_BYTES = 32 << 10;
 
   private static final int ED25519_BYTES = 64;
+
+  /** The longest DER of an ECDSA P-256 signature. */
+  static final int P256_BYTES_MAX = 72;
+
   private static final CharMatcher TEXT =
       CharMatcher.inRange(' ', '~').or(CharMatcher.anyOf("\t\r\n"));
   private static final String UNKNOWN =
-      "is neither an Ed25519 signature (64 bytes, raw or in Base64) nor a Sigstore bundle";
+      "is neither an Ed25519 or ECDSA P-256 signature (raw or in Base64) nor a Sigstore bundle";
 
   private SignatureFormat() {}
 
@@ -30,6 +37,15 @@ public final class SignatureFormat {
     read(signature);
   }
 
+  /** The name of a signature's form, such as {@code key-bundle}; {@code unknown} if it has none. */
+  public static String formOf(ByteString signature) {
+    try {
+      return read(signature).form().name().toLowerCase(Locale.ROOT).replace('_', '-');
+    } catch (IllegalArgumentException e) {
+      return "unknown";
+    }
+  }
+
   /** Reads a signature, or fails as {@link #check} does. */
   static Detached read(ByteString signature) {
     if (signature.size() > MAX_BYTES) {
@@ -40,6 +56,9 @@ public final class SignatureFormat {
     if (signature.size() == ED25519_BYTES
         && !TEXT.matchesAllOf(signature.toString(StandardCharsets.ISO_8859_1))) {
       return ed25519(signature);
+    }
+    if (isEcdsa(signature)) {
+      return ecdsa(signature);
     }
     String text = CharMatcher.whitespace().trimFrom(FileText.decode(signature.toByteArray()));
     if (text.isEmpty()) {
@@ -61,10 +80,8 @@ public final class SignatureFormat {
     if (decoded.size() == ED25519_BYTES) {
       return ed25519(decoded);
     }
-    if (isDerSequence(signature) || isDerSequence(decoded)) {
-      throw new IllegalArgumentException(
-          "looks like a bare ECDSA signature, which is not supported; use the file that cosign"
-              + " sign-blob --bundle writes");
+    if (isEcdsa(decoded)) {
+      return ecdsa(decoded);
     }
     throw new IllegalArgumentException(UNKNOWN);
   }
@@ -73,8 +90,20 @@ public final class SignatureFormat {
     return new Detached(Form.ED25519, value, ByteString.EMPTY, "");
   }
 
-  private static boolean isDerSequence(ByteString bytes) {
-    return bytes.size() > 2 && bytes.byteAt(0) == 0x30 && bytes.byteAt(1) == bytes.size() - 2;
+  private static Detached ecdsa(ByteString value) {
+    if (value.size() > P256_BYTES_MAX) {
+      throw new IllegalArgumentException(
+          "is an ECDSA signature on a larger curve than P-256, which is not supported");
+    }
+    return new Detached(Form.ECDSA, value, ByteString.EMPTY, "");
+  }
+
+  /** A DER sequence that begins with an integer. No text has the byte of that tag. */
+  private static boolean isEcdsa(ByteString bytes) {
+    return bytes.size() > 2
+        && bytes.byteAt(0) == 0x30
+        && bytes.byteAt(1) == bytes.size() - 2
+        && bytes.byteAt(2) == 0x02;
   }
 
   /** Decodes Base64 with any white space in it; empty if the text is something else. */

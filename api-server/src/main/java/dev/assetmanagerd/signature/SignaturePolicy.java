@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.regex.Pattern;
 
 /**
@@ -89,7 +90,62 @@ public final class SignaturePolicy {
     return Optional.empty();
   }
 
+  /** Names the signers of all rules who made this signature over the checksum. */
+  public List<String> signersOf(String checksum, ByteString signature) {
+    return readFor(checksum, signature).map(read -> signersOf(checksum, read)).orElse(List.of());
+  }
+
+  private List<String> signersOf(String checksum, Detached signature) {
+    byte[] sha256 = HexFormat.of().parseHex(checksum);
+    return rules.stream()
+        .flatMap(rule -> rule.signers().stream())
+        .filter(
+            signer ->
+                signer.makes(signature.form()) && signer.objection(sha256, signature).isEmpty())
+        .map(signer -> signer.nameIn(signature))
+        .distinct()
+        .toList();
+  }
+
+  /**
+   * Returns values that tell who made a signature. Two signatures that share a value are from one
+   * signer and over this checksum, so either can replace the other. Their bytes do not tell that,
+   * because ECDSA signatures and bundles differ at every signing.
+   */
+  public Set<String> fingerprints(String checksum, ByteString signature) {
+    Detached read = readFor(checksum, signature).orElse(null);
+    if (read == null) {
+      return Set.of();
+    }
+    return switch (read.form()) {
+      case ED25519 -> Set.of(HexFormat.of().formatHex(read.value().toByteArray()));
+      case ECDSA, KEY_BUNDLE -> EcdsaKeys.recover(HexFormat.of().parseHex(checksum), read.value());
+      case KEYLESS_BUNDLE -> {
+        // Anybody can write an identity into a certificate, so only a verified one counts.
+        List<String> signers = signersOf(checksum, read);
+        yield signers.isEmpty() ? Set.of() : Set.of(signers.toString());
+      }
+    };
+  }
+
+  /** Empty if the signature cannot be one for this checksum. */
+  private static Optional<Detached> readFor(String checksum, ByteString signature) {
+    if (!SHA256.matcher(checksum).matches()) {
+      return Optional.empty();
+    }
+    try {
+      return Optional.of(SignatureFormat.read(signature))
+          .filter(read -> !read.isForOtherThan(HexFormat.of().parseHex(checksum)));
+    } catch (IllegalArgumentException e) {
+      return Optional.empty();
+    }
+  }
+
   private Optional<String> objection(Rule rule, String checksum, List<ByteString> signatures) {
+    if (signatures.isEmpty()) {
+      // Said before anything about the checksum, which an upload does not have at its start.
+      return rule.objection(new byte[0], signatures);
+    }
     if (!SHA256.matcher(checksum).matches()) {
       return Optional.of("the asset has no SHA-256 checksum that a signature could be over");
     }

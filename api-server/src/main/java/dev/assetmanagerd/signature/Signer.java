@@ -16,4 +16,9 @@ interface Signer {
 
   /** Names this signer in a refusal. */
   String name();
+
+  /** Names who made a signature that this signer has no objection to. */
+  default String nameIn(Detached signature) {
+    return name();
+  }
 }

@@ -3,15 +3,17 @@ package dev.assetmanagerd.transfer;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.asset.AssetRequests;
 import dev.assetmanagerd.asset.SignatureCheck;
+import dev.assetmanagerd.asset.SignatureSlots;
 import dev.assetmanagerd.build.BuildLabels;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.log.v1.AssetRegistered;
 import dev.assetmanagerd.log.v1.BlobReserved;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Outcome;
-import dev.assetmanagerd.log.v1.RegisterAsset;
 import dev.assetmanagerd.log.v1.Rejection;
 import dev.assetmanagerd.log.v1.ReserveBlob;
 import dev.assetmanagerd.log.v1.UploadState;
@@ -26,6 +28,7 @@ import io.grpc.Context;
 import io.grpc.Deadline;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -52,6 +55,7 @@ final class BlobPublisher {
   private final BlobReader reader;
   private final BlobWriter writer;
   private final SignatureCheck signatures;
+  private final SignatureSlots slots;
 
   private final Duration reservation;
   private final FailPoints failPoints;
@@ -67,6 +71,7 @@ final class BlobPublisher {
       Duration reservation,
       FailPoints failPoints) {
     this.signatures = signatures;
+    this.slots = new SignatureSlots(registry, signatures);
     this.registry = registry;
     this.reader = reader;
     this.writer = writer;
@@ -142,14 +147,13 @@ final class BlobPublisher {
    * Blocks until the asset is registered.
    *
    * @param wanted valid, without location and checksum
-   * @param signature empty for none
    * @param bytes complete and verified; the file stays in place
    * @param room the quota reservation that the asset uses
    */
   Asset publish(
-      CallScope scope, Asset wanted, ByteString signature, SpooledFile bytes, QuotaRoom room)
+      CallScope scope, Asset wanted, List<ByteString> given, SpooledFile bytes, QuotaRoom room)
       throws IOException {
-    return publish(scope, wanted, signature, spooled(bytes), "", room);
+    return publish(scope, wanted, given, spooled(bytes), "", room);
   }
 
   /**
@@ -161,7 +165,7 @@ final class BlobPublisher {
     return publish(
         scope,
         wanted,
-        OpenUploads.metadata(upload).getSignature(),
+        AssetRequests.signatures(OpenUploads.metadata(upload)),
         bytes,
         upload.getId(),
         QuotaRoom.UNLIMITED);
@@ -170,7 +174,7 @@ final class BlobPublisher {
   private Asset publish(
       CallScope scope,
       Asset wanted,
-      ByteString signature,
+      List<ByteString> given,
       Content bytes,
       String uploadId,
       QuotaRoom room)
@@ -187,7 +191,8 @@ final class BlobPublisher {
     }
     checkId(complete, deadline);
     Asset asset = BuildLabels.addTo(complete, registry, deadline);
-    signatures.complete(asset, signature);
+    signatures.complete(asset, given);
+    List<ByteString> toStore = slots.toStore(asset, given, deadline);
     // Limits the pauses between attempts. The time that the store needs does not count.
     long patienceMillis = deadline.timeRemaining(TimeUnit.MILLISECONDS);
     long pauseMillis = FIRST_PAUSE_MILLIS;
@@ -196,9 +201,11 @@ final class BlobPublisher {
       if (Context.current().isCancelled()) {
         throw ApiErrors.cancelled("the client gave up before the asset was registered");
       }
-      Outcome outcome = putAndRegister(scope, asset, signature, once, uploadId, room);
+      Outcome outcome = putAndRegister(scope, asset, toStore, once, uploadId, room);
       if (!isWorthRetrying(outcome.getRejection().getRule()) || patienceMillis <= pauseMillis) {
-        return RegistryAccess.accepted(outcome).getAssetRegistered().getAsset();
+        AssetRegistered registered = RegistryAccess.accepted(outcome).getAssetRegistered();
+        slots.confirm(registered, toStore, registry.deadlineAfterTransfer());
+        return registered.getAsset();
       }
       pause(pauseMillis, registry.deadlineAfterTransfer());
       patienceMillis -= pauseMillis;
@@ -230,7 +237,7 @@ final class BlobPublisher {
   private Outcome putAndRegister(
       CallScope scope,
       Asset asset,
-      ByteString signature,
+      List<ByteString> toStore,
       Content bytes,
       String uploadId,
       QuotaRoom room)
@@ -243,11 +250,10 @@ final class BlobPublisher {
     Command.Builder command =
         Command.newBuilder()
             .setRegisterAsset(
-                RegisterAsset.newBuilder()
+                SignatureSlots.registering(toStore)
                     .setAsset(asset.toBuilder().setLocation(reserved.getLocation()))
                     .setReservationId(reserved.getReservationId())
                     .setUploadId(uploadId)
-                    .setSignature(signature)
                     .setQuotaReservationId(room.id()));
     Outcome outcome =
         registry.proposeRawAndWait(scope, scope.keyed(command), registry.deadlineAfterTransfer());

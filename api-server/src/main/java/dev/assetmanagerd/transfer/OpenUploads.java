@@ -1,5 +1,6 @@
 package dev.assetmanagerd.transfer;
 
+import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
@@ -7,9 +8,12 @@ import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.asset.AssetRequests;
 import dev.assetmanagerd.asset.AssetSettings;
 import dev.assetmanagerd.asset.SignatureCheck;
+import dev.assetmanagerd.asset.SignatureSlots;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.IdPageToken;
+import dev.assetmanagerd.call.Pages;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.log.v1.CloseUpload;
 import dev.assetmanagerd.log.v1.Command;
@@ -24,6 +28,8 @@ import dev.assetmanagerd.transfer.v1.AbortUploadRequest;
 import dev.assetmanagerd.transfer.v1.AbortUploadResponse;
 import dev.assetmanagerd.transfer.v1.GetUploadRequest;
 import dev.assetmanagerd.transfer.v1.GetUploadResponse;
+import dev.assetmanagerd.transfer.v1.ListUploadsRequest;
+import dev.assetmanagerd.transfer.v1.ListUploadsResponse;
 import dev.assetmanagerd.transfer.v1.OpenUploadRequest;
 import dev.assetmanagerd.transfer.v1.OpenUploadResponse;
 import dev.assetmanagerd.transfer.v1.SignedRequest;
@@ -31,6 +37,7 @@ import dev.assetmanagerd.transfer.v1.Upload;
 import io.grpc.Deadline;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -38,7 +45,7 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Opens, finds and aborts resumable uploads, which every node can continue. Thread-safe. */
+/** Opens, lists and aborts resumable uploads, which every node can continue. Thread-safe. */
 final class OpenUploads {
   private static final Logger log = LoggerFactory.getLogger(OpenUploads.class);
 
@@ -50,6 +57,7 @@ final class OpenUploads {
   private final TransferSettings settings;
   private final QuotaRooms quotas;
   private final SignatureCheck signatures;
+  private final SignatureSlots slots;
 
   OpenUploads(
       RegistryAccess registry,
@@ -58,6 +66,7 @@ final class OpenUploads {
       QuotaRooms quotas,
       SignatureCheck signatures) {
     this.signatures = signatures;
+    this.slots = new SignatureSlots(registry, signatures);
     this.registry = registry;
     this.assets = assets;
     this.settings = settings;
@@ -75,10 +84,11 @@ final class OpenUploads {
     UploadAssetMetadata metadata = request.getMetadata();
     Asset wanted = AssetRequests.upload(metadata, assets);
     String checksum = Fields.optionalChecksum("checksum", request.getChecksum());
-    signatures.announced(wanted, metadata.getSignature());
+    Asset announced = wanted.toBuilder().setChecksum(checksum).build();
+    List<ByteString> given = AssetRequests.signatures(metadata);
+    signatures.announced(wanted, given);
     if (!checksum.isEmpty()) {
-      signatures.complete(
-          wanted.toBuilder().setChecksum(checksum).build(), metadata.getSignature());
+      signatures.complete(announced, given);
     }
     Deadline deadline = registry.deadline();
     Optional<DirectUploads> direct =
@@ -86,11 +96,61 @@ final class OpenUploads {
             ? Optional.of(direct(metadata.getSizeBytes(), checksum))
             : Optional.empty();
     boolean exists = checkId(wanted.getId(), metadata.getSizeBytes(), checksum, deadline);
+    var unused = slots.toStore(announced, given, deadline); // refuses before the bytes are sent
+    Upload upload =
+        resumed(request, checksum, deadline)
+            .orElseGet(() -> begin(scope, request, announced, exists, deadline));
+    OpenUploadResponse.Builder response = OpenUploadResponse.newBuilder().setUpload(upload);
+    if (direct.isPresent()) {
+      response.setRequest(signed(direct.get(), upload.getId(), metadata, checksum));
+    }
+    return response.build();
+  }
+
+  /** The open upload that a request continues. Of several, the one with the most bytes. */
+  private Optional<Upload> resumed(OpenUploadRequest request, String checksum, Deadline deadline) {
+    UploadAssetMetadata metadata = request.getMetadata();
+    if (!request.getResume() || metadata.getId().isEmpty() || checksum.isEmpty()) {
+      return Optional.empty();
+    }
+    // Nothing renews a direct upload, so it must have time left for its request.
+    long leastSeconds =
+        request.getDirect()
+            ? Math.min(SIGNED_FOR.toSeconds(), settings.uploadTtl().toSeconds() / 2)
+            : 0;
+    List<Upload> alike =
+        registry.readLinearizableAndWait(
+            deadline,
+            view ->
+                view.openUploadIds(checksum).stream()
+                    .map(id -> listed(view, id))
+                    .filter(upload -> upload.getDirect() == request.getDirect())
+                    .filter(upload -> upload.getExpiresInSeconds() >= leastSeconds)
+                    .filter(upload -> content(upload.getMetadata()).equals(content(metadata)))
+                    .toList());
+    return alike.stream()
+        .filter(
+            upload ->
+                slots.haveSameSigners(
+                    checksum,
+                    AssetRequests.signatures(metadata),
+                    AssetRequests.signatures(upload.getMetadata())))
+        .max(Comparator.comparingLong(Upload::getOffset));
+  }
+
+  /** The metadata that must be equal for two uploads to make the same asset. */
+  private static UploadAssetMetadata content(UploadAssetMetadata metadata) {
+    return metadata.toBuilder().clearCreatedBy().clearSignature().clearMoreSignatures().build();
+  }
+
+  private Upload begin(
+      CallScope scope, OpenUploadRequest request, Asset wanted, boolean exists, Deadline deadline) {
+    UploadAssetMetadata metadata = request.getMetadata();
     long maxBytes = metadata.getSizeBytes() > 0 ? metadata.getSizeBytes() : assets.maxBytes();
     OpenUpload.Builder open =
         OpenUpload.newBuilder()
             .setMetadata(metadata.toByteString())
-            .setChecksum(checksum)
+            .setChecksum(wanted.getChecksum())
             .setDirect(request.getDirect())
             .setMaxBytes(maxBytes)
             .setTtlMillis(settings.uploadTtl().toMillis())
@@ -104,13 +164,7 @@ final class OpenUploads {
             .proposeAndWait(scope, scope.keyed(command), deadline)
             .getUploadOpened()
             .getUpload();
-    OpenUploadResponse.Builder response =
-        OpenUploadResponse.newBuilder()
-            .setUpload(message(opened, opened.getExpiresAtMillis() - opened.getTtlMillis()));
-    if (direct.isPresent()) {
-      response.setRequest(signed(direct.get(), opened.getId(), metadata, checksum));
-    }
-    return response.build();
+    return message(opened, opened.getExpiresAtMillis() - opened.getTtlMillis());
   }
 
   private DirectUploads direct(long sizeBytes, String checksum) {
@@ -178,6 +232,40 @@ final class OpenUploads {
     return registry
         .read(scope, registry.deadline(), view -> found(view, id))
         .thenApply(found -> GetUploadResponse.newBuilder().setUpload(found.message()).build());
+  }
+
+  CompletableFuture<ListUploadsResponse> list(CallScope scope, ListUploadsRequest request) {
+    int size = Pages.size(request.getPageSize());
+    String token = request.getPageToken();
+    String after =
+        token.isEmpty()
+            ? ""
+            : IdPageToken.decode("page_token", token, ListUploadsRequest.getDefaultInstance());
+    return registry.read(scope, registry.deadline(), view -> page(view, after, size));
+  }
+
+  private static ListUploadsResponse page(RegistryView view, String after, int size) {
+    ListUploadsResponse.Builder page = ListUploadsResponse.newBuilder();
+    long bytes = 0;
+    for (String id : view.openUploadIds("")) {
+      if (id.compareTo(after) <= 0) {
+        continue;
+      }
+      Upload upload = listed(view, id);
+      bytes += upload.getSerializedSize();
+      // One upload is far smaller than a page, so a page is never cut before its first.
+      if (page.getUploadsCount() == size || bytes > Pages.MAX_BYTES) {
+        String last = page.getUploads(page.getUploadsCount() - 1).getId();
+        page.setNextPageToken(IdPageToken.encode(last, ListUploadsRequest.getDefaultInstance()));
+        break;
+      }
+      page.addUploads(upload);
+    }
+    return page.build();
+  }
+
+  private static Upload listed(RegistryView view, String id) {
+    return message(view.upload(id).orElseThrow(), view.clusterTimeMillis());
   }
 
   /** Reads the upload linearizably. Blocks the calling thread. */

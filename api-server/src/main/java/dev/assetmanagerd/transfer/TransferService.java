@@ -11,6 +11,8 @@ import dev.assetmanagerd.transfer.v1.DownloadAssetRequest;
 import dev.assetmanagerd.transfer.v1.DownloadAssetResponse;
 import dev.assetmanagerd.transfer.v1.GetUploadRequest;
 import dev.assetmanagerd.transfer.v1.GetUploadResponse;
+import dev.assetmanagerd.transfer.v1.ListUploadsRequest;
+import dev.assetmanagerd.transfer.v1.ListUploadsResponse;
 import dev.assetmanagerd.transfer.v1.OpenUploadRequest;
 import dev.assetmanagerd.transfer.v1.OpenUploadResponse;
 import dev.assetmanagerd.transfer.v1.TransferServiceGrpc;
@@ -78,6 +80,12 @@ final class TransferService implements TransferServiceGrpc.AsyncService {
   @Override
   public void getUpload(GetUploadRequest request, StreamObserver<GetUploadResponse> response) {
     Answers.answer(request, response, uploads::get);
+  }
+
+  @Override
+  public void listUploads(
+      ListUploadsRequest request, StreamObserver<ListUploadsResponse> response) {
+    Answers.answer(request, response, uploads::list);
   }
 
   @Override

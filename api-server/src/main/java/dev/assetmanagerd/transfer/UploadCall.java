@@ -5,6 +5,7 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.api.v1.UploadAssetRequest;
 import dev.assetmanagerd.api.v1.UploadAssetResponse;
+import dev.assetmanagerd.asset.AssetRequests;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.storage.blob.BlobTooLargeException;
@@ -12,6 +13,7 @@ import dev.assetmanagerd.storage.blob.Spool;
 import dev.assetmanagerd.storage.blob.SpooledFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,7 +24,7 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
   private final Uploads uploads;
   private final CallScope scope;
   private @Nullable Asset wanted;
-  private ByteString signature = ByteString.EMPTY;
+  private List<ByteString> signatures = List.of();
   private @Nullable Spool spool;
   private QuotaRoom room = QuotaRoom.UNLIMITED;
 
@@ -45,7 +47,7 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
       throw ApiErrors.invalid("metadata", "came twice; it is the first message and no other");
     }
     wanted = uploads.validate(metadata).toBuilder().setSizeBytes(metadata.getSizeBytes()).build();
-    signature = metadata.getSignature();
+    signatures = AssetRequests.signatures(metadata);
     room = uploads.openRoom(scope, wanted);
     spool = uploads.openSpool();
   }
@@ -88,7 +90,7 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
           "is " + expectedChecksum + ", but the bytes of the stream have " + checksum);
     }
     return UploadAssetResponse.newBuilder()
-        .setAsset(uploads.publish(scope, wanted, signature, bytes, room))
+        .setAsset(uploads.publish(scope, wanted, signatures, bytes, room))
         .build();
   }
 

@@ -2,6 +2,7 @@ package dev.assetmanagerd.transfer;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.BytesValue;
+import com.google.protobuf.Message;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.api.v1.UploadAssetRequest;
@@ -17,8 +18,10 @@ import dev.assetmanagerd.storage.blob.SpooledFile;
 import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
+import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.stream.Stream;
 
 /** The running uploads on this node that consist of one stream. Thread-safe. */
 final class Uploads implements AutoCloseable {
@@ -67,7 +70,7 @@ final class Uploads implements AutoCloseable {
   /** Returns the asset to create; throws if the metadata is invalid. */
   Asset validate(UploadAssetMetadata metadata) {
     Asset wanted = AssetRequests.upload(metadata, settings);
-    signatures.announced(wanted, metadata.getSignature());
+    signatures.announced(wanted, AssetRequests.signatures(metadata));
     return wanted;
   }
 
@@ -82,19 +85,17 @@ final class Uploads implements AutoCloseable {
 
   /** Stores complete, verified bytes as a blob and registers the asset. Blocks. */
   Asset publish(
-      CallScope scope, Asset wanted, ByteString signature, SpooledFile bytes, QuotaRoom room)
+      CallScope scope, Asset wanted, List<ByteString> given, SpooledFile bytes, QuotaRoom room)
       throws IOException {
     Asset complete =
         wanted.toBuilder()
             .setSizeBytes(bytes.sizeBytes())
             .setChecksum(bytes.digest().hex())
             .build();
-    if (signature.isEmpty()) {
-      scope.asksFor(complete); // as programs without signatures do
-    } else {
-      scope.asksFor(complete, BytesValue.of(signature));
-    }
-    return publisher.publish(scope, wanted, signature, bytes, room);
+    scope.asksFor(
+        Stream.<Message>concat(Stream.of(complete), given.stream().map(BytesValue::of))
+            .toArray(Message[]::new));
+    return publisher.publish(scope, wanted, given, bytes, room);
   }
 
   /** Number of running uploads. */

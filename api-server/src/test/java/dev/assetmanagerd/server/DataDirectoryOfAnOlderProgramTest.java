@@ -2,35 +2,48 @@ package dev.assetmanagerd.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.collect.MoreCollectors;
 import com.google.common.io.MoreFiles;
 import com.google.common.io.RecursiveDeleteOption;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
+import dev.assetmanagerd.cli.CliCommands;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.log.v1.LogEntry;
 import dev.assetmanagerd.registry.FormatLevels;
 import dev.assetmanagerd.registry.LogPosition;
 import dev.assetmanagerd.registry.RegistryDatabase;
 import dev.assetmanagerd.registry.RegistryView;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Properties;
 import java.util.stream.Stream;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.server.RaftServerConfigKeys.Log.CorruptionPolicy;
+import org.apache.ratis.server.raftlog.segmented.LogSegment;
+import org.apache.ratis.server.raftlog.segmented.LogSegmentPath;
+import org.apache.ratis.util.SizeInBytes;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import picocli.CommandLine;
+import picocli.CommandLine.Model.CommandSpec;
 
 /** A node continues with the data of an older program, whatever its format level. */
 @Tag("slow")
@@ -86,7 +99,7 @@ class DataDirectoryOfAnOlderProgramTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {2, 3})
+  @ValueSource(ints = {2, 3, 4})
   void oldRegistryHasTheSameHashAsInTheOldProgram(int level) throws IOException {
     unpack(level);
     try (RegistryDatabase registry =
@@ -96,6 +109,94 @@ class DataDirectoryOfAnOlderProgramTest {
           .isEqualTo(new LogPosition(number("applied_term"), number("applied_index")));
       assertThat(registry.read(RegistryView::stateHash)).isEqualTo(made.getProperty("state_hash"));
     }
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {2, 3, 4})
+  void oldLogIsReplayedToTheSameHash(int level) throws IOException {
+    unpack(level);
+    Path segment;
+    try (Stream<Path> files = Files.walk(directory.resolve("data/raft"))) {
+      segment =
+          files
+              .filter(file -> file.endsWith("log_inprogress_0"))
+              .collect(MoreCollectors.onlyElement());
+    }
+    List<LogEntryProto> entries = new ArrayList<>();
+    int unused =
+        LogSegment.readSegmentFile(
+            segment.toFile(),
+            LogSegmentPath.matchLogSegment(segment).getStartEnd(),
+            SizeInBytes.valueOf("4MB"),
+            CorruptionPolicy.EXCEPTION,
+            null,
+            entries::add);
+
+    try (RegistryDatabase registry = RegistryDatabase.open(directory.resolve("replayed.db"))) {
+      registry.writer().begin();
+      for (LogEntryProto entry : entries) {
+        if (entry.hasStateMachineLogEntry() && entry.getIndex() <= number("applied_index")) {
+          byte[] data = entry.getStateMachineLogEntry().getLogData().toByteArray();
+          var unusedOutcomes = registry.writer().apply(LogEntry.parseFrom(data), entry.getIndex());
+        }
+      }
+      registry.writer().commit(new LogPosition(number("applied_term"), number("applied_index")));
+
+      assertThat(registry.read(RegistryView::stateHash)).isEqualTo(made.getProperty("state_hash"));
+    }
+  }
+
+  @Test
+  void levelFourSaysWhatToDoWithSignaturesThatItCannotKeep() throws Exception {
+    unpack(4);
+    Path image = Files.writeString(directory.resolve("full"), "the image full");
+    String one = " --signature " + Files.write(directory.resolve("one"), new byte[64]);
+    String other =
+        " --signature " + Files.writeString(directory.resolve("other"), "B".repeat(85) + "A==");
+    String upload = "asset upload " + image + " --type rootfs --id ";
+
+    try (NodeServer server = NodeServer.start(config())) {
+      awaitReady();
+      assertThat(levels()).startsWith(4);
+      assertHoldsAllThatItHeld();
+      assertThat(command(upload + "full" + one))
+          .contains("more than 16 signatures", "cluster upgrade");
+      assertThat(command(upload + "new --resumable" + one + other)).contains("cluster upgrade");
+      String remove =
+          "asset remove-signature full "
+              + command("asset signatures full -o name").lines().findFirst().orElseThrow();
+      assertThat(command(remove)).contains("cluster upgrade");
+
+      ok(node.call(CLUSTER + "UpgradeCluster", "{}"));
+
+      assertThat(levels()).containsExactly(FormatLevels.HIGHEST, FormatLevels.HIGHEST);
+      assertHoldsAllThatItHeld();
+      assertThat(asset("fleet/stable").get("labels").toString()).contains("gold");
+      assertThat(command("asset undelete buried -o wide")).contains("team=b");
+      assertThat(command("asset signatures buried -o name").lines()).hasSize(1);
+      assertThat(command(remove)).isEqualTo("removed");
+      assertThat(command(upload + "full -o name" + one)).isEqualTo("full");
+      assertThat(command("audit list --id full --page-size 2 -o csv").lines().skip(1))
+          .satisfiesExactly(
+              latest -> assertThat(latest).contains("UploadAsset"),
+              before -> assertThat(before).contains("RemoveSignatures"),
+              hint -> assertThat(hint).contains("there are more"));
+      assertThat(server.terminated()).isNotDone();
+    }
+  }
+
+  /** Returns the output and the errors of a command. */
+  private String command(String line) {
+    StringWriter output = new StringWriter();
+    PrintWriter writer = new PrintWriter(output);
+    CommandLine root = new CommandLine(CommandSpec.create().name("assetmanagerd"));
+    CliCommands.addTo(root);
+    int unused =
+        CliCommands.configure(root)
+            .setOut(writer)
+            .setErr(writer)
+            .execute((line + " --endpoint 127.0.0.1:" + node.port).split(" ", -1));
+    return output.toString().strip();
   }
 
   @Test

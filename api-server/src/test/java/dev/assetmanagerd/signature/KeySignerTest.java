@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
 import com.google.protobuf.ByteString;
+import dev.assetmanagerd.api.v1.Asset;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -17,6 +18,7 @@ import java.security.GeneralSecurityException;
 import java.security.KeyPair;
 import java.security.KeyPairGenerator;
 import java.util.Base64;
+import java.util.Collections;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -31,6 +33,7 @@ class KeySignerTest {
     "ed25519.pub, ed25519.sig",
     "ed25519.pub, ed25519.base64",
     "cosign.pub, cosign.json",
+    "cosign.pub, cosign-bare.base64",
     "cosign.pub, cosign-older.json"
   })
   void aSignatureCountsOnlyForItsKeyAndItsImage(String key, String signature) {
@@ -39,6 +42,32 @@ class KeySignerTest {
     assertThat(policy.refusal(OTHER_IMAGE, files(signature))).isPresent();
     assertThat(trusting("key other-" + key).refusal(IMAGE, files(signature)).orElseThrow())
         .contains("\"images\"", "was not made over this checksum", "other-" + key);
+  }
+
+  @Test
+  void signaturesAreRepeatsOnlyIfOneKeyMadeThemOverThisChecksum() {
+    assertThat(repeats(IMAGE, file("cosign.json"), file("cosign-bare.base64"))).isTrue();
+    assertThat(repeats(IMAGE, file("ed25519.sig"), file("ed25519.base64"))).isTrue();
+    assertThat(repeats(IMAGE, file("ed25519.sig"), file("other-ed25519.sig"))).isFalse();
+    assertThat(repeats(OTHER_IMAGE, file("cosign.json"), file("cosign-bare.base64"))).isFalse();
+    // No rule accepts this bundle, so it must not stand in for its signature.
+    ByteString spoiled =
+        changed(
+            "cosign.json",
+            json ->
+                json.getAsJsonObject("messageSignature")
+                    .getAsJsonObject("messageDigest")
+                    .addProperty("digest", "AAAA"));
+    assertThat(repeats(IMAGE, spoiled, file("cosign.json"))).isFalse();
+    for (String der : List.of("3006020100020100", "3006020101020101", "30030201ff", "3003020501")) {
+      assertThat(repeats(IMAGE, ByteString.fromHex(der), file("cosign.json"))).isFalse();
+    }
+  }
+
+  private static boolean repeats(Asset asset, ByteString one, ByteString other) {
+    return !Collections.disjoint(
+        SignaturePolicy.NONE.fingerprints(asset.getChecksum(), one),
+        SignaturePolicy.NONE.fingerprints(asset.getChecksum(), other));
   }
 
   @Test

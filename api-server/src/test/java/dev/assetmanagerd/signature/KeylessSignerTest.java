@@ -8,13 +8,19 @@ import static dev.assetmanagerd.signature.Fixtures.files;
 import static dev.assetmanagerd.signature.Fixtures.json;
 import static dev.assetmanagerd.signature.Fixtures.trusting;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
 import com.google.gson.JsonObject;
 import com.google.protobuf.ByteString;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class KeylessSignerTest {
@@ -43,6 +49,72 @@ class KeylessSignerTest {
       assertThat(policy.refusal(IMAGE, files("keyless.json")).orElseThrow())
           .contains("\"images\"", "has a certificate that is not for the identity");
     }
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "https://ci.example/images/*, true",
+    "https://ci.example/*/rel*e, true",
+    "https://ci.example/images/release*, true",
+    "https://ci.example/*, false",
+    "https://ci.example/*/releas, false",
+    "ttps://ci.example/images/*, false",
+    "https://ci.example/images/releas., false",
+    "*@ci.example, false"
+  })
+  void aPatternMustMatchAllOfTheIdentity(String pattern, boolean matches) {
+    assertThat(matching(pattern).refusal(IMAGE, files("keyless.json")).isEmpty())
+        .isEqualTo(matches);
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "*",
+        "https://ci.example*",
+        "https://*.example/a",
+        "*://ci.example/a",
+        "ci@*",
+        "https://ci.example/**",
+        "https://ci.example/*a*"
+      })
+  void aPatternThatLeavesTheHostOpenOrIsSlowIsRefused(String pattern) {
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> matching(pattern))
+        .withMessageContaining(pattern)
+        .withMessageContaining("\"*\"");
+  }
+
+  private static SignaturePolicy matching(String pattern) {
+    return trusting(
+        "keyless identity-pattern=\"%s\" issuer=%s trusted-root=trusted_root.json"
+            .formatted(pattern, ISSUER));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"v0.1", "v0.2"})
+  void aTrustedRootMayHaveANewerMediaType(String version, @TempDir Path directory)
+      throws IOException {
+    JsonObject root = json("trusted_root.json");
+    root.addProperty("mediaType", "application/vnd.dev.sigstore.trustedroot." + version + "+json");
+    root.getAsJsonArray("tlogs").get(0).getAsJsonObject().addProperty("operator", "ci.example");
+    Path file = Files.writeString(directory.resolve("root.json"), root.toString());
+
+    assertThat(keyless(IDENTITY, ISSUER, file.toString()).refusal(IMAGE, files("keyless.json")))
+        .isEmpty();
+  }
+
+  @Test
+  void bundlesOfOneIdentityAreRepeatsOnlyIfTheyVerify() {
+    String checksum = IMAGE.getChecksum();
+    assertThat(POLICY.fingerprints(checksum, file("keyless.json")))
+        .isNotEmpty()
+        .isEqualTo(POLICY.fingerprints(checksum, file("keyless-timestamp.json")));
+    assertThat(POLICY.fingerprints(checksum, file("keyless-late.json"))).isEmpty();
+    assertThat(matching("https://ci.example/images/*").signersOf(checksum, file("keyless.json")))
+        .singleElement()
+        .asString()
+        .contains(IDENTITY);
   }
 
   @Test

@@ -18,7 +18,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class SignatureFormatTest {
   @ParameterizedTest
-  @ValueSource(strings = {"ed25519.base64", "cosign.json"})
+  @ValueSource(strings = {"ed25519.base64", "cosign-bare.base64", "cosign.json"})
   void aSignatureInTextCountsHoweverAnEditorSavedIt(String name) {
     SignaturePolicy policy = trusting("key ed25519.pub, cosign.pub");
     String text = file(name).toStringUtf8();
@@ -35,8 +35,9 @@ class SignatureFormatTest {
   @Test
   void formsThatAreNotSupportedAreRefusedByName() {
     refused(file("cosign-attestation.json"), "DSSE envelope");
-    refused(file("cosign-bare.base64"), "bare ECDSA signature");
-    refused(SignatureFormat.base64(file("cosign-bare.base64").toStringUtf8()), "bare ECDSA");
+    refused(
+        ByteString.fromHex("30640230" + "11".repeat(48) + "0230" + "11".repeat(48)),
+        "larger curve");
     refused("-----BEGIN PGP SIGNATURE-----\n", "OpenPGP");
     refused("-----BEGIN SSH SIGNATURE-----\n", "SSH signature");
     refused("untrusted comment: signature from minisign secret key\n", "minisign");

@@ -230,6 +230,7 @@ final class Applier {
       case UNDELETE_ASSET -> undeletes.undelete(command.getUndeleteAsset(), time);
       case PURGE_DELETED -> undeletes.purge(command.getPurgeDeleted(), time);
       case ADD_SIGNATURE -> signatures.add(command.getAddSignature());
+      case REMOVE_SIGNATURES -> signatures.remove(command.getRemoveSignatures());
       default -> throw new IllegalStateException("the entry was not checked");
     };
   }

@@ -34,6 +34,7 @@ final class AssetCommands {
   private final Sql sql;
   private final BlobRows blobs;
   private final KeptBlobs kept;
+  private final SignatureRows signatures;
   private final BuildCommands builds;
   private final UploadCommands uploads;
   private final QuotaBook quotas;
@@ -44,6 +45,7 @@ final class AssetCommands {
     this.sql = sql;
     this.blobs = new BlobRows(sql);
     this.kept = new KeptBlobs(sql);
+    this.signatures = new SignatureRows(sql);
     this.builds = builds;
     this.uploads = uploads;
     this.quotas = quotas;
@@ -87,9 +89,13 @@ final class AssetCommands {
       if (!uploadId.isEmpty()) {
         uploads.complete(uploadId, outcome.getAssetRegistered().getAsset().getId(), time);
       }
-      if (!command.getSignature().isEmpty()) {
-        new SignatureRows(sql)
-            .add(outcome.getAssetRegistered().getAsset().getId(), command.getSignature());
+      if (signatures.addAll(command)
+          && holder.isPresent()
+          && time.formatLevel() >= FormatLevels.SIGNATURE_LISTS) {
+        outcome =
+            outcome.toBuilder()
+                .setAssetRegistered(outcome.getAssetRegistered().toBuilder().setSigned(true))
+                .build();
       }
       completeBuilds(outcome.getAssetRegistered().getAsset(), time);
     }
@@ -144,6 +150,10 @@ final class AssetCommands {
     Outcome exceeded = quotas.refusal(wanted, caller, quotaReservation(command), time);
     if (exceeded != null) {
       return exceeded;
+    }
+    Outcome tooMany = signatures.refusal(command, time);
+    if (tooMany != null) {
+      return tooMany;
     }
     Asset asset = stamped(wanted, time);
     insert(asset, time);
@@ -233,6 +243,10 @@ final class AssetCommands {
           Rule.RULE_ASSET_EXISTS,
           "asset.id",
           "the id \"" + holder.getId() + "\" is taken by an asset with other content");
+    }
+    Outcome tooMany = signatures.refusal(command, time);
+    if (tooMany != null) {
+      return tooMany;
     }
     return registered(used(healed(holder, wanted, liveReservation, time), time), true);
   }

@@ -64,7 +64,7 @@ final class AuditRules {
   private static AuditedChange.@Nullable Builder done(Command command, Outcome outcome) {
     return switch (outcome.getKindCase()) {
       case ASSET_REGISTERED ->
-          outcome.getAssetRegistered().getExisted()
+          outcome.getAssetRegistered().getExisted() && !outcome.getAssetRegistered().getSigned()
               ? null
               : done(outcome.getAssetRegistered().getAsset().getId());
       case LEASE_GRANTED ->
@@ -215,6 +215,10 @@ final class AuditRules {
       case UNDELETE_ASSET -> named(command.getUndeleteAsset().getAssetId());
       case PURGE_DELETED -> named(command.getPurgeDeleted().getAssetId());
       case ADD_SIGNATURE -> named(command.getAddSignature().getAssetId());
+      case REMOVE_SIGNATURES ->
+          joined(
+              named(command.getRemoveSignatures().getAssetId()),
+              command.getRemoveSignatures().getSignatureIdsList());
       default -> List.of();
     };
   }

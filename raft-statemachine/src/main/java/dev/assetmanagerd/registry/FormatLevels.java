@@ -23,6 +23,9 @@ public final class FormatLevels {
   /** The highest level that this program supports. */
   public static final int HIGHEST = Migrations.highestLevel();
 
+  /** The first level at which signatures can be removed, and an upload can have several. */
+  public static final int SIGNATURE_LISTS = LevelFiveSchema.LEVEL;
+
   /** The first level that records the caller of a command. */
   private static final int ORIGIN = 3;
 
@@ -83,6 +86,7 @@ public final class FormatLevels {
             PURGE_DELETED,
             ADD_SIGNATURE ->
             needed.put(kind, LevelFourSchema.LEVEL);
+        case REMOVE_SIGNATURES -> needed.put(kind, SIGNATURE_LISTS);
         case KIND_NOT_SET -> {
           // unknown kinds are not in the map either
         }
@@ -104,6 +108,9 @@ public final class FormatLevels {
     }
     if (isAboutUndeleting(command) || !command.getRegisterAsset().getSignature().isEmpty()) {
       kind = Math.max(kind, LevelFourSchema.LEVEL);
+    }
+    if (command.getRegisterAsset().getMoreSignaturesCount() > 0) {
+      kind = Math.max(kind, SIGNATURE_LISTS);
     }
     return command.hasRaiseFormatLevel()
         ? Math.max(kind, command.getRaiseFormatLevel().getLevel())

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.registry;
 
-import java.util.Collections;
 import java.nio.file.Path;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 

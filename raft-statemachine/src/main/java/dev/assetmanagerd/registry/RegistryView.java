@@ -396,6 +396,11 @@ public final class RegistryView {
     return new UploadRows(open()).parts(uploadId);
   }
 
+  /** The sorted ids of the open uploads with this checksum, or of all if it is empty. */
+  public List<String> openUploadIds(String checksum) {
+    return new UploadRows(open()).openIds(checksum, progress.clusterTimeMillis());
+  }
+
   /** The given ids without an open upload, in the given order. */
   public List<String> uploadsNotOpen(Collection<String> ids) {
     return new UploadRows(open()).notOpen(ids, progress.clusterTimeMillis());

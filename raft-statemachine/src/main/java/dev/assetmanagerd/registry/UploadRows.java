@@ -17,6 +17,9 @@ final class UploadRows {
           + " ORDER BY offset_bytes";
   private static final String OPEN =
       "SELECT 1 FROM uploads WHERE id = ? AND expires_at > ? AND asset_id = ''";
+  private static final String OPEN_IDS =
+      "SELECT id FROM uploads INDEXED BY uploads_open WHERE asset_id = '' AND expires_at > ?1"
+          + " AND (?2 = '' OR checksum = ?2)";
   private static final String ANY = "SELECT 1 FROM uploads WHERE expires_at > 0 LIMIT 1";
 
   private final Sql sql;
@@ -59,6 +62,11 @@ final class UploadRows {
     return ids.stream()
         .filter(id -> sql.first(OPEN, row -> true, id, clockMillis).isEmpty())
         .toList();
+  }
+
+  /** The ids of the open uploads with this checksum, or of all if it is empty; sorted. */
+  List<String> openIds(String checksum, long clockMillis) {
+    return sql.list(OPEN_IDS, row -> row.text(1), clockMillis, checksum).stream().sorted().toList();
   }
 
   /** Whether there is an upload that can expire. */

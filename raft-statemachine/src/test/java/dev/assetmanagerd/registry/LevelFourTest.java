@@ -191,4 +191,22 @@ class LevelFourTest {
             "KIND_LEASE ACTION_REMOVED l b{k=v}",
             "KIND_ASSET ACTION_REMOVED b b{k=v}");
   }
+
+  @Test
+  void signatureThatDoesNotFitIsDroppedAtLevelFourAndRejectedAtLevelFive() {
+    registry.apply(Commands.raiseFormatLevel(4));
+    registry.apply(IntStream.range(0, 16).mapToObj(LevelFourTest::sign).toArray(Command[]::new));
+    Command.Builder again = Commands.register("a").toBuilder();
+    again.getRegisterAssetBuilder().setSignature(ByteString.copyFromUtf8("new"));
+    Command.Builder several = Commands.register("c").toBuilder();
+    several.getRegisterAssetBuilder().addMoreSignatures(ByteString.copyFromUtf8("new"));
+
+    assertThat(registry.one(again.build()).getAssetRegistered().getExisted()).isTrue();
+    assertThat(registry.rejection(several.build()).getMessage()).contains("needs format level 5");
+    registry.apply(Commands.raiseFormatLevel(5));
+
+    assertThat(registry.rejection(again.build()).getRule())
+        .isEqualTo(Rule.RULE_TOO_MANY_SIGNATURES);
+    assertThat(registry.one(several.build()).hasAssetRegistered()).isTrue();
+  }
 }

@@ -143,6 +143,7 @@ final class Model {
       case UNDELETE_ASSET -> deleted.undelete(command.getUndeleteAsset());
       case PURGE_DELETED -> deleted.purge(command.getPurgeDeleted());
       case ADD_SIGNATURE -> assets.sign(command.getAddSignature());
+      case REMOVE_SIGNATURES -> assets.unsign(command.getRemoveSignatures());
       default -> leases.decide(command);
     };
   }

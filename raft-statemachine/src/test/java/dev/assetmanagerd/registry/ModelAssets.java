@@ -2,6 +2,7 @@ package dev.assetmanagerd.registry;
 
 import com.google.common.collect.LinkedHashMultimap;
 import com.google.common.collect.SetMultimap;
+import com.google.common.hash.Hashing;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
@@ -11,6 +12,7 @@ import dev.assetmanagerd.log.v1.NoteBlobs;
 import dev.assetmanagerd.log.v1.PurgeAssets;
 import dev.assetmanagerd.log.v1.RegisterAsset;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.log.v1.RemoveSignatures;
 import dev.assetmanagerd.log.v1.TouchAssets;
 import dev.assetmanagerd.registry.ModelBlobs.Reservation;
 import java.util.ArrayList;
@@ -18,7 +20,9 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Assets and deletions in plain maps. */
@@ -93,6 +97,13 @@ final class ModelAssets {
     if (refused == null && holder == null && !model.quotas.fits(wanted, caller, room)) {
       refused = ModelQuotas.exceeded();
     }
+    List<ByteString> carried =
+        Stream.concat(Stream.of(command.getSignature()), command.getMoreSignaturesList().stream())
+            .filter(signature -> !signature.isEmpty())
+            .toList();
+    if (refused == null && !fit(wanted.getId(), carried)) {
+      refused = Model.no(Rule.RULE_TOO_MANY_SIGNATURES, "signature");
+    }
     if (refused != null) {
       return refused;
     }
@@ -116,16 +127,16 @@ final class ModelAssets {
     if (!command.getUploadId().isEmpty()) {
       model.uploads.became(command.getUploadId(), wanted.getId());
     }
-    if (!command.getSignature().isEmpty()) {
-      signatures.put(wanted.getId(), command.getSignature());
-    }
+    boolean signed = signatures.putAll(wanted.getId(), carried);
     Asset.Builder now = existing(wanted.getId());
     if (now.getStatus() == AVAILABLE) {
       use(wanted.getId());
       model.builds.made(now);
     }
     // Registering again returns the registry's count of leases.
-    return "registered " + text(wanted.getId()) + (holder == null ? "" : " existed");
+    return "registered "
+        + text(wanted.getId())
+        + (holder == null ? "" : signed ? " existed and signed" : " existed");
   }
 
   private @Nullable String taken(Asset wanted, Asset.Builder holder, boolean upload) {
@@ -190,8 +201,36 @@ final class ModelAssets {
     if (asset == null || asset.getStatus() == DELETING) {
       return Model.no(Rule.RULE_ASSET_NOT_FOUND, "asset_id");
     }
+    if (!fit(asset.getId(), List.of(command.getSignature()))) {
+      return Model.no(Rule.RULE_TOO_MANY_SIGNATURES, "signature");
+    }
     signatures.put(asset.getId(), command.getSignature());
     return "signed";
+  }
+
+  private boolean fit(String id, List<ByteString> more) {
+    return Stream.concat(signatures.get(id).stream(), more.stream()).distinct().count() <= 16;
+  }
+
+  static String idOf(ByteString signature) {
+    return Hashing.sha256().hashBytes(signature.toByteArray()).toString().substring(0, 16);
+  }
+
+  String unsign(RemoveSignatures command) {
+    Asset.Builder asset = byId.get(command.getAssetId());
+    if (command.getSignatureIdsList().isEmpty()) {
+      return Model.no(Rule.RULE_INVALID, "signature_ids");
+    }
+    if (asset == null || asset.getStatus() == DELETING) {
+      return Model.no(Rule.RULE_ASSET_NOT_FOUND, "asset_id");
+    }
+    Set<ByteString> present = signatures.get(asset.getId());
+    if (Stream.concat(command.getSignatureIdsList().stream(), command.getRequiredIdsList().stream())
+        .anyMatch(id -> present.stream().noneMatch(signature -> idOf(signature).equals(id)))) {
+      return Model.no(Rule.RULE_CHANGED, "signature_ids");
+    }
+    present.removeIf(signature -> command.getSignatureIdsList().contains(idOf(signature)));
+    return "signatures removed";
   }
 
   String mark(MarkDeleting command) {

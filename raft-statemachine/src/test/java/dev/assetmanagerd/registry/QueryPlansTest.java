@@ -141,6 +141,7 @@ class QueryPlansTest {
       assertThat(view.builds("", 10)).hasSize(1);
       assertThat(view.upload("u")).isEmpty();
       assertThat(view.uploadParts("u")).isEmpty();
+      assertThat(view.openUploadIds("")).isEmpty();
       assertThat(view.uploadsNotOpen(List.of("u"))).containsExactly("u");
       assertThat(view.hasDeadlines()).isTrue();
       assertThat(view.unfinished().builds()).isEqualTo(1);

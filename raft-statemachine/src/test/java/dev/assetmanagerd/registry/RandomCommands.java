@@ -104,6 +104,7 @@ final class RandomCommands {
     often(5, rollouts::undelete);
     often(2, rollouts::purge);
     often(1, rollouts::sign);
+    often(2, rollouts::unsign);
   }
 
   private void often(int weight, Supplier<Command.Builder> kind) {
@@ -155,7 +156,11 @@ final class RandomCommands {
     }
     return Command.newBuilder()
         .setOrigin(Origin.newBuilder().setCaller(quotas.caller()))
-        .setRegisterAsset(register.setAsset(asset).setSignature(rollouts.signature()));
+        .setRegisterAsset(
+            register
+                .setAsset(asset)
+                .setSignature(rollouts.signature())
+                .addAllMoreSignatures(rollouts.moreSignatures()));
   }
 
   private Asset.Builder asset(int number, int content) {

@@ -132,7 +132,6 @@ class RandomHistoriesTest {
                 Rule.RULE_TOO_MANY_UPLOADS,
                 Rule.RULE_TOO_MANY_BACKUPS,
                 Rule.RULE_TOO_MANY_CHANNELS,
-                Rule.RULE_TOO_MANY_SIGNATURES,
                 Rule.RULE_TOO_MANY_QUOTAS))) {
       assertThat(details.keySet()).contains(rule.name());
     }

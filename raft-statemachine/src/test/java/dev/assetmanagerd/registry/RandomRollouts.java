@@ -10,12 +10,14 @@ import dev.assetmanagerd.log.v1.DeleteChannel;
 import dev.assetmanagerd.log.v1.EndWarming;
 import dev.assetmanagerd.log.v1.MoveChannel;
 import dev.assetmanagerd.log.v1.PurgeDeleted;
+import dev.assetmanagerd.log.v1.RemoveSignatures;
 import dev.assetmanagerd.log.v1.RollBackChannel;
 import dev.assetmanagerd.log.v1.UndeleteAsset;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 
 /** Random commands about channels, labels, signatures and deleted assets. */
 final class RandomRollouts {
@@ -159,5 +161,23 @@ final class RandomRollouts {
     return Command.newBuilder()
         .setAddSignature(
             AddSignature.newBuilder().setAssetId(assetId.get()).setSignature(signature()));
+  }
+
+  /** Mostly none; sometimes so many that they fill an asset, or do not fit. */
+  List<ByteString> moreSignatures() {
+    return IntStream.range(0, random.nextInt(6) == 0 ? 12 + random.nextInt(6) : 0)
+        .mapToObj(i -> ByteString.copyFromUtf8("s".repeat(2 + i)))
+        .toList();
+  }
+
+  Command.Builder unsign() {
+    RemoveSignatures.Builder remove = RemoveSignatures.newBuilder().setAssetId(assetId.get());
+    if (random.nextInt(20) > 0) {
+      remove.addSignatureIds(ModelAssets.idOf(signature()));
+    }
+    if (random.nextInt(4) == 0) {
+      remove.addRequiredIds(ModelAssets.idOf(signature()));
+    }
+    return Command.newBuilder().setRemoveSignatures(remove);
   }
 }

@@ -41,7 +41,8 @@ final class Summaries {
       case ASSET_REGISTERED ->
           "registered "
               + asset(o.getAssetRegistered().getAsset())
-              + (o.getAssetRegistered().getExisted() ? " existed" : "");
+              + (o.getAssetRegistered().getExisted() ? " existed" : "")
+              + (o.getAssetRegistered().getSigned() ? " and signed" : "");
       case LEASE_GRANTED ->
           "granted "
               + o.getLeaseGranted().getLeaseId()
@@ -158,6 +159,7 @@ final class Summaries {
               + o.getDeletedPurged().getAssetIdsList()
               + more(o.getDeletedPurged().getMore());
       case SIGNATURE_ADDED -> "signed";
+      case SIGNATURES_REMOVED -> "signatures removed";
       default -> throw new AssertionError("no summary of " + o);
     };
   }

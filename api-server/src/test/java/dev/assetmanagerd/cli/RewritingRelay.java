@@ -1,0 +1,71 @@
+package dev.assetmanagerd.cli;
+
+import com.google.common.io.ByteStreams;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.util.concurrent.Callable;
+import java.util.concurrent.FutureTask;
+
+/** Passes an upload on to a node, and changes the uploaded file on the way. */
+final class RewritingRelay {
+  /** More than the buffers between the command and the relay hold. */
+  private static final int SIZE = 12 << 20;
+
+  enum Change {
+    REWRITTEN,
+    /** As by a write through a mapping. */
+    REWRITTEN_WITH_THE_SAME_TIME,
+    GROWN,
+    SHRUNK;
+
+    void applyTo(Path file) throws IOException {
+      FileTime before = Files.getLastModifiedTime(file);
+      try (RandomAccessFile open = new RandomAccessFile(file.toFile(), "rw")) {
+        switch (this) {
+          case GROWN -> open.setLength(SIZE + 1);
+          case SHRUNK -> open.setLength(SIZE - 1);
+          default -> open.write("B".repeat(SIZE).getBytes(StandardCharsets.US_ASCII));
+        }
+      }
+      if (this == REWRITTEN_WITH_THE_SAME_TIME) {
+        Files.setLastModifiedTime(file, before);
+      }
+    }
+  }
+
+  private RewritingRelay() {}
+
+  /** Fills the file and uploads it. Changes it once the command has sent so many bytes. */
+  static CliRun upload(int nodePort, Path file, Change change, int afterBytes, String options)
+      throws IOException {
+    Files.writeString(file, "A".repeat(SIZE));
+    InetAddress loopback = InetAddress.getLoopbackAddress();
+    try (ServerSocket relay = new ServerSocket(0, 1, loopback);
+        Socket node = new Socket(loopback, nodePort)) {
+      inBackground(
+          () -> {
+            try (Socket command = relay.accept()) {
+              inBackground(() -> node.getInputStream().transferTo(command.getOutputStream()));
+              ByteStreams.limit(command.getInputStream(), afterBytes)
+                  .transferTo(node.getOutputStream());
+              change.applyTo(file);
+              return command.getInputStream().transferTo(node.getOutputStream());
+            }
+          });
+      String line = "asset upload %s --type rootfs --endpoint 127.0.0.1:%d%s";
+      return CliRun.of(line.formatted(file, relay.getLocalPort(), options).split(" ", -1));
+    }
+  }
+
+  /** The task ends when the sockets are closed. */
+  private static void inBackground(Callable<Long> task) {
+    new Thread(new FutureTask<>(task)).start();
+  }
+}
