@@ -12,6 +12,7 @@ import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
 import java.util.Optional;
 import java.util.Properties;
 import java.util.stream.Stream;
@@ -25,7 +26,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A directory without a marker is given to the first cluster that opens it, even if it has
  * files. They may be new blobs that are not registered yet, or come from a version without markers.
- * If several clusters open it at the same time, one of them gets it.
+ * If several clusters open it at the same time, one of them gets it, provided that the file system
+ * has hard links.
  */
 final class StoreMarker {
   /** Begins with a dot, so that no location leads to it. */
@@ -121,7 +123,16 @@ final class StoreMarker {
       // marker.
     } catch (UnsupportedOperationException | FileSystemException e) {
       log.info("no hard links in {}: {}", root, e.toString());
-      StagingArea.write(file, text().getBytes(UTF_8));
+      rename(staged);
+    }
+  }
+
+  /** Other nodes never see half a marker. Only two clusters that start together can both win. */
+  private void rename(Path staged) throws IOException {
+    try {
+      Files.move(staged, file);
+    } catch (FileAlreadyExistsException e) {
+      // Another node was faster: the caller checks the marker.
     }
   }
 
@@ -136,11 +147,10 @@ final class StoreMarker {
 
   private Optional<String> read() throws IOException {
     try {
-      if (!Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS)
-          && Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
-        throw notUnderstood(null);
-      }
-      if (Files.size(file) > MAX_BYTES) {
+      // One look: another node may create the file between two.
+      BasicFileAttributes found =
+          Files.readAttributes(file, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
+      if (!found.isRegularFile() || found.size() > MAX_BYTES) {
         throw notUnderstood(null);
       }
       return Optional.of(Files.readString(file));

@@ -3,13 +3,16 @@ package dev.assetmanagerd.storage.blob;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+import static org.assertj.core.api.Assertions.assertThatNoException;
 
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -43,6 +46,29 @@ class StoreMarkerTest {
     assertThat(marker).contains("cluster=prod").contains("format=1");
     assertThat(marker()).hasContent(marker);
     assertThat(root().resolve(".staging")).isEmptyDirectory();
+  }
+
+  @Test
+  void markerThatAppearsDuringACheckIsAccepted() throws Exception {
+    open("n1", "prod");
+    Path whole = Files.move(marker(), temp.resolve("whole"));
+    StoreMarker marker = new StoreMarker(root(), "prod");
+    for (int round = 0; round < 300; round++) {
+      CompletableFuture<Path> created = CompletableFuture.supplyAsync(() -> link(whole));
+      while (!created.isDone()) {
+        assertThatNoException().isThrownBy(marker::check);
+      }
+      assertThat(marker.check()).isTrue();
+      Files.delete(created.get());
+    }
+  }
+
+  private Path link(Path whole) {
+    try {
+      return Files.createLink(marker(), whole);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
   @Test
