@@ -51,6 +51,7 @@ interface Member {
   ready?: boolean;
   version?: string;
   formatLevel: Int;
+  formatLevelMax: Int;
   error?: string;
 }
 

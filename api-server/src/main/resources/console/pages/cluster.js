@@ -18,6 +18,12 @@ const handOver = ({ nodeId }) =>
     () => call("cluster/TransferLeadership", { nodeId }),
   );
 
+/** @param {Member} member */
+const level = ({ formatLevel, formatLevelMax }) =>
+  number(formatLevel) < number(formatLevelMax)
+    ? [state(`${formatLevel} of ${formatLevelMax}`, "warn"), note('Newer features are off until "cluster upgrade".')]
+    : count(formatLevel);
+
 async function members() {
   const { nodes } = await call("cluster/GetClusterStatus");
   const committed = Math.max(...nodes.map((node) => number(node.commitIndex)));
@@ -28,7 +34,7 @@ async function members() {
     Address: (node) => node.apiAddress,
     Term: (node) => !node.error && count(node.term),
     "Entries behind": (node) => !node.error && count(Math.max(0, committed - number(node.appliedIndex))),
-    Level: (node) => !node.error && count(node.formatLevel),
+    Level: (node) => !node.error && level(node),
     Version: (node) => node.version,
     Leadership: may("operator") && ((node) => node.role === "follower" && handOver(node)),
   });

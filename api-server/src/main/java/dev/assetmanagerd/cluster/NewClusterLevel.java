@@ -18,8 +18,8 @@ import org.slf4j.LoggerFactory;
  * can want to return to an older program there. The leader does so as soon as all members have
  * reported that they support the level, and retries while it leads. Thread-safe.
  *
- * <p>A cluster is new while its leader is a first member that has not been restarted since. The
- * level of any other cluster is raised only by its operator.
+ * <p>An interrupted first start continues here; see {@link RaftNode#isFounding}. The level of any
+ * other cluster is raised only by its operator.
  */
 public final class NewClusterLevel implements LeadershipListener {
   private static final Logger log = LoggerFactory.getLogger(NewClusterLevel.class);

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.host;
 
+import dev.assetmanagerd.registry.FormatLevels;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.net.InetAddress;
@@ -20,6 +21,7 @@ import java.util.function.LongSupplier;
 /** The processes of a development cluster. Used by one thread. */
 final class DevCluster implements AutoCloseable {
   private static final Duration ASK_INTERVAL = Duration.ofMillis(100);
+  private static final Duration LEVEL_TIMEOUT = Duration.ofSeconds(10);
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(40);
   private static final Duration KILL_TIMEOUT = Duration.ofSeconds(5);
 
@@ -28,6 +30,7 @@ final class DevCluster implements AutoCloseable {
   private final PrintWriter err;
   private final LongSupplier nanoClock;
   private final List<DevProcess> processes = new ArrayList<>();
+  private final HttpClient http = HttpClient.newHttpClient();
   private volatile boolean stopping;
 
   /**
@@ -74,7 +77,6 @@ final class DevCluster implements AutoCloseable {
    * @return the reason for each node that is not ready; empty if all are
    */
   List<String> awaitReady(Duration timeout, BooleanSupplier giveUp) throws InterruptedException {
-    HttpClient http = HttpClient.newHttpClient();
     long deadline = nanoClock.getAsLong() + timeout.toNanos();
     while (true) {
       List<String> waiting = new ArrayList<>();
@@ -89,6 +91,17 @@ final class DevCluster implements AutoCloseable {
       }
       TimeUnit.MILLISECONDS.sleep(ASK_INTERVAL.toMillis());
     }
+  }
+
+  /** Returns the format level. Waits for a new cluster, which raises it just after it is ready. */
+  int awaitFormatLevel() throws InterruptedException {
+    long deadline = nanoClock.getAsLong() + LEVEL_TIMEOUT.toNanos();
+    int level = processes.get(0).formatLevel(http);
+    while (level <= FormatLevels.BASE && nanoClock.getAsLong() < deadline) {
+      TimeUnit.MILLISECONDS.sleep(ASK_INTERVAL.toMillis());
+      level = processes.get(0).formatLevel(http);
+    }
+    return level;
   }
 
   /** Completes when all nodes have ended. */

@@ -2,7 +2,9 @@ package dev.assetmanagerd.host;
 
 import com.google.common.io.MoreFiles;
 import com.google.common.io.RecursiveDeleteOption;
+import dev.assetmanagerd.cli.Finding;
 import dev.assetmanagerd.process.StopSignals;
+import dev.assetmanagerd.registry.FormatLevels;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
@@ -119,6 +121,11 @@ public final class DevCommand implements Callable<Integer> {
       return failed("the cluster did not get ready: " + String.join("; ", notReady));
     }
     if (notReady.isEmpty()) {
+      int level = running.awaitFormatLevel();
+      if (level > 0 && level < FormatLevels.HIGHEST) {
+        Finding behind = NodeChecks.formatLevel(level, FormatLevels.HIGHEST);
+        out().printf("warning: %s; %s%n", behind.found(), behind.advice());
+      }
       welcome(running, Duration.ofNanos(System.nanoTime() - start));
       CompletableFuture.anyOf(signal, running.allEnded()).join();
     }

@@ -1,6 +1,8 @@
 package dev.assetmanagerd.host;
 
 import com.google.common.base.Splitter;
+import com.google.gson.JsonParseException;
+import com.google.gson.JsonParser;
 import dev.assetmanagerd.config.ProcessEnvironment;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -78,14 +80,31 @@ final class DevProcess {
     if (!process.isAlive()) {
       return Optional.of("has ended with exit code " + process.exitValue());
     }
-    HttpRequest request =
-        HttpRequest.newBuilder(URI.create(node.apiUrl() + "/readyz")).timeout(ASK_TIMEOUT).build();
     try {
-      HttpResponse<String> answer = http.send(request, BodyHandlers.ofString());
+      HttpResponse<String> answer = get(http, "/readyz");
       return answer.statusCode() == 200 ? Optional.empty() : Optional.of(answer.body().strip());
     } catch (IOException e) {
       return Optional.of("does not answer yet");
     }
+  }
+
+  /** The format level that the node has applied; 0 if it does not answer. */
+  int formatLevel(HttpClient http) throws InterruptedException {
+    try {
+      return JsonParser.parseString(get(http, "/health").body())
+          .getAsJsonObject()
+          .get("format_level")
+          .getAsInt();
+    } catch (IOException | JsonParseException | IllegalStateException e) {
+      return 0;
+    }
+  }
+
+  private HttpResponse<String> get(HttpClient http, String path)
+      throws IOException, InterruptedException {
+    return http.send(
+        HttpRequest.newBuilder(URI.create(node.apiUrl() + path)).timeout(ASK_TIMEOUT).build(),
+        BodyHandlers.ofString());
   }
 
   /** The last lines of its log. */

@@ -132,6 +132,7 @@ final class DoctorCommand implements Callable<Integer> {
                 new Check(DependentUnits.CHECK, DependentUnits::check),
                 new Check("blob-store", () -> StoreChecks.store(config)),
                 new Check("placement", () -> StoreChecks.placement(config)),
+                new Check("format-level", nodes::formatLevel),
                 new Check("ports", nodes::ports)),
             nodes.others().stream())
         .toList();

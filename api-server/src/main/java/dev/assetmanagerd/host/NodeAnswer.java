@@ -3,7 +3,9 @@ package dev.assetmanagerd.host;
 import dev.assetmanagerd.config.HostPort;
 import dev.assetmanagerd.node.v1.Foundation;
 import dev.assetmanagerd.node.v1.GetFoundationRequest;
+import dev.assetmanagerd.node.v1.GetNodeStatusRequest;
 import dev.assetmanagerd.node.v1.NodeServiceGrpc;
+import dev.assetmanagerd.node.v1.NodeStatus;
 import dev.assetmanagerd.tls.ChannelSecurity;
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
@@ -52,6 +54,22 @@ record NodeAnswer(Optional<Foundation> node, Duration behind, String error) {
           Optional.empty(),
           Duration.ZERO,
           cause == null ? String.valueOf(e.getMessage()) : e + ": " + cause);
+    } finally {
+      channel.shutdownNow();
+    }
+  }
+
+  /** Asks a node for its status. Returns empty if it does not answer. */
+  static Optional<NodeStatus> status(HostPort api, ChannelSecurity security) {
+    ManagedChannel channel =
+        security.secure(NettyChannelBuilder.forAddress(api.host(), api.port())).build();
+    try {
+      return Optional.of(
+          NodeServiceGrpc.newBlockingStub(channel)
+              .withDeadlineAfter(ANSWER_SECONDS, TimeUnit.SECONDS)
+              .getNodeStatus(GetNodeStatusRequest.getDefaultInstance()));
+    } catch (StatusRuntimeException e) {
+      return Optional.empty();
     } finally {
       channel.shutdownNow();
     }

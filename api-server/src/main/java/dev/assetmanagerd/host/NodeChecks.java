@@ -132,6 +132,24 @@ final class NodeChecks {
     }
   }
 
+  /** Warns if the running node's cluster does not use all that its program offers. */
+  Finding formatLevel() {
+    return security
+        .flatMap(ours -> NodeAnswer.status(config.self().api(), ours.toNodes()))
+        .map(node -> formatLevel(node.getFormatLevel(), node.getFormatLevelMax()))
+        .orElse(Finding.ok("format-level", "not checked, because the node does not answer"));
+  }
+
+  static Finding formatLevel(int level, int highest) {
+    return level < highest
+        ? Finding.warning(
+            "format-level",
+            "the cluster is at format level %d of %d, so newer features are off"
+                .formatted(level, highest),
+            "when all nodes run this version, run \"assetmanagerd cluster upgrade\"")
+        : Finding.ok("format-level", Integer.toString(level));
+  }
+
   /** Returns a check for each other node that the configuration names. */
   List<Doctor.Check> others() {
     List<Doctor.Check> checks = new ArrayList<>();

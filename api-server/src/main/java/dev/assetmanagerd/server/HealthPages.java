@@ -75,6 +75,7 @@ final class HealthPages {
     page.addProperty("leader_id", node.getLeaderId());
     page.addProperty("term", node.getTerm());
     page.addProperty("applied_index", node.getAppliedIndex());
+    page.addProperty("format_level", node.getFormatLevel());
     JsonObject checks = new JsonObject();
     ready.problems().forEach((name, problem) -> checks.addProperty(name, problem.orElse("ok")));
     page.add("checks", checks);

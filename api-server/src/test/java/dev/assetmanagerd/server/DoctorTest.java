@@ -1,11 +1,17 @@
 package dev.assetmanagerd.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.host.NodeSecurity;
+import dev.assetmanagerd.raft.RaftNode;
+import dev.assetmanagerd.raft.RaftNodeOptions;
+import dev.assetmanagerd.raft.data.Founding;
+import dev.assetmanagerd.registry.FormatLevels;
 import dev.assetmanagerd.s3server.S3Server;
 import dev.assetmanagerd.tls.TestAuthority;
 import dev.assetmanagerd.tls.TlsFiles;
@@ -16,9 +22,11 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
@@ -141,6 +149,49 @@ class DoctorTest {
       assertThat(report.of("ports")).startsWith("ok: n1 runs");
       assertThat(report.of("node-n3")).startsWith("problem: ").contains("of cluster \"other\"");
       assertThat(report.of("node-n2")).startsWith("warning: ").contains("cannot be reached");
+    }
+  }
+
+  @Test
+  void interruptedFirstStartReachesTheNewestFormatLevel() throws Exception {
+    stopBeforeTheLevelIsRaised(
+        options -> options.founding(Founding.of(options.clusterId(), Map.of("n1", "0123"))));
+
+    try (NodeServer running = NodeServer.start(node.config())) {
+      await()
+          .atMost(Duration.ofSeconds(30))
+          .ignoreExceptions()
+          .untilAsserted(
+              () ->
+                  assertThat(node.run("cluster", "members"))
+                      .contains("level   " + FormatLevels.HIGHEST));
+      assertThat(examine().of("format-level")).startsWith("ok: " + FormatLevels.HIGHEST);
+      assertThat(running.terminated()).isNotDone();
+    }
+  }
+
+  @Test
+  void formatLevelBelowTheProgramsIsAWarning() throws Exception {
+    stopBeforeTheLevelIsRaised(asAnOlderProgram -> asAnOlderProgram);
+
+    try (NodeServer running = NodeServer.start(node.config())) {
+      assertThat(examine().of("format-level"))
+          .startsWith("warning: ")
+          .contains("level 2 of " + FormatLevels.HIGHEST, "cluster upgrade");
+      assertThat(running.terminated()).isNotDone();
+    }
+  }
+
+  /** Starts Raft alone, so nothing raises the level. */
+  private void stopBeforeTheLevelIsRaised(UnaryOperator<RaftNodeOptions> change) throws Exception {
+    NodeConfig config = node.config();
+    try (NodeSecurity security = NodeSecurity.open(config);
+        RaftNode raft =
+            RaftNode.start(
+                change.apply(NodeParts.raftOptions(config, security)),
+                new OnRaftTest.NoPeers(),
+                new LeadershipRelay())) {
+      assertThat(raft.formatLevel()).isEqualTo(FormatLevels.BASE);
     }
   }
 

@@ -236,7 +236,7 @@ class OnRaftTest {
   }
 
   /** A cluster of one node has no peers to call. */
-  private static final class NoPeers implements PeerLink {
+  static final class NoPeers implements PeerLink {
     @Override
     public CompletableFuture<Boolean> isMember(
         String nodeId, ClusterName cluster, String memberId, Deadline deadline) {

@@ -238,9 +238,12 @@ public final class RaftNode implements ReplicatedRegistry, AutoCloseable {
     return engine.applyThread.formatLevel();
   }
 
-  /** Whether this process created the data directory for a new cluster. */
+  /**
+   * Whether this node founded its cluster, and the level has not been raised since. Programs that
+   * know only the first level record no founders, so a cluster of theirs is not new.
+   */
   public boolean isFounding() {
-    return engine.founding;
+    return engine.founding || (!founders().isEmpty() && formatLevel() == FormatLevels.BASE);
   }
 
   /** Whether no node has ever used a data directory. */
