@@ -130,10 +130,11 @@ public final class AssetQueries {
     String id = wanted.getSuggestedAssetId();
     Optional<Asset> holder = id.isEmpty() ? Optional.empty() : view.asset(id);
     Optional<Build> before = view.build(wanted.getKey());
-    if (holder.filter(AssetQueries::isAvailable).isPresent()) {
-      if (before.filter(build -> hasMade(build, id)).isPresent()) {
-        return wanted; // the registry answers with that build, though its asset does not match
-      }
+    if (before.isEmpty()
+        && holder
+            .filter(AssetQueries::isAvailable)
+            .filter(asset -> !asset.getSourceImage().equals(wanted.getImage()))
+            .isPresent()) {
       throw ApiErrors.alreadyExists(
           "build_options.suggested_asset_id: asset "
               + ApiErrors.quoted(id)
@@ -147,13 +148,9 @@ public final class AssetQueries {
               + Builds.MAX_UNFINISHED
               + " builds are unfinished already; nothing was changed");
     }
-    // An asset that is being deleted or has lost its bytes keeps its id, so the result gets
-    // another.
+    // An earlier result keeps its id, even if it was relabelled or has lost its bytes. So the new
+    // result gets another.
     return holder.isPresent() ? wanted.toBuilder().clearSuggestedAssetId().build() : wanted;
-  }
-
-  private static boolean hasMade(Build build, String assetId) {
-    return build.getState() == Build.State.STATE_COMPLETED && build.getAssetId().equals(assetId);
   }
 
   private static boolean isAvailable(Asset asset) {

@@ -14,8 +14,10 @@ import dev.assetmanagerd.api.v1.QueryAssetsRequest;
 import dev.assetmanagerd.api.v1.QueryAssetsResponse;
 import dev.assetmanagerd.api.v1.RegisterAssetRequest;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
+import dev.assetmanagerd.label.v1.Edit;
 import dev.assetmanagerd.log.v1.AdvanceBuild;
 import dev.assetmanagerd.log.v1.Build;
+import dev.assetmanagerd.log.v1.ChangeLabels;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.server.ServiceFixture;
 import io.grpc.Deadline;
@@ -26,6 +28,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Labels of assets that automatic builds have made. */
 class BuiltAssetsTest {
@@ -202,6 +206,29 @@ class BuiltAssetsTest {
     assertThat(again.getAssetsList()).isEmpty();
     assertThat(again.getTriggeredBuilds(0).getStatus()).isEqualTo("completed");
     assertThat(again.getTriggeredBuilds(0).getAssetId()).isEqualTo("mine");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"docker_image", "arch"})
+  void relabelledResultIsBuiltAgainUnderAnotherId(String label) {
+    query();
+    service.upload(result().setId("mine"), BYTES);
+    Edit.Builder edit = Edit.newBuilder().setAssetId("mine").putSet(label, "other");
+    service
+        .registry
+        .propose(
+            Command.newBuilder().setChangeLabels(ChangeLabels.newBuilder().addEdits(edit)).build(),
+            Deadline.after(5, TimeUnit.SECONDS))
+        .join();
+
+    assertThat(query().getTriggeredBuilds(0).getStatus()).isEqualTo("building");
+    assertThat(query().getTriggeredBuilds(0).getStatus())
+        .as("a second caller")
+        .isEqualTo("building");
+
+    String id = service.registry.query(view -> view.builds(null, 1)).get(0).getSuggestedAssetId();
+    Asset again = service.upload(result().setId(id), BYTES);
+    assertThat(query().getAssetsList()).containsExactly(again);
   }
 
   @Test

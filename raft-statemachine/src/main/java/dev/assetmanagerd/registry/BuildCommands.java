@@ -119,15 +119,24 @@ final class BuildCommands {
 
   /**
    * Whether an existing build answers a new request: it is running; it failed and may not be
-   * retried yet; or it is complete and its asset still exists. In the last case the query does not
-   * find the asset, and another build would not change that.
+   * retried yet; or it is complete and its asset still exists as it was built. In the last case the
+   * query does not find the asset, and another build would not change that.
    */
   private boolean isAnswer(Build build, EntryTime time) {
     return switch (build.getState()) {
       case STATE_FAILED -> time.clockMillis() < build.getNotBeforeMillis();
-      case STATE_COMPLETED -> Statuses.isAvailable(sql, build.getAssetId());
+      case STATE_COMPLETED ->
+          Statuses.isAvailable(sql, build.getAssetId())
+              && (time.formatLevel() < LevelFiveSchema.LEVEL || isAsBuilt(build, time));
       default -> true;
     };
+  }
+
+  /** False if somebody has changed the labels of the result, or a later asset has its id. */
+  private boolean isAsBuilt(Build build, EntryTime time) {
+    return LabelRows.revision(sql, build.getAssetId(), time.formatLevel()) == 0
+        && AssetRows.find(sql, build.getAssetId()).orElseThrow().getCreatedAt()
+            <= build.getChangedAt();
   }
 
   /**

@@ -40,6 +40,7 @@ final class ModelBuilds {
     long since;
     long deadline;
     long notBefore;
+    long completedAt;
 
     boolean finished() {
       return state == State.COMPLETED || state == State.FAILED;
@@ -101,7 +102,10 @@ final class ModelBuilds {
     if (build.state == State.FAILED) {
       return model.clock < build.notBefore;
     }
-    return build.state != State.COMPLETED || available(build.asset);
+    return build.state != State.COMPLETED
+        || (available(build.asset)
+            && model.labels.revision(build.asset) == 0
+            && model.assets.byId.get(build.asset).getCreatedAt() <= build.completedAt);
   }
 
   private boolean available(String id) {
@@ -139,6 +143,7 @@ final class ModelBuilds {
 
   private void complete(Build build, String asset) {
     build.state = State.COMPLETED;
+    build.completedAt = model.wall;
     build.asset = asset;
     build.error = "";
     build.notBefore = 0;
