@@ -111,7 +111,7 @@ public final class StoredContent {
   }
 
   /** Estimates when these bytes will have been read. Zero if the result would not wait for long. */
-  Duration timeLeft(BlobStat stat) {
+  public Duration timeLeft(BlobStat stat) {
     return isReliable(stat) ? timeLeft.getOrDefault(stat, Duration.ZERO) : Duration.ZERO;
   }
 

@@ -8,6 +8,7 @@ import dev.assetmanagerd.raft.LeadershipListener;
 import dev.assetmanagerd.raft.ReplicatedRegistry;
 import dev.assetmanagerd.registry.AssetQuery;
 import dev.assetmanagerd.storage.blob.BlobReader;
+import dev.assetmanagerd.storage.blob.BlobStat;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.channels.ReadableByteChannel;
@@ -25,7 +26,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Registers the kernel at a configured location of the store if no kernel is registered. Checks
  * this whenever this node becomes the leader. The asset's id is fixed, so the kernel is registered
- * only once, even if several leaders try. Thread-safe.
+ * only once, even if several leaders try. A deleted kernel stays deleted: its file is kept for a
+ * time, and then removed. Thread-safe.
  */
 public final class DefaultKernel implements LeadershipListener, AutoCloseable {
   /** Id of the asset. */
@@ -114,8 +116,15 @@ public final class DefaultKernel implements LeadershipListener, AutoCloseable {
     AssetQuery anyKernel =
         new AssetQuery(
             AssetType.ASSET_TYPE_KERNEL, AssetStatus.ASSET_STATUS_UNSPECIFIED, Map.of(), null, 1);
-    if (!registry.query(view -> view.list(anyKernel)).assets().isEmpty()
-        || blobs.stat(location).isEmpty()) {
+    if (!registry.query(view -> view.list(anyKernel)).assets().isEmpty()) {
+      return;
+    }
+    Optional<BlobStat> file = blobs.stat(location);
+    if (file.isEmpty()) {
+      return;
+    }
+    if (registry.query(view -> view.isKept(file.get().location()))) {
+      log.info("the kernel at {} was deleted; it is not registered again", location);
       return;
     }
     Optional<KernelImage> image = image();

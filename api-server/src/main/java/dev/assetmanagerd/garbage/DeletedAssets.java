@@ -1,6 +1,9 @@
 package dev.assetmanagerd.garbage;
 
 import com.google.common.primitives.Longs;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.asset.StoredContent;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
@@ -16,11 +19,17 @@ import dev.assetmanagerd.garbage.v1.UndeleteAssetRequest;
 import dev.assetmanagerd.garbage.v1.UndeleteAssetResponse;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.DeletedPurged;
+import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.PurgeDeleted;
 import dev.assetmanagerd.log.v1.UndeleteAsset;
 import dev.assetmanagerd.registry.DeletedRows;
+import dev.assetmanagerd.storage.blob.BlobReader;
+import dev.assetmanagerd.storage.blob.BlobStat;
+import dev.assetmanagerd.storage.blob.Sha256;
 import io.grpc.Deadline;
+import java.io.IOException;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
 /** Lists the assets that can be undeleted, brings them back, and purges them early. */
@@ -32,8 +41,18 @@ final class DeletedAssets {
   private static final int READ_AT_ONCE = 100;
 
   private final RegistryAccess registry;
+  private final StorageBackend backend;
+  private final BlobReader store;
+  private final StoredContent content;
 
-  DeletedAssets(RegistryAccess registry) {
+  /**
+   * @param backend the backend that assets in the store are recorded with
+   */
+  DeletedAssets(
+      RegistryAccess registry, StorageBackend backend, BlobReader store, StoredContent content) {
+    this.backend = backend;
+    this.store = store;
+    this.content = content;
     this.registry = registry;
   }
 
@@ -76,20 +95,55 @@ final class DeletedAssets {
     return page.build();
   }
 
-  CompletableFuture<UndeleteAssetResponse> undelete(CallScope scope, UndeleteAssetRequest request) {
-    Command.Builder command =
-        Command.newBuilder()
-            .setUndeleteAsset(
-                UndeleteAsset.newBuilder()
-                    .setAssetId(Fields.id("asset_id", request.getAssetId()))
-                    .setNumber(request.getNumber()));
-    return registry
-        .propose(scope, scope.keyed(command), registry.deadline())
-        .thenApply(
-            outcome ->
-                UndeleteAssetResponse.newBuilder()
-                    .setAsset(outcome.getAssetUndeleted().getAsset())
-                    .build());
+  /** Blocks until the asset is back. */
+  UndeleteAssetResponse undelete(CallScope scope, UndeleteAssetRequest request) throws IOException {
+    String id = Fields.id("asset_id", request.getAssetId());
+    UndeleteAsset.Builder undelete =
+        UndeleteAsset.newBuilder().setAssetId(id).setNumber(request.getNumber());
+    Optional<DeletedAsset> atPath =
+        registry
+            .readLinearizableAndWait(
+                registry.deadline(), view -> view.deleted().find(id, request.getNumber()))
+            .filter(deleted -> isAtOwnPath(deleted.getAsset()));
+    if (atPath.isPresent() && registry.replayed(scope, registry.deadline()).isEmpty()) {
+      checkUnchanged(scope, atPath.get().getAsset());
+      undelete.setNumber(atPath.get().getNumber());
+    }
+    Outcome outcome =
+        registry.proposeAndWait(
+            scope,
+            scope.keyed(Command.newBuilder().setUndeleteAsset(undelete)),
+            registry.deadlineAfterTransfer());
+    return UndeleteAssetResponse.newBuilder()
+        .setAsset(outcome.getAssetUndeleted().getAsset())
+        .build();
+  }
+
+  /** After a deletion, the owner of a registered path may put another file there. */
+  private boolean isAtOwnPath(Asset asset) {
+    return asset.getBackend() == backend && !Sha256.isLocationOfAny(asset.getLocation());
+  }
+
+  private void checkUnchanged(CallScope scope, Asset asset) throws IOException {
+    BlobStat file =
+        store
+            .stat(asset.getLocation())
+            .filter(found -> found.sizeBytes() == asset.getSizeBytes())
+            .orElseThrow(() -> changed(asset));
+    scope.doing(
+        "the " + file.sizeBytes() + " bytes of the asset are being read",
+        () -> content.timeLeft(file));
+    Sha256 digest = content.digest(backend, store, file, registry.deadlineForLongWork());
+    scope.done();
+    if (!asset.getChecksum().isEmpty() && !asset.getChecksum().equals(digest.hex())) {
+      throw changed(asset);
+    }
+  }
+
+  private static RuntimeException changed(Asset asset) {
+    return ApiErrors.failedPrecondition(
+        "asset_id: the file %s of asset %s was removed or replaced; put its bytes back, or register the new file"
+            .formatted(ApiErrors.quoted(asset.getLocation()), ApiErrors.quoted(asset.getId())));
   }
 
   /** Blocks until all are purged. The reaper deletes their blobs. */

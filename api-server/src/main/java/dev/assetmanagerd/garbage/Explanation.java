@@ -69,7 +69,9 @@ final class Explanation {
     if (asset.getStatus() == AssetStatus.ASSET_STATUS_DELETING) {
       return response.addReasons(deleting(view, asset)).build();
     }
-    view.channels().holders(id).forEach(holder -> response.addReasons(inChannel(holder)));
+    view.channels()
+        .holders(id)
+        .forEach(holder -> response.addReasons(inChannel(view, holder, asset)));
     Holding holding = holding(view, id);
     if (holding.count() > 0) {
       response.addReasons(reason(Kind.KIND_LEASED, holding.text()));
@@ -117,12 +119,19 @@ final class Explanation {
         .build();
   }
 
-  private static Reason inChannel(ChannelRows.Holder holder) {
+  private static Reason inChannel(RegistryView view, ChannelRows.Holder holder, Asset asset) {
     String how =
         switch (holder.role()) {
           case TARGET -> " points to it";
           case NEXT -> " moves to it when the hosts are warm";
-          case EARLIER -> " keeps it for a rollback";
+          case EARLIER ->
+              view.channels().history(holder.channel()).stream()
+                      .anyMatch(
+                          move ->
+                              move.getAssetId().equals(asset.getId())
+                                  && move.getChecksum().equals(asset.getChecksum()))
+                  ? " keeps it for a rollback"
+                  : " keeps its id as an earlier target, but cannot roll back to it: the id had other bytes then";
         };
     return reason(Kind.KIND_IN_CHANNEL, "channel " + holder.channel() + how);
   }
@@ -173,6 +182,13 @@ final class Explanation {
     if (others > 0) {
       return "its blob %s stays in any case, for %d other %s it"
           .formatted(blob.location(), others, others == 1 ? "asset uses" : "assets use");
+    }
+    if (blob.backend() != StorageBackend.STORAGE_BACKEND_HTTP && view.keepsBlobsForBackups()) {
+      return "its blob %s stays until the present backups are forgotten".formatted(blob.location());
+    }
+    if (SharedBlobs.heldByDeleted(view, blob)) {
+      return "its blob %s stays while a deleted asset that uses it can be undeleted"
+          .formatted(blob.location());
     }
     return SharedBlobs.reserved(view, blob)
         ? "its blob %s stays for now, for an upload of the same bytes is under way"

@@ -103,7 +103,8 @@ final class GarbageCollection {
     long term = leader.required();
     if (request.getDryRun()) {
       return request.getDeleteUnreferenced()
-          ? calls.readLinearizableAndWait(deadline, view -> dryRun(view, idleSeconds))
+          ? calls.readLinearizableAndWait(
+              deadline, view -> dryRun(view, idleSeconds, request.getNow()))
           : GarbageCollectResponse.getDefaultInstance();
     }
     long start = nanoClock.getAsLong();
@@ -271,7 +272,7 @@ final class GarbageCollection {
   }
 
   /** Lists the same batches as a real run, from one snapshot. */
-  private GarbageCollectResponse dryRun(RegistryView view, long idleSeconds) {
+  private GarbageCollectResponse dryRun(RegistryView view, long idleSeconds, boolean now) {
     Idle idle = idle(idleSeconds);
     List<Asset> going = new ArrayList<>();
     int bytes = 0;
@@ -287,7 +288,8 @@ final class GarbageCollection {
     }
     return GarbageCollectResponse.newBuilder()
         .addAllDeletedAssets(going)
-        .setBytesFreed(SharedBlobs.bytesFreed(view, going))
+        .setBytesFreed(
+            SharedBlobs.bytesFreed(view, going, now || options.undeleteWindow().isZero()))
         .build();
   }
 }

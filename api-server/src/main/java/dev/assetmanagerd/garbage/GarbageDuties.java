@@ -4,6 +4,7 @@ import com.google.common.util.concurrent.RateLimiter;
 import dev.assetmanagerd.api.v1.GarbageCollectRequest;
 import dev.assetmanagerd.api.v1.GarbageCollectResponse;
 import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.asset.StoredContent;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.CallThreads;
 import dev.assetmanagerd.call.RegistryAccess;
@@ -53,6 +54,7 @@ public final class GarbageDuties implements LeadershipListener, AutoCloseable {
       RegistryAccess calls,
       BlobStore blobs,
       BlobParts parts,
+      StoredContent content,
       Clock clock,
       FailPoints failPoints) {
     this.options = options;
@@ -97,7 +99,9 @@ public final class GarbageDuties implements LeadershipListener, AutoCloseable {
     this.service =
         GarbageServiceGrpc.bindService(
             new GarbageService(
-                new Explanation(calls, backend, options, clock), sweep, new DeletedAssets(calls)));
+                new Explanation(calls, backend, options, clock),
+                sweep,
+                new DeletedAssets(calls, backend, blobs, content)));
     Random chance = new Random();
     this.schedules =
         options.enabled()

@@ -48,7 +48,7 @@ final class GarbageService implements GarbageServiceGrpc.AsyncService {
   @Override
   public void undeleteAsset(
       UndeleteAssetRequest request, StreamObserver<UndeleteAssetResponse> response) {
-    Answers.answer(request, response, deleted::undelete);
+    Answers.answerBlocking(response, () -> deleted.undelete(CallScope.current(), request));
   }
 
   @Override

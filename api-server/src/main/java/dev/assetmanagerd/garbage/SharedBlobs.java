@@ -17,13 +17,18 @@ final class SharedBlobs {
   }
 
   /**
-   * Returns how many bytes deleting these assets would free. Counts each blob once, and only if no
-   * other asset or running upload needs it.
+   * Returns how many bytes deleting these assets would free. Counts each blob once, and only if
+   * nothing else needs it.
    *
    * @param going assets that are not DELETING, each once
+   * @param forGood whether they cannot be undeleted. Otherwise they outlast the assets that are
+   *     deleted already
    */
-  static long bytesFreed(RegistryView view, List<Asset> going) {
-    Map<BlobRef, Integer> counts = new HashMap<>();
+  static long bytesFreed(RegistryView view, List<Asset> going, boolean forGood) {
+    if (view.keepsBlobsForBackups()) {
+      return 0;
+    }
+    Map<String, Integer> counts = new HashMap<>();
     long bytes = 0;
     for (Asset asset : going) {
       BlobRef blob = of(asset);
@@ -31,7 +36,9 @@ final class SharedBlobs {
         continue; // bytes on web servers are not deleted
       }
       // The blob is deleted with the last of its assets.
-      if (counts.merge(blob, 1, Integer::sum) == references(view, blob) && !reserved(view, blob)) {
+      if (counts.merge(blob.location(), 1, Integer::sum) == references(view, blob)
+          && !reserved(view, blob)
+          && !(forGood && heldByDeleted(view, blob))) {
         bytes = Math.addExact(bytes, asset.getSizeBytes());
       }
     }
@@ -41,6 +48,11 @@ final class SharedBlobs {
   /** Number of assets that need the blob. */
   static int references(RegistryView view, BlobRef blob) {
     return view.liveReferences(blob.backend(), blob.location());
+  }
+
+  /** Whether an asset that can be undeleted needs the blob. */
+  static boolean heldByDeleted(RegistryView view, BlobRef blob) {
+    return view.deleted().holds(blob.backend().getNumber(), blob.location());
   }
 
   /** Whether a running upload needs the blob. */

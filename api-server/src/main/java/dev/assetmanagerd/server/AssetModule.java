@@ -118,6 +118,7 @@ public final class AssetModule implements AutoCloseable {
     AssetSettings assets = config.storage().assets();
     AssetFiles files = new AssetFiles(assets.backend(), blobs, copies);
     CallReads reads = new CallReads(closers);
+    StoredContent content = new StoredContent(copies.cache(), assets.fetchTimeout());
     this.access = new AccessTracker(registry, timer, ACCESS_FLUSH_INTERVAL);
     this.garbage =
         new GarbageDuties(
@@ -127,6 +128,7 @@ public final class AssetModule implements AutoCloseable {
             calls,
             blobs,
             transferSettings.parts(),
+            content,
             clock,
             failPoints);
     this.transfers =
@@ -160,7 +162,7 @@ public final class AssetModule implements AutoCloseable {
             signatures,
             config.prepare(),
             failPoints);
-    StoredContent content = new StoredContent(copies.cache(), assets.fetchTimeout());
+
     Map<StorageBackend, BlobReader> readers = copies.readers(assets.backend(), blobs);
     this.imports = new ImportService(calls, assets, config.leases(), readers, content, clock);
     this.rollouts = new RolloutParts(config, calls, files, ahead, access, signatures, links);

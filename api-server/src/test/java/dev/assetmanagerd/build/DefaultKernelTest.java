@@ -13,8 +13,10 @@ import dev.assetmanagerd.asset.SignatureCheck;
 import dev.assetmanagerd.call.LocalRegistry;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.MarkDeleting;
 import dev.assetmanagerd.raft.ClusterUnavailableException;
 import dev.assetmanagerd.storage.blob.SharedDirectoryBlobStore;
+import io.grpc.Deadline;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -23,6 +25,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -95,6 +98,27 @@ class DefaultKernelTest {
       awaitLooked();
     }
     assertThat(registry.countApplied(Command.KindCase.REGISTER_ASSET)).isEqualTo(1);
+  }
+
+  @Test
+  void deletedKernelStaysDeleted() throws IOException {
+    plantKernel();
+    kernel.onLeaderReady(1);
+    await().until(() -> registered().isPresent());
+    MarkDeleting.Builder delete =
+        MarkDeleting.newBuilder()
+            .addAssetIds(DefaultKernel.ASSET_ID)
+            .setReason(MarkDeleting.Reason.REASON_REQUESTED)
+            .setUndeleteMillis(60_000);
+    registry
+        .propose(
+            Command.newBuilder().setMarkDeleting(delete).build(),
+            Deadline.after(5, TimeUnit.SECONDS))
+        .join();
+
+    kernel.onLeaderReady(1);
+
+    await().during(Duration.ofMillis(500)).until(() -> registered().isEmpty());
   }
 
   @Test

@@ -14,6 +14,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Undeleting, through the command line and the real services. */
 class UndeleteCommandsTest {
@@ -48,6 +50,50 @@ class UndeleteCommandsTest {
     assertThat(cli.prepared("a", "")).isEqualTo("bytes of a");
     assertThat(cli.ok("asset label a -o csv")).endsWith("a,1,tier=1");
     assertThat(cli.ok("asset deleted -o name")).isEmpty();
+  }
+
+  @Test
+  void registeredFileComesBackOnlyWithItsBytes() throws IOException {
+    Path file = Files.writeString(cli.node.blobDirectory().resolve("own.img"), "first");
+    cli.ok("asset register own.img --type rootfs --name own --id own");
+    cli.ok("asset delete own");
+
+    for (String other : List.of("other", "a longer one")) {
+      Files.writeString(file, other);
+      cli.refuses("asset undelete own", ExitCodes.CONFLICT, "own.img", "removed or replaced");
+    }
+    Files.delete(file);
+    cli.refuses("asset undelete own", ExitCodes.CONFLICT, "own.img", "removed or replaced");
+
+    Files.writeString(file, "first");
+    cli.ok("asset undelete own");
+    assertThat(cli.prepared("own", "")).isEqualTo("first");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"--now, 20", "--timeout=1m, 30"})
+  void dryRunCountsTheBytesThatTheRealRunFrees(String option, String bytes) throws IOException {
+    cli.node.passDays(8);
+    cli.ok("asset upload " + cli.image("a") + " --type rootfs --id twin");
+    cli.ok("asset delete twin");
+    String collect = "gc --delete-unreferenced " + option;
+
+    assertThat(cli.json(collect + " --dry-run").get("bytesFreed").getAsString()).isEqualTo(bytes);
+    assertThat(cli.ok("gc explain a")).contains("stays while a deleted asset");
+    assertThat(cli.json(collect).get("bytesFreed").getAsString()).isEqualTo(bytes);
+  }
+
+  @Test
+  void explanationPromisesNoRollbackToAReusedId() throws IOException {
+    cli.ok("channel move os/stable a");
+    cli.ok("channel move os/stable b");
+    assertThat(cli.ok("gc explain a")).contains("keeps it for a rollback");
+
+    cli.ok("asset delete a");
+    cli.ok("asset upload " + cli.image("other") + " --type rootfs --id a");
+
+    assertThat(cli.ok("gc explain a")).contains("cannot roll back to it");
+    cli.refuses("channel rollback os/stable", ExitCodes.CONFLICT, "replaced");
   }
 
   @Test

@@ -107,7 +107,7 @@ public final class DeletedRows {
    * Whether a deleted asset needs the blob. Includes the {@linkplain BlobRows#sibling sibling}
    * backend.
    */
-  boolean holds(int backend, String location) {
+  public boolean holds(int backend, String location) {
     return exist
         && sql.first(HOLDS, row -> true, location, backend, BlobRows.sibling(backend)).isPresent();
   }

@@ -93,8 +93,13 @@ final class KeptBlobs {
   /** Whether only deleted assets keep a blob from being condemned. */
   boolean goesWithDeleted(int backend, String location, EntryTime time) {
     return !isOfOthers(backend, location)
-        && sql.first(LAST_BACKUP, row -> true).isEmpty()
+        && !anyBackup(time.formatLevel())
         && !blobs.reserved(backend, location, time.clockMillis());
+  }
+
+  /** Whether there is a backup, for which every blob that loses its last asset is kept. */
+  boolean anyBackup(int formatLevel) {
+    return formatLevel >= BackupSchema.LEVEL && sql.first(LAST_BACKUP, row -> true).isPresent();
   }
 
   private boolean isOfOthers(int backend, String location) {

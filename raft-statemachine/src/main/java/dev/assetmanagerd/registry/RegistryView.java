@@ -20,6 +20,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -68,7 +69,7 @@ public final class RegistryView {
   private static final String DELETING =
       "SELECT " + AssetRows.COLUMNS + " FROM assets AS a WHERE a.status = 3 ORDER BY a.id LIMIT ?";
   private static final String LIVE_REFERENCES =
-      "SELECT count(*) FROM assets WHERE location = ? AND backend = ? AND status <> 3";
+      "SELECT count(*) FROM assets WHERE location = ? AND backend IN (?, ?) AND status <> 3";
 
   private static final String UNFINISHED_BUILDS =
       "SELECT count(*) FROM builds INDEXED BY builds_unfinished WHERE state < 4";
@@ -293,7 +294,9 @@ public final class RegistryView {
 
   /** Number of assets that refer to this blob, without DELETING ones. */
   public int liveReferences(StorageBackend backend, String location) {
-    return Math.toIntExact(open().integer(LIVE_REFERENCES, location, backend.getNumber()));
+    int number = backend.getNumber();
+    return Math.toIntExact(
+        open().integer(LIVE_REFERENCES, location, number, BlobRows.sibling(number)));
   }
 
   /** Condemned blobs, which must be deleted from their stores, sorted by backend and location. */
@@ -309,6 +312,18 @@ public final class RegistryView {
   /** Whether an unfinished upload has reserved this location. */
   public boolean isReserved(StorageBackend backend, String location) {
     return new BlobQueries(open()).isReserved(backend, location, progress.clusterTimeMillis());
+  }
+
+  /** Whether any store keeps this location for a deleted asset or a backup. */
+  public boolean isKept(String location) {
+    KeptBlobs kept = new KeptBlobs(open());
+    return Stream.of(StorageBackend.STORAGE_BACKEND_LOCAL, StorageBackend.STORAGE_BACKEND_S3)
+        .anyMatch(backend -> kept.isKept(backend.getNumber(), location, formatLevel()));
+  }
+
+  /** Whether blobs stay for a backup when their last asset is deleted. */
+  public boolean keepsBlobsForBackups() {
+    return new KeptBlobs(open()).anyBackup(formatLevel());
   }
 
   /**
