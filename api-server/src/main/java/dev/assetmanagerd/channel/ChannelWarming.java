@@ -16,10 +16,12 @@ import dev.assetmanagerd.raft.LeadershipListener;
 import dev.assetmanagerd.registry.RegistryView;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
@@ -55,6 +57,9 @@ public final class ChannelWarming implements LeadershipListener, AutoCloseable {
   /** Used by the thread alone. */
   private final Map<Channel, Try> tries = new HashMap<>();
 
+  /** Moves whose hosts are being asked. Used by the thread alone. */
+  private final Set<Channel> asking = new HashSet<>();
+
   private volatile long leadingTerm = NOT_LEADING;
 
   /** When the hosts were last told to fetch, and how long not to tell them again. */
@@ -88,13 +93,35 @@ public final class ChannelWarming implements LeadershipListener, AutoCloseable {
           term == NOT_LEADING ? List.of() : registry.readLocal(ChannelWarming::waiting);
       tries.keySet().retainAll(moves.stream().map(Waiting::channel).collect(Collectors.toSet()));
       for (Waiting move : moves) {
-        if (leadingTerm == term) {
-          advance(move, term);
+        if (!asking.contains(move.channel())) {
+          ask(move, term);
         }
       }
     } catch (RuntimeException e) {
-      log.warn("cannot warm the hosts of a channel now; trying again: {}", e.toString());
+      warn(e);
     }
+  }
+
+  private static void warn(Throwable failure) {
+    log.warn("cannot warm the hosts of a channel now; trying again: {}", failure.toString());
+  }
+
+  /** Does not wait for the hosts, so a hung one delays only the moves that need it. */
+  private void ask(Waiting move, long term) {
+    HostSelector selector = HostSelector.parse(move.channel().getWarming().getHosts());
+    var unused =
+        fleet
+            .locateAsync(move.asset(), selector)
+            .thenComposeAsync(hosts -> advance(move, selector, hosts, term), thread)
+            .whenCompleteAsync(
+                (done, failure) -> {
+                  asking.remove(move.channel());
+                  if (failure != null) {
+                    warn(failure);
+                  }
+                },
+                thread);
+    asking.add(move.channel());
   }
 
   private static List<Waiting> waiting(RegistryView view) {
@@ -108,10 +135,12 @@ public final class ChannelWarming implements LeadershipListener, AutoCloseable {
         .toList();
   }
 
-  private void advance(Waiting move, long term) {
+  private CompletableFuture<List<Host>> advance(
+      Waiting move, HostSelector selector, List<Host> hosts, long term) {
+    if (leadingTerm != term) {
+      return CompletableFuture.completedFuture(hosts);
+    }
     Warming warming = move.channel().getWarming();
-    HostSelector selector = HostSelector.parse(warming.getHosts());
-    List<Host> hosts = fleet.locate(move.asset(), selector);
     List<Host> cold =
         hosts.stream().filter(host -> host.getState() != Host.State.STATE_PRESENT).toList();
     Try begun = tries.get(move.channel());
@@ -128,14 +157,16 @@ public final class ChannelWarming implements LeadershipListener, AutoCloseable {
     } else if (begun == null
         || (move.clockMillis() - begun.clockMillis() >= begun.pauseMillis()
             && cold.stream().map(Host::getState).anyMatch(STUCK::contains))) {
-      // Hosts that have the bytes are told, too, because they may lack ready copies.
-      var unused = fleet.prefetch(move.asset(), selector);
+
       long pause =
           begun == null
               ? RETRY_PAUSE.toMillis()
               : Math.min(2 * begun.pauseMillis(), RETRY_PAUSE_MAX.toMillis());
       tries.put(move.channel(), new Try(move.clockMillis(), pause));
+      // Hosts that have the bytes are told, too, because they may lack ready copies.
+      return fleet.prefetchAsync(move.asset(), selector);
     }
+    return CompletableFuture.completedFuture(hosts);
   }
 
   private static String inWords(Host host) {

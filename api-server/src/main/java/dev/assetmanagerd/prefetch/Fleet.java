@@ -32,10 +32,13 @@ import java.util.stream.Stream;
  * sends them once, no host sends them twice, and the whole takes little longer than one download. A
  * host only reads from hosts that began before it, so none waits for itself.
  *
- * <p>Thread-safe; blocks.
+ * <p>Thread-safe. Futures complete on network threads, and never fail because of a host.
  */
 public final class Fleet {
   private static final Duration ANSWER_MAX = Duration.ofSeconds(3);
+
+  /** A host that is not chosen is only a possible source, and not worth a long wait. */
+  private static final Duration SOURCE_ANSWER_MAX = Duration.ofMillis(500);
 
   private final Prefetcher self;
   private final NodeLinks links;
@@ -72,14 +75,19 @@ public final class Fleet {
     return Stream.concat(Stream.of(self.nodeId()), links.otherIds().stream()).sorted().toList();
   }
 
-  /** What the chosen hosts have, by node id. */
+  /** What the chosen hosts have, by node id. Blocks. */
   public List<Host> locate(Asset asset, HostSelector selector) {
-    return holdings(asset, members().stream().filter(selector::mayChoose).toList()).stream()
-        .filter(selector::chooses)
-        .toList();
+    return locateAsync(asset, selector).join();
   }
 
-  private List<Host> holdings(Asset asset, List<String> nodeIds) {
+  /** Like {@link #locate}, without blocking. */
+  public CompletableFuture<List<Host>> locateAsync(Asset asset, HostSelector selector) {
+    return holdings(asset, members().stream().filter(selector::mayChoose).toList(), selector)
+        .thenApply(hosts -> hosts.stream().filter(selector::chooses).toList());
+  }
+
+  private CompletableFuture<List<Host>> holdings(
+      Asset asset, List<String> nodeIds, HostSelector selector) {
     GetHoldingRequest request = GetHoldingRequest.newBuilder().setAsset(asset).build();
     List<CompletableFuture<Host>> answers =
         nodeIds.stream()
@@ -89,29 +97,43 @@ public final class Fleet {
                         id,
                         HostServiceGrpc.getGetHoldingMethod(),
                         request,
-                        () -> self.holding(asset)))
+                        () -> self.holding(asset),
+                        selector.mayChoose(id) ? ANSWER_MAX : SOURCE_ANSWER_MAX))
             .toList();
-    return answers.stream().map(CompletableFuture::join).toList();
+    return CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new))
+        .thenApply(all -> answers.stream().map(CompletableFuture::join).toList());
   }
 
-  /** Makes the chosen hosts begin, and returns what they have then. */
+  /** Makes the chosen hosts begin, and returns what they have then. Blocks. */
   public List<Host> prefetch(Asset asset, HostSelector selector) {
-    List<Host> all = holdings(asset, members());
+    return prefetchAsync(asset, selector).join();
+  }
+
+  /** Like {@link #prefetch}, without blocking. */
+  public CompletableFuture<List<Host>> prefetchAsync(Asset asset, HostSelector selector) {
+    return holdings(asset, members(), selector)
+        .thenCompose(all -> beginInTurn(all, asset, selector));
+  }
+
+  private CompletableFuture<List<Host>> beginInTurn(
+      List<Host> all, Asset asset, HostSelector selector) {
     Deque<Host> chain = new ArrayDeque<>();
     all.stream().filter(host -> isFetching(host, asset)).forEach(chain::push);
     List<Host> chosen = new ArrayList<>();
+    CompletableFuture<Void> begun = CompletableFuture.completedFuture(null);
     for (Host host : all) {
       if (selector.chooses(host)) {
-        chosen.add(
-            host.getState() == Host.State.STATE_UNREACHABLE
-                ? host
-                : begin(host.getNodeId(), asset, chain));
+        begun = begun.thenCompose(before -> begin(host, asset, chain)).thenAccept(chosen::add);
       }
     }
-    return chosen;
+    return begun.thenApply(done -> chosen);
   }
 
-  private Host begin(String nodeId, Asset asset, Deque<Host> chain) {
+  private CompletableFuture<Host> begin(Host before, Asset asset, Deque<Host> chain) {
+    if (before.getState() == Host.State.STATE_UNREACHABLE) {
+      return CompletableFuture.completedFuture(before);
+    }
+    String nodeId = before.getNodeId();
     // A host that is in the chain has its sources already. Should its fetch have just failed, it
     // must not wait for those behind it.
     boolean inChain = chain.stream().anyMatch(link -> link.getNodeId().equals(nodeId));
@@ -124,17 +146,19 @@ public final class Fleet {
       }
     }
     BeginPrefetchRequest request = sources.build();
-    Host host =
-        ask(
-                nodeId,
-                HostServiceGrpc.getBeginPrefetchMethod(),
-                request,
-                () -> self.begin(asset, request.getUpstreamIdsList(), request.getQueuedIdsList()))
-            .join();
-    if (!inChain && isFetching(host, asset)) {
-      chain.push(host);
-    }
-    return host;
+    return ask(
+            nodeId,
+            HostServiceGrpc.getBeginPrefetchMethod(),
+            request,
+            () -> self.begin(asset, request.getUpstreamIdsList(), request.getQueuedIdsList()),
+            ANSWER_MAX)
+        .thenApply(
+            host -> {
+              if (!inChain && isFetching(host, asset)) {
+                chain.push(host);
+              }
+              return host;
+            });
   }
 
   private static boolean isFetching(Host host, Asset asset) {
@@ -145,17 +169,18 @@ public final class Fleet {
 
   /** Never fails. */
   private <Q> CompletableFuture<Host> ask(
-      String nodeId, MethodDescriptor<Q, Host> method, Q request, Callable<Host> here) {
+      String nodeId,
+      MethodDescriptor<Q, Host> method,
+      Q request,
+      Callable<Host> here,
+      Duration timeout) {
     CompletableFuture<Host> answer =
         nodeId.equals(self.nodeId())
             ? CompletableFuture.completedFuture(here)
                 .thenApplyAsync(Fleet::called, executor)
-                .orTimeout(ANSWER_MAX.toMillis(), TimeUnit.MILLISECONDS)
+                .orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS)
             : links.call(
-                nodeId,
-                method,
-                request,
-                Deadline.after(ANSWER_MAX.toMillis(), TimeUnit.MILLISECONDS));
+                nodeId, method, request, Deadline.after(timeout.toMillis(), TimeUnit.MILLISECONDS));
     return answer.exceptionally(
         failure -> {
           Throwable cause =
