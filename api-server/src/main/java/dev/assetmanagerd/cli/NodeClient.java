@@ -23,6 +23,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -92,17 +93,22 @@ final class NodeClient implements AutoCloseable {
 
   /** Makes a call that changes nothing. */
   <T> T read(Function<Channel, T> call) {
-    return call(call, false, true);
+    return call(call, false, true, true);
+  }
+
+  /** Reads a stream whose caller notices a frozen node by itself. */
+  <T> T follow(Function<Channel, T> call) {
+    return call(call, false, true, false);
   }
 
   /** Makes a call that changes something, and must not be repeated if the outcome is unknown. */
   <T> T change(Function<Channel, T> call) {
-    return call(call, true, false);
+    return call(call, true, false, false);
   }
 
   /** Makes a call that changes something, and has the same effect if it is repeated. */
   <T> T changeOnce(Function<Channel, T> call) {
-    return call(call, true, true);
+    return call(call, true, true, true);
   }
 
   /** Makes a call that changes something once, because it carries an idempotency key. */
@@ -119,7 +125,11 @@ final class NodeClient implements AutoCloseable {
         channel, MetadataUtils.newAttachHeadersInterceptor(headers));
   }
 
-  private <T> T call(Function<Channel, T> call, boolean changes, boolean repeatable) {
+  /**
+   * @param probes whether to leave a frozen node, if there is another one to ask
+   */
+  private <T> T call(
+      Function<Channel, T> call, boolean changes, boolean repeatable, boolean probes) {
     List<String> reasons = new ArrayList<>();
     boolean unknown = false;
     int begin = first;
@@ -128,7 +138,11 @@ final class NodeClient implements AutoCloseable {
       Endpoint endpoint = endpoints.get(first);
       CallFailedException failure;
       try {
-        return call.apply(connected(endpoint));
+        ManagedChannel channel = connected(endpoint);
+        return probes && i < endpoints.size() - 1
+            ? new Watchdog()
+                .guardWithProbes(() -> call.apply(channel), () -> builder(endpoint).build())
+            : call.apply(channel);
       } catch (StatusRuntimeException e) {
         failure = CallFailedException.of(e, changes);
       } catch (CallFailedException e) {
@@ -137,11 +151,17 @@ final class NodeClient implements AutoCloseable {
       if (!failure.worthAnotherNode(repeatable)) {
         throw failure;
       }
+      // The connection may be dead although it looks ready.
+      Optional.ofNullable(channels.remove(endpoint)).ifPresent(ManagedChannel::shutdownNow);
       unknown |= failure.outcomeUnknown();
       lostAnswer |= unknown;
       reasons.add(endpoint + ": " + failure.getMessage());
     }
     throw new CallFailedException(Status.Code.UNAVAILABLE, unknown, String.join("; ", reasons));
+  }
+
+  private NettyChannelBuilder builder(Endpoint endpoint) {
+    return security.secure(NettyChannelBuilder.forAddress(endpoint.host(), endpoint.port()));
   }
 
   /** Connects first: a call that fails without a connection was certainly not made. */
@@ -154,8 +174,7 @@ final class NodeClient implements AutoCloseable {
       before.shutdownNow();
     }
     ManagedChannel channel =
-        security
-            .secure(NettyChannelBuilder.forAddress(endpoint.host(), endpoint.port()))
+        builder(endpoint)
             .keepAliveTime(KEEP_ALIVE.toMillis(), TimeUnit.MILLISECONDS)
             .maxInboundMessageSize(MAX_RESPONSE_BYTES)
             .intercept(new Limit(deadline))

@@ -82,7 +82,7 @@ final class WatchCommand extends RemoteCommand {
   int run(NodeClient client) {
     while (true) {
       try {
-        int exitCode = client.read(this::follow);
+        int exitCode = client.follow(this::follow);
         if (outputIsClosed()) {
           return exitCode;
         }
@@ -114,6 +114,11 @@ final class WatchCommand extends RemoteCommand {
   }
 
   private int follow(Channel channel) {
+    Watchdog watchdog = new Watchdog();
+    return watchdog.guard(() -> follow(channel, watchdog));
+  }
+
+  private int follow(Channel channel, Watchdog watchdog) {
     Iterator<WatchAssetsResponse> responses =
         WatchServiceGrpc.newBlockingStub(channel)
             .watchAssets(
@@ -124,7 +129,7 @@ final class WatchCommand extends RemoteCommand {
                     .putAllLabelSelector(Values.Label.map(labels))
                     .addAllIds(ids)
                     .build());
-    while (!outputIsClosed() && responses.hasNext()) {
+    while (!outputIsClosed() && watchdog.awaitMessage(responses::hasNext)) {
       WatchAssetsResponse response = responses.next();
       response.getChangesList().forEach(this::show);
       position = response.getPosition();
