@@ -9,6 +9,7 @@ import org.jspecify.annotations.Nullable;
  * The parts of a call.
  *
  * @param codec encodes the response's messages
+ * @param unsent counts the response until it has left the process
  * @param executor runs the handler
  * @param context carries the deadline; cancelled when the call ends
  * @param authority the host that the caller addressed
@@ -19,6 +20,7 @@ record CallParts(
     RpcMethod method,
     MessageCodec codec,
     ResponseWriter writer,
+    SendBudget.Account unsent,
     Executor executor,
     Context.CancellableContext context,
     Attributes attributes,

@@ -64,13 +64,20 @@ final class CallStarter {
   private final Memory ofNodes;
   private final ErrorJson errors;
   private final HandlerThreads threads;
+  private final UnsentResponses unsent;
 
   /**
    * @param ofNodes memory for calls between nodes; separate, because other clients' calls depend on
    *     them
    */
   CallStarter(
-      Limits limits, Memory ofClients, Memory ofNodes, ErrorJson errors, HandlerThreads threads) {
+      Limits limits,
+      Memory ofClients,
+      Memory ofNodes,
+      UnsentResponses unsent,
+      ErrorJson errors,
+      HandlerThreads threads) {
+    this.unsent = unsent;
     this.threads = threads;
     this.ofClients = ofClients;
     this.ofNodes = ofNodes;
@@ -87,6 +94,11 @@ final class CallStarter {
     // The call has its own deadline and limits.
     ctx.clearRequestTimeout();
     ctx.setMaxRequestLength(0);
+    // If both sides stream, a handler that cannot send stops reading.
+    boolean conversation = method.requestStreaming() && method.responseStreaming();
+    SendBudget.Account account =
+        unsent.open(
+            ctx, conversation ? ctx.config().server().config().http2InitialStreamWindowSize() : 0);
     Agreement agreement;
     byte @Nullable [] queryMessage;
     try {
@@ -94,6 +106,7 @@ final class CallStarter {
       queryMessage = queryMessage(form.format());
     } catch (StatusException refused) {
       ResponseWriter writer = writer(method, form, Compression.IDENTITY);
+      account.add(1);
       writer.close(refused.getStatus(), new Metadata());
       request.abort();
       return writer.response();
@@ -105,6 +118,7 @@ final class CallStarter {
                 method,
                 form.codec(),
                 writer,
+                account,
                 threads.of(method.path(), ctx),
                 context(agreement.timeout(), ctx.eventLoop().withoutContext()),
                 attributes(ctx, form.format()),

@@ -50,7 +50,7 @@ final class ConnectUnaryWriter implements ResponseWriter {
   }
 
   @Override
-  public synchronized void message(Envelope message) {
+  public synchronized void message(Envelope message, Runnable sent) {
     this.message = message;
   }
 

@@ -16,7 +16,7 @@ final class EnvelopeReader implements MessageReader {
    * A client could announce a large message and never send it. So the buffer starts with at most
    * this size and grows as bytes arrive.
    */
-  private static final int FIRST_ALLOCATION_BYTES = 128 * 1024;
+  private static final int FIRST_ALLOCATION_BYTES = 8 * 1024;
 
   private final int maxBytes;
   private final Queue<ByteBuf> queue = new ArrayDeque<>();

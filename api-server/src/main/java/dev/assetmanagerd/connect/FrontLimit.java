@@ -1,8 +1,8 @@
 package dev.assetmanagerd.connect;
 
-/** The limits that can end a request before its handler gets it. */
+/** The limits with which the server ends a call, whatever its handler does. */
 public enum FrontLimit {
-  /** Other requests use all the memory for requests. */
+  /** Other calls use all the memory for requests or for responses. */
   MEMORY,
   /** The request arrived too slowly. */
   PACE

@@ -10,6 +10,9 @@ import java.util.concurrent.atomic.AtomicLong;
  * its limit. Thread-safe.
  */
 final class MemoryBudget {
+  /** The requests that start a VM are smaller than this. */
+  static final int SMALL_REQUEST_BYTES = 4096;
+
   private final long totalBytes;
   private final Runnable whenRefused;
   private final AtomicLong taken = new AtomicLong();
@@ -28,6 +31,20 @@ final class MemoryBudget {
    * @throws StatusException {@code resource_exhausted} if not enough is left; then nothing is taken
    */
   void take(long bytes) throws StatusException {
+    take(bytes, totalBytes);
+  }
+
+  /**
+   * Like {@link #take(long)}, but small requests may exceed the budget by a quarter. So large ones
+   * cannot leave them without memory.
+   *
+   * @param requestBytes how much of the request has arrived
+   */
+  void takeFor(long requestBytes, long bytes) throws StatusException {
+    take(bytes, requestBytes <= SMALL_REQUEST_BYTES ? totalBytes + totalBytes / 4 : totalBytes);
+  }
+
+  private void take(long bytes, long mostBytes) throws StatusException {
     if (bytes > totalBytes) {
       whenRefused.run();
       throw Status.RESOURCE_EXHAUSTED
@@ -36,8 +53,9 @@ final class MemoryBudget {
                   .formatted(bytes >> 20, totalBytes >> 20))
           .asException();
     }
-    if (taken.addAndGet(bytes) > totalBytes) {
-      giveBack(bytes);
+    // Adds nothing unless it fits, or a refused large request could crowd out a small one.
+    if (taken.getAndUpdate(now -> now + bytes > mostBytes ? now : now + bytes) + bytes
+        > mostBytes) {
       whenRefused.run();
       throw Status.RESOURCE_EXHAUSTED
           .withDescription("other requests use all the memory for requests; try again")

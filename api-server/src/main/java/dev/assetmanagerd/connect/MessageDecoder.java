@@ -47,7 +47,7 @@ record MessageDecoder(
           .asException();
     }
     int most = encoding.mostBytes(envelope.payload().length, maxMessageBytes);
-    received.take(most);
+    received.takeFor(envelope.payload().length, most);
     try {
       decode(encoding.decompress(envelope.payload(), maxMessageBytes), taker);
     } finally {

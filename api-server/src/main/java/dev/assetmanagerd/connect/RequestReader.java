@@ -154,7 +154,7 @@ final class RequestReader implements Subscriber<HttpObject> {
     }
     int bytes = data.length();
     try {
-      budget.take(bytes);
+      budget.takeFor(heldBytes + bytes, bytes);
     } catch (StatusException refused) {
       data.close();
       fail(refused.getStatus());

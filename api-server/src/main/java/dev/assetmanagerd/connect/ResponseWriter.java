@@ -18,7 +18,12 @@ sealed interface ResponseWriter permits ConnectUnaryWriter, StreamWriter {
   /** Sets the headers. They may be sent later, together with the first message or the outcome. */
   void headers(Metadata headers);
 
-  void message(Envelope message);
+  /**
+   * Sends a message.
+   *
+   * @param sent runs when a message of a stream has left the process
+   */
+  void message(Envelope message, Runnable sent);
 
   /** Ends the response. Further calls have no effect. */
   void close(Status status, Metadata trailers);

@@ -42,6 +42,7 @@ public final class RpcHttpService implements HttpService {
   private final Map<String, RpcMethod> methods;
   private final Set<String> earlyHeaders;
   private final CallStarter starter;
+  private final UnsentResponses unsent;
   private final JsonCodec json;
   private final ErrorJson errors;
   private final Set<RpcServerCall> openStreams = ConcurrentHashMap.newKeySet();
@@ -50,8 +51,10 @@ public final class RpcHttpService implements HttpService {
       Map<String, RpcMethod> methods,
       Set<String> earlyHeaders,
       CallStarter starter,
+      UnsentResponses unsent,
       JsonCodec json,
       ErrorJson errors) {
+    this.unsent = unsent;
     this.methods = methods;
     this.earlyHeaders = earlyHeaders;
     this.starter = starter;
@@ -62,6 +65,10 @@ public final class RpcHttpService implements HttpService {
   /** Returns a builder. */
   public static RpcHttpServiceBuilder builder() {
     return new RpcHttpServiceBuilder();
+  }
+
+  UnsentResponses unsent() {
+    return unsent;
   }
 
   /** The path of every method, such as {@code /asset.v1.AssetManagerService/GetAsset}. */

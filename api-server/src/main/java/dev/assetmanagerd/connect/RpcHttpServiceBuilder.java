@@ -3,6 +3,7 @@ package dev.assetmanagerd.connect;
 import com.google.protobuf.Descriptors;
 import com.google.protobuf.TypeRegistry;
 import io.grpc.ServerServiceDefinition;
+import io.netty.util.internal.PlatformDependent;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Collections;
@@ -20,6 +21,10 @@ public final class RpcHttpServiceBuilder {
 
   /** A separate budget, so that requests that are expensive to decode do not block small ones. */
   private static final long MAX_DECODING_BYTES = Runtime.getRuntime().maxMemory() / 4;
+
+  /** Unsent responses are on the heap, and Netty copies them to direct memory. */
+  private static final long MAX_UNSENT_BYTES =
+      Math.min(Runtime.getRuntime().maxMemory() / 8, PlatformDependent.maxDirectMemory() / 4);
 
   private final Map<String, RpcMethod> methods = new LinkedHashMap<>();
   private final TypeRegistry.Builder types = TypeRegistry.newBuilder();
@@ -180,6 +185,10 @@ public final class RpcHttpServiceBuilder {
     TypeRegistry registry = types.build();
     Consumer<FrontLimit> told = refusals;
     ErrorJson errors = new ErrorJson(registry);
+    UnsentResponses unsent =
+        new UnsentResponses(
+            new SendBudget(
+                MAX_UNSENT_BYTES, System::nanoTime, () -> told.accept(FrontLimit.MEMORY)));
     CallStarter starter =
         new CallStarter(
             new CallStarter.Limits(
@@ -190,12 +199,14 @@ public final class RpcHttpServiceBuilder {
                 maxTimeout),
             memory(told),
             memory(told),
+            unsent,
             errors,
             threads);
     return new RpcHttpService(
         Collections.unmodifiableMap(new LinkedHashMap<>(methods)),
         Set.copyOf(earlyHeaders),
         starter,
+        unsent,
         new JsonCodec(registry),
         errors);
   }

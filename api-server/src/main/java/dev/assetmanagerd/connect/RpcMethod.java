@@ -7,6 +7,7 @@ import io.grpc.MethodDescriptor;
 import io.grpc.MethodDescriptor.MethodType;
 import io.grpc.ServerMethodDefinition;
 import io.grpc.protobuf.ProtoMethodDescriptorSupplier;
+import java.util.regex.Pattern;
 
 /**
  * A method that clients can call.
@@ -21,6 +22,7 @@ record RpcMethod(
     Descriptors.MethodDescriptor schema,
     Message requestPrototype,
     boolean keepsUnknownFields) {
+  private static final Pattern LOOKUP = Pattern.compile("List|Search");
 
   /**
    * @throws IllegalArgumentException if the method does not use protobuf
@@ -58,6 +60,14 @@ record RpcMethod(
   /** Whether it belongs to one of gRPC's own services, such as health or reflection. */
   boolean isOfGrpc() {
     return path().startsWith("/grpc.");
+  }
+
+  /**
+   * Whether it only reads, so that a refused answer hides no change. Queries are not among these: a
+   * VM's start needs them.
+   */
+  boolean isLookup() {
+    return isUnary() && LOOKUP.matcher(schema.getName()).lookingAt();
   }
 
   MethodType type() {

@@ -80,10 +80,16 @@ public final class RpcServer {
         .paths()
         .forEach(path -> server.route().path(path).maxRequestLength(0).build(guarded));
     serviceNames.forEach(prefix -> server.service("prefix:" + prefix, guarded));
+    limitUnsentPages(server);
     server.serverListener(
         ServerListener.builder()
             .whenStopping((Server stopping) -> httpService.endResponseStreams())
             .build());
+  }
+
+  /** Makes the pages of a server share the calls' memory for unsent responses. */
+  public void limitUnsentPages(ServerBuilder server) {
+    server.decorator(httpService.unsent()::servePage);
   }
 
   /** Builds an {@link RpcServer}. Not thread-safe. */

@@ -27,6 +27,9 @@ import org.slf4j.LoggerFactory;
 final class RpcServerCall extends ServerCall<Message, Message> implements RequestReader.Sink {
   private static final Logger logger = LoggerFactory.getLogger(RpcServerCall.class);
 
+  /** Answers up to this size are never refused. */
+  private static final int SMALL_BYTES = 128 << 10;
+
   private final CallParts parts;
   private final CallTasks tasks;
   private final AtomicBoolean closed = new AtomicBoolean();
@@ -144,7 +147,18 @@ final class RpcServerCall extends ServerCall<Message, Message> implements Reques
     try {
       byte[] bytes = parts.codec().encode(message);
       Compression encoding = compressMessages ? parts.responseEncoding() : Compression.IDENTITY;
-      parts.writer().message(encoding.pack(bytes));
+      Envelope envelope = encoding.pack(bytes);
+      int size = envelope.payload().length;
+      if (size <= SMALL_BYTES || !parts.method().isLookup()) {
+        parts.unsent().add(size);
+      } else if (!parts.unsent().tryAdd(size)) {
+        fail(
+            Status.RESOURCE_EXHAUSTED.withDescription(
+                "the answer has %d bytes, and unread answers use all the memory for them; try again, or ask for a smaller page"
+                    .formatted(size)));
+        return;
+      }
+      parts.writer().message(envelope, () -> parts.unsent().sent(size));
     } catch (StatusException unprintable) {
       fail(unprintable.getStatus());
     }
@@ -216,6 +230,7 @@ final class RpcServerCall extends ServerCall<Message, Message> implements Reques
   }
 
   private void write(Status status, Metadata trailers) {
+    parts.unsent().add(1); // the outcome waits for the client, too
     try {
       parts.writer().close(status, trailers);
     } catch (RuntimeException unwritable) {

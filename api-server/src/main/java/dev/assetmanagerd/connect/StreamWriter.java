@@ -21,7 +21,7 @@ abstract sealed class StreamWriter implements ResponseWriter
     permits ConnectStreamWriter, GrpcWriter, GrpcWebWriter {
 
   /** A handler that waits for readiness keeps at most this much and one message in memory. */
-  private static final int READY_BELOW_BYTES = 64 * 1024;
+  private static final int READY_BELOW_BYTES = 16 * 1024;
 
   private final WireFormat.ResponseOptions options;
   private final HttpResponseWriter response = HttpResponse.streaming();
@@ -72,7 +72,7 @@ abstract sealed class StreamWriter implements ResponseWriter
   }
 
   @Override
-  public final synchronized void message(Envelope message) {
+  public final synchronized void message(Envelope message, Runnable sent) {
     if (closed) {
       return;
     }
@@ -83,7 +83,8 @@ abstract sealed class StreamWriter implements ResponseWriter
       closed = true;
     } else if (options.streaming()) {
       bytesInFlight += bytes;
-      CompletableFuture<Void> unused = response.whenConsumed().thenRun(() -> consumed(bytes));
+      CompletableFuture<Void> unused =
+          response.whenConsumed().thenRun(sent).thenRun(() -> consumed(bytes));
     }
   }
 

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.server;
 
+import com.google.common.primitives.Ints;
 import com.linecorp.armeria.common.HttpHeaderNames;
 import com.linecorp.armeria.common.HttpRequest;
 import com.linecorp.armeria.common.HttpResponse;
@@ -34,6 +35,7 @@ import dev.assetmanagerd.host.StartException;
 import dev.assetmanagerd.tls.NodeTls;
 import io.netty.channel.EventLoopGroup;
 import io.netty.handler.ssl.ClientAuth;
+import io.netty.util.internal.PlatformDependent;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.concurrent.CompletionException;
@@ -61,6 +63,14 @@ final class HttpServers {
 
   /** The request line of a Connect GET contains the whole message. */
   private static final int MAX_REQUEST_LINE_BYTES = 16 << 10;
+
+  /**
+   * What a connection may send before a handler reads it. These bytes wait in direct memory, of
+   * which 64 uploads to a slow store may take a quarter.
+   */
+  private static final int WINDOW_BYTES =
+      Ints.constrainToRange(
+          Ints.saturatedCast(PlatformDependent.maxDirectMemory() / 4 / 64), 64 << 10, 1 << 20);
 
   private static final Logger log = LoggerFactory.getLogger(HttpServers.class);
 
@@ -134,6 +144,8 @@ final class HttpServers {
         .bossGroupFactory(HttpServers::acceptor)
         .maxNumConnections(MAX_CONNECTIONS)
         .http2MaxStreamsPerConnection(MAX_STREAMS_PER_CONNECTION)
+        .http2InitialConnectionWindowSize(WINDOW_BYTES)
+        .http2InitialStreamWindowSize(WINDOW_BYTES)
         .http2MaxResetFramesPerWindow(MAX_RESETS, RESET_WINDOW_SECONDS)
         .http1MaxInitialLineLength(MAX_REQUEST_LINE_BYTES)
         .http1MaxHeaderSize(MAX_HEADER_BYTES)

@@ -61,6 +61,15 @@ class MemoryOfRequestsTest {
   }
 
   @Test
+  void largeRequestsLeaveMemoryForSmallOnes() throws Exception {
+    fillMemory(
+        () -> unfinished(JSON, new byte[TOTAL_BYTES / 2]),
+        "{\"text\": \"" + "x".repeat(4096) + "\"}");
+
+    assertThat(echo("{\"text\": \"" + "x".repeat(4000) + "\"}").statusCode()).isEqualTo(200);
+  }
+
+  @Test
   void finishedCallReturnsItsMemory() throws Exception {
     byte[] packed = Compression.GZIP.compress(LARGE.getBytes(StandardCharsets.UTF_8));
     for (int i = 0; i < 10; i++) {
@@ -73,6 +82,10 @@ class MemoryOfRequestsTest {
 
   /** Holds two unfinished requests open, and waits until there is no room for a third. */
   private void fillMemory(Callable<RawHttp> unfinished) throws Exception {
+    fillMemory(unfinished, LARGE);
+  }
+
+  private void fillMemory(Callable<RawHttp> unfinished, String third) throws Exception {
     slow.add(unfinished.call());
     slow.add(unfinished.call());
     await()
@@ -84,7 +97,7 @@ class MemoryOfRequestsTest {
                   slow.set(i, unfinished.call());
                 }
               }
-              assertThat(echo(LARGE).statusCode()).isEqualTo(429);
+              assertThat(echo(third).statusCode()).isEqualTo(429);
             });
   }
 

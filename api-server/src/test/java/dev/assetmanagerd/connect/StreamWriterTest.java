@@ -22,7 +22,7 @@ class StreamWriterTest {
     assertThat(writer.isReady()).isTrue();
 
     writer.response().abort();
-    writer.message(new Envelope(0, "nobody reads this".getBytes(UTF_8)));
+    writer.message(new Envelope(0, "nobody reads this".getBytes(UTF_8)), () -> {});
 
     assertThat(writer.isReady()).isFalse();
   }
