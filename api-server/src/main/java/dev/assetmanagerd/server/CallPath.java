@@ -5,6 +5,7 @@ import dev.assetmanagerd.call.CallInterceptor;
 import dev.assetmanagerd.cluster.CallGate;
 import dev.assetmanagerd.cluster.LeaderForwarding;
 import dev.assetmanagerd.connect.RpcServer;
+import dev.assetmanagerd.raft.IndexOffset;
 import io.grpc.ServerInterceptor;
 import io.grpc.ServerInterceptors;
 import io.grpc.ServerServiceDefinition;
@@ -20,7 +21,12 @@ final class CallPath {
 
   private final List<ServerInterceptor> interceptors;
 
-  CallPath(NodeBase base, ClientCalls clientCalls, CallGate gate, LeaderForwarding forwarding) {
+  CallPath(
+      NodeBase base,
+      ClientCalls clientCalls,
+      CallGate gate,
+      LeaderForwarding forwarding,
+      IndexOffset offset) {
     this.access = base.security().access();
     this.clientCalls = clientCalls;
     this.interceptors =
@@ -40,6 +46,8 @@ final class CallPath {
             clientCalls,
             // Before the headers are read, because the leader reads those of forwarded calls.
             forwarding,
+            // After the forwarding, so that only the node that answers translates an index.
+            new RestoredIndexes(offset),
             // Last, and only for the services of assets: no other service uses these headers.
             new CallInterceptor());
   }

@@ -21,6 +21,7 @@ import dev.assetmanagerd.console.v1.ConsoleServiceGrpc;
 import dev.assetmanagerd.host.Closing;
 import dev.assetmanagerd.host.StartException;
 import dev.assetmanagerd.node.v1.NodeServiceGrpc;
+import dev.assetmanagerd.raft.IndexOffset;
 import dev.assetmanagerd.raft.PeerSpec;
 import dev.assetmanagerd.watch.Watches;
 import dev.assetmanagerd.watch.v1.WatchServiceGrpc;
@@ -54,6 +55,7 @@ final class NodeApi {
   private final NodeMember member;
   private final Refusals refusals = new Refusals();
   private final CallGate gate = new CallGate();
+  private final IndexOffset offset;
   private final Watches watches;
   private final RpcServer rpc;
   private final HealthPages pages;
@@ -62,7 +64,10 @@ final class NodeApi {
       NodeBase base, NodeMember member, AssetParts assets, ClusterParts cluster, Closing parts) {
     this.base = base;
     this.member = member;
-    this.watches = parts.add(new Watches(member.raft(), member.raft().history(), System::nanoTime));
+    this.offset = new IndexOffset(member.raft());
+    this.watches =
+        parts.add(
+            new Watches(member.raft(), member.raft().history(), offset::get, System::nanoTime));
     base.metrics()
         .meters()
         .gauge("assetmanager_watchers", "Open streams of WatchAssets", watches::count);
@@ -85,7 +90,7 @@ final class NodeApi {
             Sets.union(
                 Sets.union(assets.assets().leaderMethods(), ClusterGrpcService.leaderMethods()),
                 BackupModule.leaderMethods()));
-    return new CallPath(base, clientCalls, gate, forwarding);
+    return new CallPath(base, clientCalls, gate, forwarding, offset);
   }
 
   private List<ServerServiceDefinition> services(
@@ -200,6 +205,7 @@ final class NodeApi {
     }
     ServerBuilder builder = HttpServers.plain(address.get());
     builder.service("/metrics", base.metrics().page());
+    rpc.limitUnsentPages(builder);
     pages.bindTo(builder);
     HttpServers.start(builder.build(), address.get(), "OTEL_PROMETHEUS_PORT", parts);
   }

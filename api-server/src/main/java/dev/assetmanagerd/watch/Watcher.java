@@ -14,29 +14,34 @@ import java.util.function.Function;
 
 /** One stream of changes. It holds a position and nothing else. For one thread. */
 final class Watcher {
-  private static final Duration QUIET_MAX = Duration.ofSeconds(4);
+  private static final Duration QUIET_MAX = Duration.ofSeconds(3);
   private static final Duration STALL_MAX = Duration.ofSeconds(30);
 
   /** Roles are checked when a call begins, so a revoked token would keep an endless one. */
   private static final Duration LIFE = Duration.ofMinutes(5);
 
-  private static final int PAGE_BYTES = 256 << 10;
+  /** A watcher that stops reading holds about two pages, and there may be a thousand. */
+  private static final int PAGE_BYTES = 16 << 10;
 
   /** Lets other watchers have their turn. */
-  private static final int PAGES_PER_TURN = 8;
+  private static final int PAGES_PER_TURN = 128;
 
   private final ServerCallStreamObserver<WatchAssetsResponse> stream;
   private final ChangeFilter filter;
+  private final long offset;
   private final long beganNanos;
   private Position position;
   private boolean begun;
+  private boolean behind;
   private long sentNanos;
 
   Watcher(
       ServerCallStreamObserver<WatchAssetsResponse> stream,
       ChangeFilter filter,
       Position position,
+      long offset,
       long nowNanos) {
+    this.offset = offset;
     this.stream = stream;
     this.filter = filter;
     this.position = position;
@@ -46,6 +51,7 @@ final class Watcher {
 
   /** Sends what the connection has room for. Returns false if the stream has ended. */
   boolean send(ChangeHistory history, long nowNanos) {
+    behind = false;
     if (stream.isCancelled()) {
       return false;
     }
@@ -65,28 +71,44 @@ final class Watcher {
         stream.onError(
             ApiErrors.outOfRange(
                 "after: this node has the changes after %s, not all after %s; try another node, or watch from now on and list again"
-                    .formatted(history.beginning(), position)));
+                    .formatted(history.beginning().plus(offset), position.plus(offset))));
         return false;
       }
       position = page.get().end();
-      List<Change> wanted = page.get().changes().stream().filter(filter::passes).toList();
+      List<Change> wanted =
+          page.get().changes().stream().filter(filter::passes).map(this::withOffset).toList();
       if (!begun || !wanted.isEmpty() || nowNanos - sentNanos > QUIET_MAX.toNanos()) {
         stream.onNext(
             WatchAssetsResponse.newBuilder()
                 .addAllChanges(wanted)
-                .setPosition(position.toString())
+                .setPosition(position.plus(offset).toString())
                 .build());
         begun = true;
         sentNanos = nowNanos;
       }
       if (page.get().changes().isEmpty()) {
-        break;
+        return true;
       }
     }
+    behind = !position.equals(history.end());
     return true;
   }
 
+  /** Whether the stream is open, and the last {@link #send} left changes unsent. */
+  boolean isBehind() {
+    return behind;
+  }
+
+  private Change withOffset(Change change) {
+    if (offset == 0) {
+      return change;
+    }
+    Position shifted = Position.parse(change.getPosition()).orElseThrow().plus(offset);
+    return change.toBuilder().setPosition(shifted.toString()).build();
+  }
+
   void end(Function<String, StatusRuntimeException> error, String why) {
-    stream.onError(error.apply(why + "; resume after position " + position));
+    behind = false;
+    stream.onError(error.apply(why + "; resume after position " + position.plus(offset)));
   }
 }

@@ -14,11 +14,14 @@ import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 
 /** Serves WatchAssets. One thread sends to all watchers, and waits for none. Thread-safe. */
 public final class Watches implements WatchServiceGrpc.AsyncService, AutoCloseable {
@@ -37,6 +40,7 @@ public final class Watches implements WatchServiceGrpc.AsyncService, AutoCloseab
 
   private final ReplicatedRegistry registry;
   private final ChangeHistory history;
+  private final Supplier<OptionalLong> offset;
   private final LongSupplier nanoClock;
   private final ScheduledExecutorService thread = CallThreads.timer("watch");
   private final Queue<Watcher> watchers = new ConcurrentLinkedQueue<>();
@@ -44,7 +48,15 @@ public final class Watches implements WatchServiceGrpc.AsyncService, AutoCloseab
   private boolean turning;
   private boolean closed;
 
-  public Watches(ReplicatedRegistry registry, ChangeHistory history, LongSupplier nanoClock) {
+  /**
+   * @param offset what positions add to log indexes; see {@link dev.assetmanagerd.raft.IndexOffset}
+   */
+  public Watches(
+      ReplicatedRegistry registry,
+      ChangeHistory history,
+      Supplier<OptionalLong> offset,
+      LongSupplier nanoClock) {
+    this.offset = offset;
     this.registry = registry;
     this.history = history;
     this.nanoClock = nanoClock;
@@ -55,6 +67,7 @@ public final class Watches implements WatchServiceGrpc.AsyncService, AutoCloseab
       WatchAssetsRequest request, StreamObserver<WatchAssetsResponse> response) {
     var stream = (ServerCallStreamObserver<WatchAssetsResponse>) response;
     stream.setOnCancelHandler(() -> {});
+
     try {
       ChangeFilter filter = ChangeFilter.of(request);
       Optional<Position> after = Position.parse(request.getAfter());
@@ -62,39 +75,77 @@ public final class Watches implements WatchServiceGrpc.AsyncService, AutoCloseab
         throw ApiErrors.invalid(
             "after", request.getAfter(), "is not a position, such as 120 or 120.3");
       }
-      var unused =
+      Deadline deadline = Deadline.after(STALE_MAX.toMillis(), TimeUnit.MILLISECONDS);
+      CompletableFuture<Watcher> added =
           registry
-              .awaitLinearizable(Deadline.after(STALE_MAX.toMillis(), TimeUnit.MILLISECONDS))
-              .thenRun(() -> add(stream, filter, after.orElseGet(history::end)))
+              .awaitLinearizable(deadline)
+              .thenCompose(fresh -> awaitOffset(deadline))
+              .thenApply(known -> add(stream, filter, after, known))
               .whenComplete(
-                  (added, failure) -> {
+                  (watcher, failure) -> {
                     if (failure != null) {
                       stream.onError(ApiErrors.of(failure));
                     }
                   });
+      stream.setOnReadyHandler(
+          () -> {
+            var unused = added.thenAccept(this::catchUp);
+          });
     } catch (StatusRuntimeException e) {
       stream.onError(e);
     }
   }
 
-  private synchronized void add(
-      ServerCallStreamObserver<WatchAssetsResponse> stream, ChangeFilter filter, Position after) {
+  private CompletableFuture<Long> awaitOffset(Deadline deadline) {
+    OptionalLong known = offset.get();
+    if (known.isPresent()) {
+      return CompletableFuture.completedFuture(known.getAsLong());
+    }
+    if (deadline.isExpired()) {
+      throw ApiErrors.unavailable("the restored cluster is still starting; try again");
+    }
+    return CompletableFuture.completedFuture(deadline)
+        .thenComposeAsync(
+            this::awaitOffset,
+            CompletableFuture.delayedExecutor(TURN_MILLIS, TimeUnit.MILLISECONDS));
+  }
+
+  private synchronized Watcher add(
+      ServerCallStreamObserver<WatchAssetsResponse> stream,
+      ChangeFilter filter,
+      Optional<Position> asked,
+      long offset) {
     if (closed) {
       throw ApiErrors.unavailable(STOPPING);
     }
-    if (after.index() > history.end().index()) {
+    Position after = asked.map(position -> position.plus(-offset)).orElseGet(history::end);
+    if (after.index() > history.end().index() || (offset > 0 && after.index() < 0)) {
       throw ApiErrors.outOfRange(
-          "after: %s is not a position of this cluster, whose log ends at %s"
-              .formatted(after, history.end()));
+          "after: %s is not a position of this cluster, whose log ends at %s; after a restore, watch from now on and list again"
+              .formatted(after.plus(offset), history.end().plus(offset)));
     }
     if (watchers.size() >= WATCHERS_MAX) {
       throw ApiErrors.resourceExhausted("this node has " + WATCHERS_MAX + " watchers already");
     }
-    watchers.add(new Watcher(stream, filter, after, nanoClock.getAsLong()));
+    Watcher watcher = new Watcher(stream, filter, after, offset, nanoClock.getAsLong());
+    watchers.add(watcher);
     if (!turning) {
       turning = true;
       freshNanos = nanoClock.getAsLong();
       thread.execute(this::turn);
+    }
+    return watcher;
+  }
+
+  /** Pages are small, so a watcher that is behind gets the next one without waiting for a turn. */
+  private synchronized void catchUp(Watcher watcher) {
+    if (!closed) {
+      thread.execute(
+          () -> {
+            if (watcher.isBehind() && !watcher.send(history, nanoClock.getAsLong())) {
+              watchers.remove(watcher);
+            }
+          });
     }
   }
 

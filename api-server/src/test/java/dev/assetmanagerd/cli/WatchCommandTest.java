@@ -14,6 +14,7 @@ import java.io.StringWriter;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -31,8 +32,10 @@ class WatchCommandTest {
   void eachChangeIsPrintedOnceAlthoughANodeStopsAndAStreamEnds(
       @TempDir Path one, @TempDir Path two, @TempDir Path three) {
     try (ServiceFixture cluster = ServiceFixture.in(one);
-        Watches first = new Watches(cluster.registry, history, nanos::get);
-        Watches second = new Watches(cluster.registry, history, nanos::get);
+        Watches first =
+            new Watches(cluster.registry, history, () -> OptionalLong.of(0), nanos::get);
+        Watches second =
+            new Watches(cluster.registry, history, () -> OptionalLong.of(0), nanos::get);
         ServiceFixture a = ServiceFixture.in(two, () -> WatchServiceGrpc.bindService(first));
         ServiceFixture b = ServiceFixture.in(three, () -> WatchServiceGrpc.bindService(second))) {
       commit(1);

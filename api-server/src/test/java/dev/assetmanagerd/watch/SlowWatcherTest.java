@@ -14,6 +14,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Iterator;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
@@ -31,7 +32,8 @@ class SlowWatcherTest {
     }
     history.applied(100);
     try (ServiceFixture node = ServiceFixture.in(one);
-        Watches watches = new Watches(node.registry, history, nanos::get);
+        Watches watches =
+            new Watches(node.registry, history, () -> OptionalLong.of(0), nanos::get);
         ServiceFixture server =
             ServiceFixture.in(other, () -> WatchServiceGrpc.bindService(watches))) {
       Iterator<WatchAssetsResponse> stream =

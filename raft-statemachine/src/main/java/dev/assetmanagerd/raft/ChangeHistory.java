@@ -46,6 +46,11 @@ public final class ChangeHistory {
           : Optional.empty();
     }
 
+    /** The same place in an entry whose index is higher by {@code offset}. */
+    public Position plus(long offset) {
+      return new Position(index + offset, changes);
+    }
+
     @Override
     public String toString() {
       return changes == ALL ? Long.toString(index) : index + "." + changes;

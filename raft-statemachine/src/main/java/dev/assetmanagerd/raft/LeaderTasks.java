@@ -39,5 +39,6 @@ final class LeaderTasks {
     every.accept(clock::tick, CLOCK_MILLIS);
     every.accept(expiry::look, CLOCK_MILLIS);
     every.accept(members::look, MEMBER_WATCH_MILLIS);
+    every.accept(members::lookIfRestored, CLOCK_MILLIS);
   }
 }

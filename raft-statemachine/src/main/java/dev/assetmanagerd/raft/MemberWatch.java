@@ -37,6 +37,11 @@ final class MemberWatch {
   private final Function<List<Command>, CompletableFuture<ProposeResponse>> log;
   private final AtomicBoolean inFlight = new AtomicBoolean();
 
+  /** Chosen once, so that a repeated proposal cannot store a second offset. */
+  private final String offsetNote;
+
+  private volatile boolean lookedAsLeader;
+
   /**
    * @param lineage the cluster's generation
    * @param leading whether this node leads, and has committed an entry of its own term
@@ -51,10 +56,18 @@ final class MemberWatch {
       Function<Function<RegistryView, Set<String>>, Set<String>> registry,
       Function<List<Command>, CompletableFuture<ProposeResponse>> log) {
     this.lineage = lineage;
+    this.offsetNote = IndexOffset.newNote(lineage);
     this.leading = leading;
     this.heard = heard;
     this.registry = registry;
     this.log = log;
+  }
+
+  /** Makes the first look early after a restore, because watchers wait for the offset. */
+  void lookIfRestored() {
+    if (!lookedAsLeader && IndexOffset.isRestored(lineage)) {
+      look();
+    }
   }
 
   /** Notes members that are not noted yet. Call this about once a second. */
@@ -62,6 +75,7 @@ final class MemberWatch {
     if (!leading.getAsBoolean() || !inFlight.compareAndSet(false, true)) {
       return;
     }
+    lookedAsLeader = true;
     boolean sent = false;
     try {
       List<Command> notes = missing();
@@ -113,12 +127,15 @@ final class MemberWatch {
   }
 
   /** Empty while the registry's format level has no notes; the level is raised first. */
-  private static Set<String> unnoted(RegistryView view, Set<String> present) {
+  private Set<String> unnoted(RegistryView view, Set<String> present) {
     if (view.formatLevel() < 3) {
       return Set.of();
     }
     Set<String> unnoted = new HashSet<>(present);
     view.notedMembers().forEach(unnoted::remove);
+    if (IndexOffset.isRestored(lineage) && IndexOffset.notes(view, lineage).isEmpty()) {
+      unnoted.add(offsetNote);
+    }
     return unnoted;
   }
 }
