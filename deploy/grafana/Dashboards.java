@@ -8,12 +8,26 @@ import java.util.List;
  * Writes the dashboards: {@code java deploy/grafana/Dashboards.java deploy/grafana}.
  *
  * <p>In expressions, {@code @} stands for the labels that the variables select, and {@code [R]} for
- * the range that suits the resolution of the panel. What every node knows of the registry is summed
- * up with {@code max}: three replicas are not three times the assets.
+ * the range that suits the resolution of the panel. {@code #} is {@code @} without the instance: a
+ * cluster is not in trouble because its leader is not selected. What every node knows of the
+ * registry is summed up with {@code max}: three replicas are not three times the assets.
  */
 final class Dashboards {
-  private static final String SELECTED =
-      "cluster=~\"$cluster\", job=~\"$job\", instance=~\"$instance\"";
+  private static final String CLUSTERS = "cluster=~\"$cluster\", job=~\"$job\"";
+  private static final String SELECTED = CLUSTERS + ", instance=~\"$instance\"";
+
+  /** The series of dead nodes are gone, but {@code up} stays. */
+  private static final String OR_ZERO = " or 0 * count by (cluster) (up{#})";
+
+  private static final String CERTIFICATE_LEFT =
+      "assetmanager_tls_certificate_expiry_timestamp_seconds{#} - time()";
+
+  /** As in the alert CertificateExpiresSoon: no fixed time suits both an hour's and a year's. */
+  private static final String CERTIFICATE_DUE =
+      "min by (cluster) ("
+          + CERTIFICATE_LEFT
+          + " < clamp_max(assetmanager_tls_certificate_lifetime_seconds{#} / 4, 14 * 24 * 3600))";
+
   private static final String OPTIONS_OF_NUMBERS =
       """
       {"textMode": "value_and_name", "reduceOptions": {"calcs": ["lastNotNull"]}}\
@@ -27,7 +41,11 @@ final class Dashboards {
         }\
       """;
 
-  record Query(String expression, String legend) {}
+  /** A threshold: values from this one up have the color. Null is the lowest, and "no data". */
+  record Step(Number from, String color) {}
+
+  /** Only the queries of single values have steps. */
+  record Query(String expression, String legend, Step... steps) {}
 
   record Panel(String type, String title, String unit, String description, Query... queries) {}
 
@@ -52,43 +70,66 @@ final class Dashboards {
                 "Leaders",
                 "none",
                 "One per cluster. None: nothing can be written.",
-                of("sum by (cluster) (assetmanager_raft_leader{@})", "{{cluster}}")),
+                of(
+                    "sum by (cluster) (assetmanager_raft_leader{#})" + OR_ZERO,
+                    "{{cluster}}",
+                    base("red"),
+                    new Step(1, "green"),
+                    new Step(2, "red"))),
             stat(
                 "Voters that answer",
                 "percentunit",
-                "By the leader. Writes need more than half of them.",
+                "As the leader sees them, or without a leader Prometheus. Writes need more than half of them.",
                 of(
-                    "max by (cluster) (assetmanager_raft_members_reachable{@} /"
-                        + " assetmanager_raft_members{@})",
-                    "{{cluster}}")),
+                    "min by (cluster) (assetmanager_raft_members_reachable{#} /"
+                        + " assetmanager_raft_members{#}) or sum by (cluster)"
+                        + " (assetmanager_raft_role{#, role!=\"listener\"}) / max by (cluster)"
+                        + " (assetmanager_raft_members{#} > 0)"
+                        + OR_ZERO,
+                    "{{cluster}}",
+                    base("red"),
+                    new Step(0.51, "orange"),
+                    new Step(1, "green"))),
             stat(
                 "Nodes that are down",
                 "none",
                 "Targets that Prometheus does not reach, listeners included.",
                 of(
-                    "count by (cluster) (up{@} == 0) or 0 * count by (cluster) (up{@})",
-                    "{{cluster}}")),
+                    "count by (cluster) (up{#} == 0)" + OR_ZERO,
+                    "{{cluster}}",
+                    base("text"),
+                    new Step(0, "green"),
+                    new Step(1, "orange"))),
             stat(
                 "Replicas that differ",
                 "none",
-                "By the last check that the present leader has made.",
+                "By the last check that the present leader has made. No data without a leader.",
                 of(
-                    "max by (cluster) (assetmanager_replica_check_differing{@} and on (cluster,"
-                        + " job, instance) assetmanager_raft_leader{@} == 1)",
-                    "{{cluster}}")),
+                    "max by (cluster) (assetmanager_replica_check_differing{#} and on (cluster,"
+                        + " job, instance) assetmanager_raft_leader{#} == 1)",
+                    "{{cluster}}",
+                    base("text"),
+                    new Step(0, "green"),
+                    new Step(1, "red"))),
             stat(
                 "Certificates end in",
                 "s",
-                "The first to end. Nothing without TLS.",
+                "The first to end. Orange in the last quarter of its life, at most 14 days. No data"
+                    + " without TLS.",
                 of(
-                    "min by (cluster) (assetmanager_tls_certificate_expiry_timestamp_seconds{@} -"
-                        + " time())",
-                    "{{cluster}}")),
+                    "min by (cluster) (" + CERTIFICATE_LEFT + ") unless " + CERTIFICATE_DUE,
+                    "{{cluster}}",
+                    base("text"),
+                    new Step(0, "green")),
+                of(CERTIFICATE_DUE, "{{cluster}}", base("red"), new Step(1, "orange"))),
             stat(
                 "Versions",
                 "none",
                 "Nodes by version. More than one during an upgrade alone.",
-                of("count by (version) (assetmanager_build_info{@})", "{{version}}"))),
+                of(
+                    "count by (version) (assetmanager_build_info{#})",
+                    "{{version}}",
+                    base("text")))),
         new Row(
             "Raft",
             graph(
@@ -593,17 +634,26 @@ final class Dashboards {
                     "{{cluster}}"))));
   }
 
-  private static Query of(String expression, String legend) {
+  private static Query of(String expression, String legend, Step... steps) {
     return new Query(
-        expression.replace("@", SELECTED).replace("[R]", "[$__rate_interval]"), legend);
+        expression
+            .replace("@", SELECTED)
+            .replace("#", CLUSTERS)
+            .replace("[R]", "[$__rate_interval]"),
+        legend,
+        steps);
+  }
+
+  private static Step base(String color) {
+    return new Step(null, color);
   }
 
   private static Panel graph(String title, String unit, String description, Query... queries) {
     return new Panel("timeseries", title, unit, description, queries);
   }
 
-  private static Panel stat(String title, String unit, String description, Query query) {
-    return new Panel("stat", title, unit, description, query);
+  private static Panel stat(String title, String unit, String description, Query... queries) {
+    return new Panel("stat", title, unit, description, queries);
   }
 
   /** Median and 99th percentile of a histogram. */
@@ -747,8 +797,18 @@ final class Dashboards {
   private static String panel(int id, Panel panel, int x, int y, int width, int height) {
     boolean number = panel.type().equals("stat");
     List<String> targets = new ArrayList<>();
+    List<String> overrides = new ArrayList<>();
     for (Query query : panel.queries()) {
-      targets.add(target((char) ('A' + targets.size()), query));
+      char refId = (char) ('A' + targets.size());
+      targets.add(target(refId, query, number));
+      if (number && refId != 'A') {
+        overrides.add(
+            """
+            {"matcher": {"id": "byFrameRefID", "options": "%s"}, \
+            "properties": [{"id": "thresholds", "value": %s}]}\
+            """
+                .formatted(refId, thresholds(query)));
+      }
     }
     return """
     {
@@ -758,7 +818,7 @@ final class Dashboards {
       "description": "%s",
       "datasource": {"type": "prometheus", "uid": "${datasource}"},
       "gridPos": {"x": %d, "y": %d, "w": %d, "h": %d},
-      "fieldConfig": {"defaults": {"unit": "%s"%s}, "overrides": []},
+      "fieldConfig": {"defaults": {"unit": "%s"%s}, "overrides": [%s]},
       "options": %s,
       "targets": [
         %s
@@ -775,21 +835,38 @@ final class Dashboards {
             width,
             height,
             panel.unit(),
-            number ? "" : ", \"custom\": {\"fillOpacity\": 10, \"showPoints\": \"never\"}",
+            number
+                ? ", \"color\": {\"mode\": \"thresholds\"}, \"thresholds\": "
+                    + thresholds(panel.queries()[0])
+                : ", \"custom\": {\"fillOpacity\": 10, \"showPoints\": \"never\"}",
+            String.join(", ", overrides),
             number ? OPTIONS_OF_NUMBERS : OPTIONS_OF_GRAPHS,
             String.join(",\n", targets).indent(4).strip());
   }
 
-  private static String target(char id, Query query) {
+  private static String thresholds(Query query) {
+    List<String> steps = new ArrayList<>();
+    for (Step step : query.steps()) {
+      steps.add("{\"value\": %s, \"color\": \"%s\"}".formatted(step.from(), step.color()));
+    }
+    return "{\"mode\": \"absolute\", \"steps\": [%s]}".formatted(String.join(", ", steps));
+  }
+
+  /** A range query would show the last value of a series that has ended. */
+  private static String target(char id, Query query, boolean instant) {
     return """
     {
       "refId": "%s",
       "datasource": {"type": "prometheus", "uid": "${datasource}"},
       "expr": "%s",
-      "legendFormat": "%s"
+      "legendFormat": "%s"%s
     }\
     """
-        .formatted(id, escaped(query.expression()), query.legend());
+        .formatted(
+            id,
+            escaped(query.expression()),
+            query.legend(),
+            instant ? ",\n  \"instant\": true,\n  \"range\": false" : "");
   }
 
   private static String escaped(String text) {
