@@ -11,47 +11,30 @@ import io.grpc.Status;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
-import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Iterator;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Receives a backup into a file, which gets its name when it is complete and checked. */
 final class BackupDownload implements AutoCloseable {
-  private static final String PERMISSIONS = "rw-------";
-
-  private final Path target;
+  private final OutputFile target;
   private final Path partial;
   private final FileChannel channel;
   private String id = "";
   private @Nullable BackupTrailer trailer;
 
-  private BackupDownload(Path target, Path partial, FileChannel channel) {
+  private BackupDownload(OutputFile target, Path partial, FileChannel channel) {
     this.target = target;
     this.partial = partial;
     this.channel = channel;
   }
 
-  static BackupDownload to(Path target) throws IOException {
-    requireAbsent(target);
-    Path partial = target.resolveSibling(target.getFileName() + ".part");
-    FileChannel channel =
-        FileChannel.open(
-            partial,
-            Set.of(StandardOpenOption.CREATE, StandardOpenOption.WRITE),
-            PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString(PERMISSIONS)));
-    return new BackupDownload(target, partial, channel);
-  }
-
-  private static void requireAbsent(Path target) throws IOException {
-    if (Files.exists(target)) {
-      throw new FileAlreadyExistsException(target.toString());
-    }
+  static BackupDownload to(Path file) throws IOException {
+    OutputFile target = OutputFile.newSecret(file);
+    Path partial = target.createPrivatePart();
+    return new BackupDownload(target, partial, FileChannel.open(partial, StandardOpenOption.WRITE));
   }
 
   /** The file before it gets its name. */
@@ -120,14 +103,7 @@ final class BackupDownload implements AutoCloseable {
 
   /** Gives the file its name, and makes the name survive a power failure. */
   void publish() throws IOException {
-    requireAbsent(target);
-    Files.move(partial, target, StandardCopyOption.ATOMIC_MOVE);
-    Path directory = target.toAbsolutePath().getParent();
-    if (directory != null) {
-      try (FileChannel names = FileChannel.open(directory, StandardOpenOption.READ)) {
-        names.force(true);
-      }
-    }
+    target.publish(partial);
   }
 
   @Override

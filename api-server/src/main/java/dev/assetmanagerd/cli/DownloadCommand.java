@@ -1,6 +1,7 @@
 package dev.assetmanagerd.cli;
 
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.text.FileText;
 import dev.assetmanagerd.transfer.v1.DownloadAssetRequest;
 import dev.assetmanagerd.transfer.v1.DownloadAssetResponse;
 import dev.assetmanagerd.transfer.v1.DownloadHeader;
@@ -38,7 +39,8 @@ final class DownloadCommand extends RemoteCommand {
       names = "--to",
       paramLabel = "FILE|-",
       description = {
-        "The file, which is replaced. Incomplete bytes are kept in FILE.part. -: standard output.",
+        "The file, which is replaced. Incomplete bytes are kept in FILE.part. A device or a FIFO is"
+            + " written to. -: standard output.",
         "Default: a file in this directory, named like the id or the channel."
       })
   private String to = "";
@@ -79,12 +81,13 @@ final class DownloadCommand extends RemoteCommand {
     if (length < 0) {
       throw usage("--length: must not be negative, not " + length);
     }
-    try (DownloadSink sink = sink()) {
-      Asset asset = receive(client, sink);
+    OutputFile target = target();
+    try (DownloadSink sink = sink(target)) {
+      Asset asset = receive(client, sink, target);
       boolean right = isRight(sink, asset);
       if (!right && sink.earlierBytes() > 0) {
         sink.restart(); // an earlier run left bytes of another asset
-        asset = receive(client, sink);
+        asset = receive(client, sink, target);
         right = isRight(sink, asset);
       }
       if (!right) {
@@ -93,7 +96,7 @@ final class DownloadCommand extends RemoteCommand {
         return ExitCodes.INTEGRITY;
       }
       sink.publish();
-      if (to.equals(STANDARD_OUTPUT)) {
+      if (target.isStandardOutput()) {
         return ExitCodes.OK;
       }
       return print(
@@ -103,6 +106,11 @@ final class DownloadCommand extends RemoteCommand {
               .setLength(sink.receivedBytes())
               .build(),
           AssetCommands.table(List.of(asset)));
+    } catch (CallFailedException e) {
+      if (target.isStandardOutput() && outputIsClosed()) {
+        return ExitCodes.OK;
+      }
+      throw e;
     }
   }
 
@@ -116,27 +124,35 @@ final class DownloadCommand extends RemoteCommand {
     return offset == 0 && length == 0;
   }
 
-  private DownloadSink sink() throws IOException {
+  private OutputFile target() throws IOException {
     if (to.equals(STANDARD_OUTPUT)) {
-      return new DownloadSink.StandardOutput(System.out);
+      return OutputFile.STANDARD_OUTPUT;
     }
     Path target = Path.of(to.isEmpty() ? id.replace('/', '-') : to).toAbsolutePath();
     if (Files.isDirectory(target)) {
       throw usage("--to: " + target + " is a directory");
     }
-    return DownloadSink.PartialFile.open(target, isWhole());
+    return OutputFile.of(target);
   }
 
-  private Asset receive(NodeClient client, DownloadSink sink) {
-    return client.read(new Transfer(sink)::run);
+  private DownloadSink sink(OutputFile target) throws IOException {
+    return target.isRegular()
+        ? DownloadSink.PartialFile.open(target, isWhole())
+        : new DownloadSink.InPlace(target.openInPlace());
+  }
+
+  private Asset receive(NodeClient client, DownloadSink sink, OutputFile target) {
+    return client.read(new Transfer(sink, target)::run);
   }
 
   /** Receives an asset, or a range of it, into a sink. The next node continues after a failure. */
   private final class Transfer {
     private final DownloadSink sink;
+    private final OutputFile target;
     private @Nullable Asset asset;
 
-    Transfer(DownloadSink sink) {
+    Transfer(DownloadSink sink, OutputFile target) {
+      this.target = target;
       this.sink = sink;
     }
 
@@ -214,8 +230,9 @@ final class DownloadCommand extends RemoteCommand {
       return header;
     }
 
-    private static CallFailedException cannotWrite(IOException failure) {
-      return new CallFailedException(Status.Code.INTERNAL, "cannot write the file: " + failure);
+    private CallFailedException cannotWrite(IOException failure) {
+      return new CallFailedException(
+          Status.Code.INTERNAL, "cannot write " + target + ": " + FileText.describe(failure));
     }
   }
 }

@@ -11,9 +11,6 @@ import java.nio.channels.FileChannel;
 import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.PosixFilePermissions;
 
 /** Takes the bytes of a download in order. For one thread. */
 sealed interface DownloadSink extends Closeable {
@@ -37,13 +34,13 @@ sealed interface DownloadSink extends Closeable {
   /** Call it when the bytes are wrong. */
   void discard() throws IOException;
 
-  /** Standard output, where written bytes cannot be taken back. */
-  final class StandardOutput implements DownloadSink {
+  /** A pipe or a device, where written bytes cannot be taken back, and zeros must be written. */
+  final class InPlace implements DownloadSink {
     private final Hasher digest = Hashing.sha256().newHasher();
     private final OutputStream output;
     private long receivedBytes;
 
-    StandardOutput(OutputStream output) {
+    InPlace(OutputStream output) {
       this.output = output;
     }
 
@@ -78,7 +75,7 @@ sealed interface DownloadSink extends Closeable {
 
     @Override
     public void publish() throws IOException {
-      output.flush();
+      output.close();
     }
 
     @Override
@@ -86,7 +83,7 @@ sealed interface DownloadSink extends Closeable {
 
     @Override
     public void close() throws IOException {
-      output.flush();
+      output.close();
     }
   }
 
@@ -96,9 +93,8 @@ sealed interface DownloadSink extends Closeable {
    */
   final class PartialFile implements DownloadSink {
     private static final int BUFFER_BYTES = 1 << 20;
-    private static final String PERMISSIONS = "rw-r--r--";
 
-    private final Path target;
+    private final OutputFile target;
     private final Path partial;
     private final FileChannel channel;
     private SparseAppender appender;
@@ -106,9 +102,9 @@ sealed interface DownloadSink extends Closeable {
     private long earlierBytes;
     private long receivedBytes;
 
-    private PartialFile(Path target, Path partial, FileChannel channel) {
+    private PartialFile(OutputFile target, FileChannel channel) {
       this.target = target;
-      this.partial = partial;
+      this.partial = target.resumablePart();
       this.channel = channel;
       this.appender = new SparseAppender(channel, 0);
     }
@@ -118,17 +114,11 @@ sealed interface DownloadSink extends Closeable {
      *
      * @param resume whether to keep the bytes that an earlier run left
      */
-    static PartialFile open(Path target, boolean resume) throws IOException {
-      Path partial = target.resolveSibling(target.getFileName() + ".part");
-      FileChannel channel =
-          FileChannel.open(
-              partial,
-              StandardOpenOption.CREATE,
-              StandardOpenOption.READ,
-              StandardOpenOption.WRITE);
+    static PartialFile open(OutputFile target, boolean resume) throws IOException {
+      FileChannel channel = target.openResumablePart();
       boolean opened = false;
       try {
-        PartialFile file = new PartialFile(target, partial, channel);
+        PartialFile file = new PartialFile(target, channel);
         file.lock();
         if (resume) {
           file.readEarlier();
@@ -200,8 +190,7 @@ sealed interface DownloadSink extends Closeable {
     public void publish() throws IOException {
       appender.finish();
       channel.force(true);
-      Files.setPosixFilePermissions(partial, PosixFilePermissions.fromString(PERMISSIONS));
-      Files.move(partial, target, StandardCopyOption.ATOMIC_MOVE);
+      target.publish(partial);
     }
 
     @Override

@@ -8,7 +8,7 @@ import io.grpc.Status;
  * <table>
  * <caption>Codes</caption>
  * <tr><td>0</td><td>done</td></tr>
- * <tr><td>1</td><td>internal error of the node or of this program</td></tr>
+ * <tr><td>1</td><td>internal error of the node or of this program, or output that cannot be written</td></tr>
  * <tr><td>2</td><td>wrong usage, or a value that the node refuses</td></tr>
  * <tr><td>3</td><td>no node, leader or capacity available; nothing was changed</td></tr>
  * <tr><td>4</td><td>the asset, lease or other object does not exist</td></tr>

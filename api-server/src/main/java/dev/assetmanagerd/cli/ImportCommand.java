@@ -7,6 +7,7 @@ import dev.assetmanagerd.importer.v1.ImportGroup;
 import dev.assetmanagerd.importer.v1.ImportRecord;
 import dev.assetmanagerd.importer.v1.ImportSummary;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Clock;
 import java.time.Duration;
@@ -81,6 +82,12 @@ final class ImportCommand extends RemoteCommand {
     }
     if (!oldStoragePath.isAbsolute()) {
       throw usage("--old-storage-path: " + oldStoragePath + " is not an absolute path");
+    }
+    if (report != null
+        && Files.exists(report)
+        && Files.exists(file)
+        && Files.isSameFile(report, file)) {
+      throw usage("--report: " + report + " is the database");
     }
     try (OldDatabase database = OldDatabase.open(file);
         ImportReport rows = ImportReport.to(report)) {

@@ -7,8 +7,10 @@ import dev.assetmanagerd.importer.v1.ImportRecord;
 import dev.assetmanagerd.importer.v1.ImportResult;
 import dev.assetmanagerd.importer.v1.ImportSummary;
 import java.io.IOException;
+import java.io.OutputStream;
+import java.io.OutputStreamWriter;
 import java.io.Writer;
-import java.nio.file.Files;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.Locale;
@@ -59,7 +61,8 @@ final class ImportReport implements AutoCloseable {
       return new ImportReport(null, null);
     }
     try {
-      return new ImportReport(file, Files.newBufferedWriter(file));
+      OutputStream stream = OutputFile.of(file).openInPlace();
+      return new ImportReport(file, new OutputStreamWriter(stream, StandardCharsets.UTF_8));
     } catch (NoSuchFileException e) {
       throw new FailedException(file + ": there is no such directory", false, e);
     } catch (IOException e) {

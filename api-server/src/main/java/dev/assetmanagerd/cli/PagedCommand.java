@@ -43,6 +43,9 @@ abstract class PagedCommand extends RemoteCommand {
     boolean first = true;
     while (true) {
       print(page, first);
+      if (outputIsClosed()) {
+        return ExitCodes.OK;
+      }
       first &= structured() && page.items().isEmpty();
       if (!all || page.next().isEmpty()) {
         break;

@@ -153,7 +153,10 @@ abstract class RemoteCommand implements Callable<Integer> {
     out().println(output == Output.yaml ? "---\n" + Yaml.of(json) : JsonParser.parseString(json));
   }
 
-  /** Flushes the output, and returns whether its reader has gone, as {@code head} does. */
+  /**
+   * Flushes the output, and returns whether it has failed. The command should then stop as if it
+   * were done: {@link StandardOutput} reports the failure.
+   */
   final boolean outputIsClosed() {
     return out().checkError() || System.out.checkError();
   }

@@ -10,17 +10,14 @@ import dev.assetmanagerd.support.v1.GetReportResponse;
 import dev.assetmanagerd.support.v1.ReportFile;
 import dev.assetmanagerd.support.v1.SupportServiceGrpc;
 import java.io.IOException;
-import java.io.OutputStream;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.List;
-import java.util.Set;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 import org.apache.commons.compress.compressors.gzip.GzipCompressorOutputStream;
@@ -59,7 +56,7 @@ final class SysdumpCommand extends RemoteCommand {
                 ClusterServiceGrpc.newBlockingStub(channel)
                     .getClusterStatus(GetClusterStatusRequest.getDefaultInstance()));
     Table table = new Table("NODE", "API", "RESULT");
-    try (Archive archive = Archive.create(file)) {
+    try (Archive archive = new Archive(file)) {
       archive.add("cluster/status.json", toJson(status));
       archive.add("cluster/members.json", members(client));
       for (NodeStatus node : status.getNodesList()) {
@@ -109,28 +106,22 @@ final class SysdumpCommand extends RemoteCommand {
     }
   }
 
-  /** A new archive of text files. It is deleted unless it is finished. */
+  /** A new archive of text files. It gets its name when it is finished. */
   private static final class Archive implements AutoCloseable {
-    private final Path file;
+    private final OutputFile target;
+    private final Path partial;
+    private final FileChannel channel;
+    private final GzipCompressorOutputStream gzip;
     private final TarArchiveOutputStream tar;
-    private boolean finished;
-
-    private Archive(Path file, OutputStream stream) throws IOException {
-      this.file = file;
-      this.tar =
-          new TarArchiveOutputStream(
-              new GzipCompressorOutputStream(stream), StandardCharsets.UTF_8.name());
-      tar.setLongFileMode(TarArchiveOutputStream.LONGFILE_POSIX);
-    }
 
     /** Only the owner may read the archive, since it names callers and assets. */
-    static Archive create(Path file) throws IOException {
-      FileChannel channel =
-          FileChannel.open(
-              file,
-              Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE),
-              PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
-      return new Archive(file, Channels.newOutputStream(channel));
+    Archive(Path file) throws IOException {
+      target = OutputFile.newSecret(file);
+      partial = target.createPrivatePart();
+      channel = FileChannel.open(partial, StandardOpenOption.WRITE);
+      gzip = new GzipCompressorOutputStream(Channels.newOutputStream(channel));
+      tar = new TarArchiveOutputStream(gzip, StandardCharsets.UTF_8.name());
+      tar.setLongFileMode(TarArchiveOutputStream.LONGFILE_POSIX);
     }
 
     void add(String name, String text) throws IOException {
@@ -144,14 +135,16 @@ final class SysdumpCommand extends RemoteCommand {
 
     void finish() throws IOException {
       tar.finish();
-      finished = true;
+      gzip.finish();
+      channel.force(true);
+      target.publish(partial);
     }
 
     @Override
     public void close() throws IOException {
-      tar.close();
-      if (!finished) {
-        Files.deleteIfExists(file);
+      try (channel;
+          tar) {
+        Files.deleteIfExists(partial);
       }
     }
   }

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.server;
 
 import dev.assetmanagerd.cli.CliCommands;
+import dev.assetmanagerd.cli.StandardOutput;
 import dev.assetmanagerd.host.DevCommand;
 import dev.assetmanagerd.host.HostCommands;
 import dev.assetmanagerd.process.ProgramVersion;
@@ -32,7 +33,8 @@ public final class Main implements Callable<Integer> {
       System.err.println("error: arguments that are not ASCII need the locale C.UTF-8");
       System.exit(EXIT_REFUSED);
     }
-    System.exit(commandLineFor(arguments).execute(arguments));
+    StandardOutput output = StandardOutput.install();
+    System.exit(output.execute(commandLineFor(arguments), arguments));
   }
 
   /** Leaves out the commands that these arguments do not need, for a quicker start. */

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -9,6 +10,8 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
@@ -54,6 +57,40 @@ class SysdumpTest {
     assertThat(texts.get(NODE + "registry.txt")).isEqualTo("in order\n");
     assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(archive)))
         .isEqualTo("rw-------");
+  }
+
+  @Test
+  void backupAndSysdumpArePrivateAndDestroyNoLink() throws Exception {
+    TestNode node = new TestNode(directory);
+    String endpoint = "--endpoint=127.0.0.1:" + node.port;
+    try (NodeServer running = NodeServer.start(node.config())) {
+      assertThat(running.terminated()).isNotDone();
+      await()
+          .atMost(Duration.ofMinutes(1))
+          .until(
+              () ->
+                  ProgramRun.of("backup", "create", "--to", directory.resolve("first"), endpoint)
+                          .exitCode()
+                      == 0);
+      for (List<String> command :
+          List.of(List.of("backup", "create", "--to"), List.of("cluster", "sysdump", "-f"))) {
+        Path folder = Files.createDirectory(directory.resolve(command.get(1)));
+        Path link = Files.createSymbolicLink(folder.resolve("link"), Path.of("nowhere"));
+        Path file = folder.resolve("file");
+        Path readable = Files.writeString(folder.resolve("file.part"), "of somebody else");
+
+        ProgramRun refused =
+            ProgramRun.of(command.get(0), command.get(1), command.get(2), link, endpoint);
+        node.run(command.get(0), command.get(1), command.get(2), file.toString());
+
+        assertThat(link).isSymbolicLink();
+        assertThat(refused).isEqualTo(new ProgramRun(1, "error: " + link + ": already exists\n"));
+        assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file)))
+            .isEqualTo("rw-------");
+        assertThat(readable).hasContent("of somebody else");
+        assertThat(folder.toFile().list()).containsExactlyInAnyOrder("link", "file", "file.part");
+      }
+    }
   }
 
   private int sysdump(TestNode node, Path archive) {
