@@ -88,9 +88,9 @@ class LauncherTest {
               + " -Dcom.sun.management.jmxremote.host=127.0.0.1 -Dkept=1";
       ports = ports.replace("PORT", Integer.toString(held.getLocalPort()));
       for (String variable : VARIABLES) {
-        assertThat(launch(Map.of(variable, ports + " -javaagent:node.jar"), "backup"))
-            .contains("-Dkept=1");
+        assertThat(launch(Map.of(variable, ports), "backup")).contains("-Dkept=1");
       }
+      assertThat(launch(Map.of(OWN, "-javaagent:node.jar -Dkept=1"), "node")).contains("-Dkept=1");
       assertThat(launch(Map.of(OWN, ports), "dev")).contains("-Dkept=1");
     }
   }
@@ -141,12 +141,12 @@ class LauncherTest {
     run(Map.of(), "touch \"$node\" \"$client\"");
 
     assertThat(launch(Map.of(), "serve").get(0)).contains("-XX:AOTCache=");
-    assertThat(launch(Map.of(), "upload").get(0)).contains("/client-");
     for (String variable : VARIABLES) {
       for (String option : List.of("-Xshare:off", "-XX:SharedArchiveFile=x")) {
         assertThat(launch(Map.of(variable, option), "serve").get(0)).doesNotContain("AOTCache");
       }
     }
+    assertThat(launch(Map.of(), "upload").get(0)).contains("/client-");
   }
 
   /** Marks the archives as begun, so that the launcher makes none in the background. */
