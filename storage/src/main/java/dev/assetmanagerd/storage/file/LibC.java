@@ -29,6 +29,8 @@ public interface LibC extends Library {
 
   int posix_fadvise(int fd, long offset, long length, int advice);
 
+  int statfs(String path, long[] result);
+
   private static @Nullable LibC load() {
     if (!Platform.isLinux()) {
       return null;

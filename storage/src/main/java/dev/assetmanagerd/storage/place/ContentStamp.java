@@ -2,15 +2,21 @@ package dev.assetmanagerd.storage.place;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.assetmanagerd.storage.file.DiskStat;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.UserDefinedFileAttributeView;
+import java.time.Clock;
+import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
@@ -20,6 +26,10 @@ import org.slf4j.LoggerFactory;
  * Notes on a file which content it has, so that nobody has to read it to find out. The note is an
  * extended attribute with the name of the content and the file's modification time. Once somebody
  * writes to the file, that time changes, and the note no longer counts.
+ *
+ * <p>The time of a guest's file is not always reliable. Some file systems miss writes through a
+ * shared mapping, all miss those to a page that is dirty already, and a power cut can lose the new
+ * time but keep the new bytes. In these cases the bytes are compared.
  */
 final class ContentStamp {
   private static final Logger log = LoggerFactory.getLogger(ContentStamp.class);
@@ -32,23 +42,67 @@ final class ContentStamp {
 
   private static final int MAX_COMPARED = 1000;
 
+  /** The kernel has written most pages of a file that has not changed for this long. */
+  private static final Duration SETTLED = Duration.ofMinutes(1);
+
+  private static final String BOOT = bootId();
+
   private ContentStamp() {}
 
-  /** Returns whether a file has the bytes of a source. Reads both only if it must. */
-  static boolean matches(Path file, PlacementSource.OfFile source) throws IOException {
+  private static String bootId() {
+    try {
+      return Files.readString(Path.of("/proc/sys/kernel/random/boot_id")).strip();
+    } catch (IOException e) {
+      return UUID.randomUUID().toString(); // valid for this process only
+    }
+  }
+
+  /**
+   * Returns the stamp for a file in a VM's directory.
+   *
+   * @param writable whether the guest can write to it; its stamp is then valid until a reboot
+   */
+  static String ofPlaced(PlacementSource.OfFile source, boolean writable) throws IOException {
     String stamp = source.stamp();
-    List<Object> version = List.of(stamp, Files.readAttributes(file, "unix:dev,ino,ctime"));
+    return writable && !stamp.isEmpty() ? stamp + " " + BOOT : stamp;
+  }
+
+  /**
+   * Returns whether a file has the bytes of a source. Reads both only if it must.
+   *
+   * @param writable whether the guest can write to it
+   */
+  static boolean matches(Path file, PlacementSource.OfFile source, boolean writable)
+      throws IOException {
+    if (writable && DiskStat.of(file).filter(DiskStat::timesMappedWrites).isEmpty()) {
+      return SparseFiles.haveSameBytes(source.path(), file);
+    }
+    String stamp = ofPlaced(source, writable);
+    Map<String, Object> inode = Files.readAttributes(file, "unix:dev,ino,ctime");
+    List<Object> version = List.of(stamp, inode);
     if (isOn(file, stamp) || COMPARED.contains(version)) {
       return true;
     }
+    boolean remember =
+        !stamp.isEmpty() && Files.size(file) >= REMEMBERED_BYTES && (!writable || isSettled(inode));
+    if (remember && writable) {
+      try (FileChannel channel = FileChannel.open(file)) {
+        channel.force(false); // no page stays dirty, so the next write sets the time
+      }
+    }
     boolean same = SparseFiles.haveSameBytes(source.path(), file);
-    if (same && !stamp.isEmpty() && Files.size(file) >= REMEMBERED_BYTES) {
+    if (same && remember) {
       if (COMPARED.size() >= MAX_COMPARED) {
         COMPARED.clear();
       }
       COMPARED.add(version);
     }
     return same;
+  }
+
+  private static boolean isSettled(Map<String, Object> inode) {
+    return inode.get("ctime") instanceof FileTime changed
+        && changed.toInstant().isBefore(Clock.systemUTC().instant().minus(SETTLED));
   }
 
   /** Returns whether files in a directory of this process's user can be stamped. */

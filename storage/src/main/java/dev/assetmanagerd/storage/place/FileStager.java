@@ -61,8 +61,7 @@ final class FileStager {
   private record Unfinished(
       Copy copy,
       long sizeBytes,
-      boolean cloned,
-      Set<PosixFilePermission> permissions,
+      boolean cloned, String stamp, Set<PosixFilePermission> permissions,
       Optional<FileOwner> owner) {}
 
   /**
@@ -132,7 +131,7 @@ final class FileStager {
     if (file.permissions().equals(READ_ONLY)) {
       LinkedBlobs.checkCopy(copy.source(), copy.file());
     }
-    stamp(copy, file.cloned());
+    stamp(copy, file.cloned(), file.stamp());
     handOver(copy.file(), file.permissions(), file.owner());
   }
 
@@ -141,15 +140,14 @@ final class FileStager {
    * is stamped. A small one gets neither, because comparing its bytes costs a repeated request less
    * than a flush costs every request. A clone is only metadata, which is written in order.
    */
-  private static void stamp(Copy copy, boolean cloned) throws IOException {
-    if (cloned) {
-      ContentStamp.put(copy.file(), copy.source().stamp());
-    } else if (ReadyCopies.isLarge(copy.source())) {
-      if (!copy.source().validStamps().contains(ContentStamp.read(copy.file()))) {
-        DurableFiles.syncFile(copy.file());
-      }
-      ContentStamp.put(copy.file(), copy.source().stamp());
+  private static void stamp(Copy copy, boolean cloned, String stamp) throws IOException {
+    if (!cloned && !ReadyCopies.isLarge(copy.source())) {
+      return;
     }
+    if (!cloned && !copy.source().validStamps().contains(ContentStamp.read(copy.file()))) {
+      DurableFiles.syncFile(copy.file());
+    }
+    ContentStamp.put(copy.file(), stamp);
   }
 
   private static void checkSize(Path source, long sizeBytes, Path made) throws IOException {
@@ -184,18 +182,18 @@ final class FileStager {
     if (existing != null
         && !existing.isSameAs(source)
         && existing.permissions().equals(READ_ONLY)
-        && isSameContent(file, source, existing)) {
+        && isSameContent(file, source, existing, false)) {
       return null;
     }
-    return create(file, source, READ_ONLY, Optional.empty());
+    return create(file, source, false, READ_ONLY, Optional.empty());
   }
 
   private @Nullable Made stageOwn(
       PlacementSource.OfFile file, Inode source, @Nullable Inode existing) throws IOException {
-    if (existing != null && isGuestsOwn(existing) && isSameContent(file, source, existing)) {
+    if (existing != null && isGuestsOwn(existing) && isSameContent(file, source, existing, true)) {
       return null;
     }
-    return create(file, source, access.permissions(), access.owner());
+    return create(file, source, true, access.permissions(), access.owner());
   }
 
   /**
@@ -211,12 +209,15 @@ final class FileStager {
   private Made create(
       PlacementSource.OfFile file,
       Inode source,
+      boolean writable,
       Set<PosixFilePermission> permissions,
       Optional<FileOwner> owner)
       throws IOException {
     Path temp = staging.newFile();
-    boolean cloned = reflink.tryClone(file.path(), temp);
-    unfinished.add(new Unfinished(new Copy(file, temp), source.size(), cloned, permissions, owner));
+    String stamp = ContentStamp.ofPlaced(file, writable); // now: the blob may be restored meanwhile
+boolean cloned = reflink.tryClone(file.path(), temp);
+    unfinished.add(
+        new Unfinished(new Copy(file, temp), source.size(), cloned, stamp, permissions, owner));
     return new Made(cloned ? PlacementMethod.REFLINKED : PlacementMethod.COPIED, temp);
   }
 
@@ -279,10 +280,11 @@ final class FileStager {
     }
   }
 
-  private static boolean isSameContent(PlacementSource.OfFile file, Inode source, Inode existing)
+  private static boolean isSameContent(
+      PlacementSource.OfFile file, Inode source, Inode existing, boolean writable)
       throws IOException {
     return existing.attributes().isRegularFile()
         && existing.size() == source.size()
-        && ContentStamp.matches(existing.path(), file);
+        && ContentStamp.matches(existing.path(), file, writable);
   }
 }

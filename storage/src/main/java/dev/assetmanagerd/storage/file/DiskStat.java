@@ -1,0 +1,45 @@
+package dev.assetmanagerd.storage.file;
+
+import com.sun.jna.Platform;
+import java.nio.file.Path;
+import java.util.Optional;
+
+/**
+ * What {@code statfs} says about a file system, and the JDK does not.
+ *
+ * @param type its magic number
+ * @param inodes 0 if it has no fixed number of them, like btrfs
+ */
+public record DiskStat(long type, long inodes, long freeInodes) {
+  private static final long EXT = 0xEF53L;
+  private static final long XFS = 0x58465342L;
+  private static final long BTRFS = 0x9123683EL;
+
+  // Positions in struct statfs, whose first fields have 64 bits on x86-64 and AArch64.
+  private static final int TYPE = 0;
+  private static final int FILES = 5;
+  private static final int FREE_FILES = 6;
+  private static final int WORDS = 32;
+
+  /** Asks the file system of a path. Empty if that fails, or the C library cannot be called. */
+  public static Optional<DiskStat> of(Path path) {
+    LibC libC = LibC.INSTANCE;
+    long[] words = new long[WORDS];
+    return libC == null || !Platform.is64Bit() || libC.statfs(path.toString(), words) != 0
+        ? Optional.empty()
+        : Optional.of(new DiskStat(words[TYPE], words[FILES], words[FREE_FILES]));
+  }
+
+  /** Whether no file can be created on the file system of a path, however much space is free. */
+  public static boolean lacksInodes(Path path) {
+    return of(path).filter(disk -> disk.inodes > 0 && disk.freeInodes == 0).isPresent();
+  }
+
+  /**
+   * Whether the first write to a clean page through a shared mapping sets the file's times at once.
+   * tmpfs does not set them, NFS sets them later, and overlayfs or FUSE may do either.
+   */
+  public boolean timesMappedWrites() {
+    return type == EXT || type == XFS || type == BTRFS;
+  }
+}
