@@ -204,6 +204,17 @@ groups:
           description: '{{ $value | humanizePercentage }} of it are free.'
           runbook_url: docs/runbooks/DiskSpaceLow.md
 
+      - alert: DiskSpaceLow
+        expr: assetmanager_disk_free_inodes / assetmanager_disk_inodes < 0.05
+        for: 5m
+        labels:
+          severity: critical
+          resource: inodes
+        annotations:
+          summary: The disk of {{ $labels.instance }} for {{ $labels.volume }} has almost no inodes left
+          description: '{{ $value | humanizePercentage }} of them are free. Without inodes no file can be created, however much space is free.'
+          runbook_url: docs/runbooks/DiskSpaceLow.md
+
       # A quarter of its life, as certificates of a SPIFFE agent live for an hour; 14 days at most.
       - alert: CertificateExpiresSoon
         expr: |

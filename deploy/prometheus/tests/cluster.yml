@@ -462,6 +462,30 @@ tests:
               description: '3% of it are free.'
               runbook_url: docs/runbooks/DiskSpaceLow.md
 
+  - name: DiskSpaceLow for inodes  # a1 has 2 %, a2 has 50 %
+    interval: 1m
+    input_series:
+      - series: 'assetmanager_disk_inodes{cluster="a", job="assetmanagerd", instance="a1", volume="prepare:/srv/jailer"}'
+        values: '1000x10'
+      - series: 'assetmanager_disk_inodes{cluster="a", job="assetmanagerd", instance="a2", volume="prepare:/srv/jailer"}'
+        values: '1000x10'
+      - series: 'assetmanager_disk_free_inodes{cluster="a", job="assetmanagerd", instance="a1", volume="prepare:/srv/jailer"}'
+        values: '20x10'
+      - series: 'assetmanager_disk_free_inodes{cluster="a", job="assetmanagerd", instance="a2", volume="prepare:/srv/jailer"}'
+        values: '500x10'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: DiskSpaceLow
+        exp_alerts: []
+      - eval_time: 6m
+        alertname: DiskSpaceLow
+        exp_alerts:
+          - exp_labels: {cluster: a, instance: a1, job: assetmanagerd, severity: critical, resource: inodes, volume: 'prepare:/srv/jailer'}
+            exp_annotations:
+              summary: The disk of a1 for prepare:/srv/jailer has almost no inodes left
+              description: '2% of them are free. Without inodes no file can be created, however much space is free.'
+              runbook_url: docs/runbooks/DiskSpaceLow.md
+
   - name: CertificateExpiresSoon  # a1: 10 of 90 days left; a2: 10 of 60 min; b1: 20 of 90 days; b2: 40 of 60 min
     interval: 1m
     input_series:

@@ -16,6 +16,7 @@ import dev.assetmanagerd.storage.blob.InvalidLocationException;
 import dev.assetmanagerd.storage.blob.UploadChangedException;
 import dev.assetmanagerd.storage.bounded.StoreHangsException;
 import dev.assetmanagerd.storage.cache.CacheBusyException;
+import dev.assetmanagerd.storage.cache.CacheDiskException;
 import dev.assetmanagerd.storage.cache.CacheFullException;
 import dev.assetmanagerd.storage.cache.WrongBytesException;
 import dev.assetmanagerd.storage.file.DiskFailure;
@@ -299,6 +300,11 @@ public final class ApiErrors {
       return unavailable("the blob store does not answer: " + hangs.reason());
     }
     log.warn("storage failed", failure);
+    for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
+      if (cause instanceof CacheDiskException && cause.getCause() instanceof IOException disk) {
+        return ofCacheDisk(disk);
+      }
+    }
     return switch (DiskFailure.of(failure)) {
       case NO_SPACE -> resourceExhausted("the blob store has no space left");
       case PERMISSION -> unavailable("this node lacks permissions for the blob store");
@@ -307,6 +313,16 @@ public final class ApiErrors {
       case STALE_HANDLE -> unavailable("the blob store is gone for the moment (stale handle)");
       case IO_ERROR -> unavailable("the blob store failed (input/output error)");
       case OTHER -> unavailable("the blob store failed; see the log of this node");
+    };
+  }
+
+  private static StatusRuntimeException ofCacheDisk(IOException failure) {
+    String disk = "the disk of this node's CACHE_DIR ";
+    return switch (DiskFailure.of(failure)) {
+      case NO_SPACE -> resourceExhausted(disk + "has no space or no inodes left");
+      case PERMISSION -> unavailable("this node lacks permissions for its CACHE_DIR");
+      case READ_ONLY -> unavailable(disk + "is read-only");
+      case NOT_FOUND, STALE_HANDLE, IO_ERROR, OTHER -> unavailable(disk + "failed; see its log");
     };
   }
 

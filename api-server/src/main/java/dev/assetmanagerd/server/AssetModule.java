@@ -31,6 +31,7 @@ import dev.assetmanagerd.lease.LeaseService;
 import dev.assetmanagerd.lease.Leasing;
 import dev.assetmanagerd.lease.WorkingLeases;
 import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
+import dev.assetmanagerd.prepare.CacheCleanup;
 import dev.assetmanagerd.prepare.CopiesAhead;
 import dev.assetmanagerd.prepare.Preparation;
 import dev.assetmanagerd.prepare.PrepareCounters;
@@ -77,6 +78,7 @@ public final class AssetModule implements AutoCloseable {
   private final GarbageDuties garbage;
   private final TransferModule transfers;
   private final CopiesAhead ahead;
+  private final CacheCleanup cleanup;
   private final Preparation preparation;
   private final ImportService imports;
   private final RolloutParts rollouts;
@@ -145,6 +147,7 @@ public final class AssetModule implements AutoCloseable {
             clock,
             failPoints);
     this.ahead = new CopiesAhead(placement.copies(), files, calls, config.prepare());
+    this.cleanup = new CacheCleanup(copies.cache(), placement.copies(), calls);
     this.preparation =
         new Preparation(
             new RegistryAssets(
@@ -261,6 +264,7 @@ public final class AssetModule implements AutoCloseable {
     transfers.close();
     imports.close();
     ahead.close();
+    cleanup.close();
     CallThreads.stop(timer);
     CallThreads.stop(localPaths);
     CallThreads.stop(preparing);

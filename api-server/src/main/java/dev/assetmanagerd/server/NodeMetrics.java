@@ -44,6 +44,7 @@ final class NodeMetrics {
     if (Files.isDirectory(cache)) { // missing if all blobs are files on this host
       volumes.put("cache", cache);
     }
+    config.prepareRoots().forEach(root -> volumes.put("prepare:" + root, root));
     return volumes;
   }
 }

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.telemetry;
 
 import com.google.common.util.concurrent.ThreadFactoryBuilder;
+import dev.assetmanagerd.storage.file.DiskStat;
 import io.prometheus.metrics.model.registry.MultiCollector;
 import io.prometheus.metrics.model.snapshots.Labels;
 import io.prometheus.metrics.model.snapshots.MetricSnapshots;
@@ -10,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
@@ -19,7 +21,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Metrics of the free space in the node's directories.
+ * Metrics of the free space and inodes in the node's directories.
  *
  * <p>A file server that hangs blocks its callers without limit. So each volume has a thread that
  * regularly asks for its free space, and the metrics page shows the latest answers.
@@ -29,7 +31,7 @@ final class DiskMetrics implements MultiCollector, AutoCloseable {
   private static final Duration INTERVAL = Duration.ofSeconds(10);
   private static final Duration KEPT = Duration.ofMinutes(2);
 
-  private record Room(long freeBytes, long sizeBytes, long atNanos) {}
+  private record Room(long freeBytes, long sizeBytes, Optional<DiskStat> inodes, long atNanos) {}
 
   private final Map<String, Room> rooms = new ConcurrentHashMap<>();
   private final LongSupplier nanoClock;
@@ -57,7 +59,12 @@ final class DiskMetrics implements MultiCollector, AutoCloseable {
     try {
       FileStore store = Files.getFileStore(directory);
       rooms.put(
-          volume, new Room(store.getUsableSpace(), store.getTotalSpace(), nanoClock.getAsLong()));
+          volume,
+          new Room(
+              store.getUsableSpace(),
+              store.getTotalSpace(),
+              DiskStat.of(directory).filter(disk -> disk.inodes() > 0),
+              nanoClock.getAsLong()));
     } catch (IOException | RuntimeException e) { // an exception would end the schedule
       log.debug("the free space in {} cannot be read", directory, e);
     }
@@ -81,9 +88,23 @@ final class DiskMetrics implements MultiCollector, AutoCloseable {
                 "Size of the file system, by what is kept there",
                 labels,
                 room.sizeBytes());
+            room.inodes().ifPresent(disk -> addInodes(families, labels, disk));
           }
         });
     return families.toSnapshots();
+  }
+
+  private static void addInodes(Families families, Labels labels, DiskStat disk) {
+    families.gauge(
+        "assetmanager_disk_free_inodes",
+        "Files that can still be created, by what is kept there",
+        labels,
+        disk.freeInodes());
+    families.gauge(
+        "assetmanager_disk_inodes",
+        "Inodes of the file system, by what is kept there",
+        labels,
+        disk.inodes());
   }
 
   @Override

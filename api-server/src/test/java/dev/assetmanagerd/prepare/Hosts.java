@@ -2,6 +2,7 @@ package dev.assetmanagerd.prepare;
 
 import static org.awaitility.Awaitility.await;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.prefetch.v1.Host;
 import dev.assetmanagerd.prefetch.v1.LocateAssetRequest;
 import dev.assetmanagerd.prefetch.v1.PrefetchAssetRequest;
@@ -20,6 +21,7 @@ final class Hosts {
   private Hosts() {}
 
   /** Prefetches an asset, and waits for the result. */
+  @CanIgnoreReturnValue
   static Host prefetch(ServiceFixture service, String id) throws IOException {
     Files.createDirectories(service.vmRoot);
     var unused =

@@ -3,6 +3,7 @@ package dev.assetmanagerd.prepare;
 import static dev.assetmanagerd.server.ServiceFixture.bytes;
 import static dev.assetmanagerd.server.ServiceFixture.rootfs;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
@@ -100,6 +101,25 @@ class PreparingFromObjectStoreTest {
 
     assertThat(target.resolve("rootfs.ext4")).hasBinaryContent(bytes(SIZE, 2));
     assertThat(target.resolve("metadata.json")).hasContent("{}");
+  }
+
+  @Test
+  void uploadsAndFetchesGoOnAfterTheSpoolWasDeleted() throws IOException {
+    Files.delete(directory.resolve("spool"));
+
+    node.service.upload(rootfs("r").setId("r"), bytes(SIZE, 1));
+    prepare();
+
+    assertThat(target.resolve("rootfs.ext4")).hasBinaryContent(bytes(SIZE, 1));
+  }
+
+  @Test
+  void brokenSpoolIsNotBlamedOnTheStore() throws IOException {
+    Files.delete(directory.resolve("spool"));
+    Files.createFile(directory.resolve("spool"));
+
+    assertThatThrownBy(() -> node.service.upload(rootfs("r"), bytes(SIZE, 1)))
+        .hasMessageContaining("CACHE_DIR");
   }
 
   private void prepare() {

@@ -54,6 +54,7 @@ class MetricsPageTest {
     Map<String, String> environment = node.environment();
     environment.put(PREFIX + "SNAPSHOT_THRESHOLD", "10");
     environment.put(PREFIX + "HTTP_SOURCE_HOSTS", "images.example.com"); // needs a cache
+    Path jails = Files.createDirectories(directory.resolve("jails"));
     try (NodeServer server = NodeServer.start(NodeConfig.read(environment))) {
       awaitReady(node);
       register(node, 0, BEFORE);
@@ -84,6 +85,11 @@ class MetricsPageTest {
       assertThat(many.value("assetmanager_assets_total{status=\"available\",type=\"kernel\"}"))
           .isEqualTo(BEFORE + MORE);
       assertThat(grown(few, many)).isEmpty();
+      for (String metric : List.of("free_bytes", "free_inodes", "inodes")) {
+        assertThat(many.value("assetmanager_disk_" + metric + "{volume=\"prepare:" + jails + "\"}"))
+            .as(metric)
+            .isPositive();
+      }
       assertTheSixPromisedMetricsExist(node);
       assertThat(server.terminated()).isNotDone();
     }

@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.time.InstantSource;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -221,6 +222,21 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
   }
 
   @Override
+  public List<Sha256> idle(Duration time) {
+    return contents.idle(time);
+  }
+
+  @Override
+  public void evict(Sha256 digest) {
+    contents.peek(digest).ifPresent(entry -> contents.evict(entry, new HashSet<>()));
+  }
+
+  @Override
+  public void useSpares(SpareFiles spares) {
+    room.useSpares(spares);
+  }
+
+  @Override
   public OptionalLong arrivedBytes(Sha256 digest) {
     Optional<Flight> fetch = flights.of(digest);
     return fetch.isEmpty()
@@ -305,6 +321,10 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
 
   private void keep() {
     try {
+      for (Sha256 digest : digests()) {
+        var unused = peek(digest); // forgets files that somebody has deleted
+      }
+      files.restore();
       room.trim();
       contents.saveIndex();
     } catch (IOException | RuntimeException e) {

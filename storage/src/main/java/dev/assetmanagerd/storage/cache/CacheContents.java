@@ -5,6 +5,7 @@ import dev.assetmanagerd.storage.cache.CacheFullException.Reason;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -405,6 +406,16 @@ final class CacheContents {
 
   synchronized List<Sha256> digests() {
     return List.copyOf(entries.keySet());
+  }
+
+  /** Returns the files that nobody holds, and that nobody has used for this long. */
+  synchronized List<Sha256> idle(Duration time) {
+    long now = clock.millis();
+    return entries.values().stream()
+        .filter(entry -> Math.abs(now - entry.lastUseMillis) >= time.toMillis()) // clocks jump
+        .map(entry -> entry.digest)
+        .filter(digest -> !holders.containsKey(digest))
+        .toList();
   }
 
   synchronized long bytesHeld() {

@@ -3,10 +3,10 @@ package dev.assetmanagerd.storage.cache;
 import java.io.IOException;
 
 /** The cache's own disk failed, so trying another source is useless. */
-final class CacheDiskException extends IOException {
+public final class CacheDiskException extends IOException {
   private static final long serialVersionUID = 1L;
 
-  CacheDiskException(String message, IOException cause) {
+  public CacheDiskException(String message, IOException cause) {
     super(message, cause);
   }
 }

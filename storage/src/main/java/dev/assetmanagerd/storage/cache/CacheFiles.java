@@ -46,7 +46,8 @@ final class CacheFiles implements AutoCloseable {
   private final Path root;
   private final Path partial;
   private final Path quarantine;
-  private final LockFile lockFile;
+  private volatile LockFile lockFile;
+  private boolean closed;
   private final AtomicLong names = new AtomicLong();
 
   private CacheFiles(Path root, LockFile lockFile) {
@@ -96,6 +97,24 @@ final class CacheFiles implements AutoCloseable {
             () ->
                 new BlobStoreUnavailableException(
                     root, "another process uses it as its cache", null));
+  }
+
+  /** Creates the directories and the lock again if somebody has emptied the cache by hand. */
+  synchronized void restore() throws IOException {
+    if (closed) {
+      return;
+    }
+    if (!lockFile.isHeld() || Files.notExists(lockFile.path())) {
+      log.warn("Somebody has emptied the cache {}; it is set up again", root);
+      lockFile.close();
+      Files.createDirectories(root);
+      lockFile = locked(root);
+    }
+    for (Path directory : List.of(partial, quarantine)) {
+      if (Files.notExists(directory)) {
+        Files.createDirectories(directory);
+      }
+    }
   }
 
   private void probe() throws IOException {
@@ -164,6 +183,7 @@ final class CacheFiles implements AutoCloseable {
 
   /** Creates an empty file that only its owner can read and write. */
   Path newPartial() throws IOException {
+    restore();
     Path file = partial.resolve(Long.toString(names.incrementAndGet()));
     Files.createFile(
         file, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
@@ -198,9 +218,14 @@ final class CacheFiles implements AutoCloseable {
    */
   long publish(Path sealed, Sha256 digest) throws IOException {
     Path target = path(digest);
-    Files.createDirectories(target.resolveSibling(""));
+    makeDirectoryOf(digest);
     Files.move(sealed, target, StandardCopyOption.ATOMIC_MOVE);
     return modifiedNanos(attributes(target));
+  }
+
+  /** Creates the directory that a blob will be in. */
+  void makeDirectoryOf(Sha256 digest) throws IOException {
+    Files.createDirectories(path(digest).resolveSibling(""));
   }
 
   /** Flushes the name of a published file. */
@@ -212,6 +237,7 @@ final class CacheFiles implements AutoCloseable {
    * Removes a file from its final name. The caller must {@linkplain #discard discard} the result.
    */
   Path takeOut(Sha256 digest) throws IOException {
+    restore();
     Path gone = partial.resolve(names.incrementAndGet() + ".out");
     Files.move(path(digest), gone, StandardCopyOption.ATOMIC_MOVE);
     return gone;
@@ -219,6 +245,7 @@ final class CacheFiles implements AutoCloseable {
 
   /** Moves a file to the quarantine. */
   void quarantine(Sha256 digest, long nowMillis) throws IOException {
+    restore();
     Path target = quarantine.resolve(digest + "." + nowMillis + "." + names.incrementAndGet());
     Files.move(path(digest), target, StandardCopyOption.ATOMIC_MOVE);
   }
@@ -231,6 +258,8 @@ final class CacheFiles implements AutoCloseable {
     List<Path> files = new ArrayList<>();
     try (DirectoryStream<Path> all = Files.newDirectoryStream(quarantine)) {
       all.forEach(files::add);
+    } catch (NoSuchFileException e) {
+      return List.of();
     } catch (DirectoryIteratorException e) {
       throw e.getCause();
     }
@@ -291,7 +320,8 @@ final class CacheFiles implements AutoCloseable {
   }
 
   @Override
-  public void close() {
+  public synchronized void close() {
+    closed = true;
     try {
       lockFile.close();
     } catch (IOException e) {

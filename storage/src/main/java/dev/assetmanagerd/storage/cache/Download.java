@@ -3,6 +3,7 @@ package dev.assetmanagerd.storage.cache;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.CacheFullException.Reason;
 import dev.assetmanagerd.storage.file.DiskFailure;
+import dev.assetmanagerd.storage.file.DiskStat;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.channels.FileChannel;
@@ -35,7 +36,9 @@ final class Download {
   private final Failures failures = new Failures();
 
   private @Nullable PartialBlob partial;
-  private boolean madeRoom;
+  private boolean deletedSpares;
+  private boolean evicted;
+  private boolean startedAgain;
 
   /**
    * @param ranges threads that read from sources
@@ -93,8 +96,7 @@ final class Download {
       transfer(source);
       return Next.DONE;
     } catch (CacheDiskException e) {
-      discard();
-      makeRoom(e);
+      recover(e);
       return Next.SAME_SOURCE;
     } catch (WrongBytesException e) {
       discard();
@@ -136,8 +138,9 @@ final class Download {
     }
     try {
       files.seal(blob.path());
+      files.makeDirectoryOf(flight.digest);
     } catch (IOException e) {
-      throw new CacheDiskException("cannot flush a file of the cache", e);
+      throw new CacheDiskException("cannot finish a file of the cache", e);
     }
   }
 
@@ -150,25 +153,41 @@ final class Download {
   }
 
   /**
-   * Evicts files if the disk is full, because others write to it, too. Only once for each download.
+   * Prepares another attempt after the cache's disk has failed, or throws. If the disk is full,
+   * because others write to it too, spare files go first and cached ones after the next failure.
    */
-  private void makeRoom(CacheDiskException e) throws IOException, InterruptedException {
+  private void recover(CacheDiskException e) throws IOException, InterruptedException {
+    boolean noInodes = DiskStat.lacksInodes(files.directory()); // before one is freed
+    discard();
     if (Thread.interrupted() || flight.isOver()) {
       throw new InterruptedException();
     }
     IOException cause = e.getCause() instanceof IOException io ? io : e;
-    if (DiskFailure.of(cause, files.directory(), 0) != DiskFailure.NO_SPACE) {
+    DiskFailure failure = DiskFailure.of(cause, files.directory(), 0);
+    if (failure == DiskFailure.NOT_FOUND && !startedAgain) {
+      startedAgain = true; // somebody has emptied the cache meanwhile
+      return;
+    }
+    if (failure != DiskFailure.NO_SPACE) {
       throw e;
     }
-    if (madeRoom || !room.giveWay(flight.sizeBytes)) {
+    if (!deletedSpares) {
+      deletedSpares = true;
+      if (room.deleteSpares(files.directory())) {
+        return;
+      }
+    }
+    if (evicted || !room.giveWay(flight.sizeBytes)) {
       throw new CacheFullException(
           Reason.DISK_FULL,
-          "the disk of the cache has no space left for "
+          "the disk of the cache has no "
+              + (noInodes ? "inodes" : "space")
+              + " left for "
               + flight.sizeBytes
-              + " bytes, and nothing in the cache can be evicted for them",
+              + " bytes, and nothing in the cache can be evicted for them; see CACHE_DIR",
           e);
     }
-    madeRoom = true;
+    evicted = true;
   }
 
   private void discard() {

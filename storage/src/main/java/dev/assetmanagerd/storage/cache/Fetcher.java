@@ -62,6 +62,8 @@ final class Fetcher {
     try {
       right = verifier.verify(there.get(), bytes -> {}) == Recheck.RIGHT;
       return right ? there : Optional.empty();
+    } catch (IOException e) {
+      throw new CacheDiskException("cannot check a file of the cache", e);
     } finally {
       if (!right) {
         contents.release(there.get());
@@ -100,6 +102,8 @@ final class Fetcher {
       CacheEntry entry = contents.publish(sealed, flight.digest, reservation);
       published = true;
       return entry;
+    } catch (IOException e) {
+      throw new CacheDiskException("cannot add a file to the cache", e);
     } finally {
       if (!published) {
         files.discard(sealed);

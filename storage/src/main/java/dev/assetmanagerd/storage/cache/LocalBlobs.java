@@ -4,6 +4,7 @@ import dev.assetmanagerd.storage.blob.Sha256;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.function.BooleanSupplier;
@@ -60,6 +61,15 @@ public interface LocalBlobs {
 
   /** Returns the file of a blob if it is on the disk. It is neither held nor counted as used. */
   Optional<Path> peek(Sha256 digest);
+
+  /** Returns the blobs that nobody holds, and that nobody has used for this long. */
+  List<Sha256> idle(Duration time);
+
+  /** Deletes the file of a blob, unless somebody holds it. */
+  void evict(Sha256 digest);
+
+  /** Says which files go first when space is needed. */
+  void useSpares(SpareFiles spares);
 
   /** How many bytes of a blob have arrived; empty if it is not being fetched. */
   OptionalLong arrivedBytes(Sha256 digest);

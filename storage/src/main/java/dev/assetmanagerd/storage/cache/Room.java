@@ -2,6 +2,7 @@ package dev.assetmanagerd.storage.cache;
 
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.CacheFullException.Reason;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
@@ -9,8 +10,8 @@ import java.util.Set;
 import java.util.function.BooleanSupplier;
 
 /**
- * Makes space in a cache. Deletes quarantined files first, then the least recently used files that
- * are neither held nor pinned. Thread-safe.
+ * Makes space in a cache. Deletes quarantined and {@linkplain SpareFiles spare} files first, then
+ * the least recently used files that are neither held nor pinned. Thread-safe.
  */
 final class Room {
   /** How long to wait for a failed fetch to delete its file. */
@@ -19,6 +20,7 @@ final class Room {
   private final CacheContents contents;
   private final Quarantine quarantine;
   private final PinnedBlobs pinned;
+  private volatile SpareFiles spares = SpareFiles.NONE;
 
   Room(CacheContents contents, Quarantine quarantine, PinnedBlobs pinned) {
     this.contents = contents;
@@ -71,6 +73,27 @@ final class Room {
     return reservation;
   }
 
+  void useSpares(SpareFiles spares) {
+    this.spares = spares;
+  }
+
+  /** Deletes all files that nobody needs, because the disk is full. Returns false if none exist. */
+  boolean deleteSpares(Path directory) {
+    boolean quarantined = quarantine.clear();
+    boolean unused = evictUnused(Long.MAX_VALUE, new HashSet<>()) > 0;
+    return spares.deleteOnDiskOf(directory) || quarantined || unused;
+  }
+
+  private long evictUnused(long wantedBytes, Set<Sha256> spared) {
+    long freed = 0;
+    for (Sha256 digest : spares.unused(contents.digests())) {
+      if (freed < wantedBytes && !spared.contains(digest)) {
+        freed += contents.peek(digest).map(entry -> contents.evict(entry, spared)).orElse(0L);
+      }
+    }
+    return freed;
+  }
+
   /** Evicts files because the disk is full. Returns false if there was nothing to evict. */
   boolean giveWay(long bytes) {
     return evict(bytes, new HashSet<>()) > 0;
@@ -91,6 +114,10 @@ final class Room {
    * @return number of bytes freed; 0 if nothing can be evicted
    */
   private long evict(long wantedBytes, Set<Sha256> spared) {
+    long unused = evictUnused(wantedBytes, spared);
+    if (unused > 0) {
+      return unused;
+    }
     while (true) {
       List<CacheEntry> candidates = contents.candidates(wantedBytes, spared);
       if (candidates.isEmpty()) {

@@ -313,7 +313,8 @@ final class CopyDirectory implements AutoCloseable {
     return disk.getUsableSpace() - moreBytes < FREE * disk.getTotalSpace();
   }
 
-  private boolean deleteAll() throws IOException {
+  /** Deletes all finished copies. Returns false if there were none. */
+  boolean deleteAll() throws IOException {
     boolean deleted = false;
     for (Path file : finished("*")) {
       deleted |= Files.deleteIfExists(file);

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.storage.place;
 
 import dev.assetmanagerd.storage.file.DiskFailure;
+import dev.assetmanagerd.storage.file.DiskStat;
 import dev.assetmanagerd.storage.file.Reflink;
 import dev.assetmanagerd.storage.file.SourceChangedException;
 import dev.assetmanagerd.storage.file.SparseFiles;
@@ -256,7 +257,13 @@ public final class Placement {
     }
     return switch (DiskFailure.of(e, existing, bytes)) {
       case NO_SPACE ->
-          new PlacementException(Reason.NO_SPACE, directory, "no space for " + bytes + " bytes", e);
+          new PlacementException(
+              Reason.NO_SPACE,
+              directory,
+              DiskStat.lacksInodes(existing)
+                  ? "no space: its disk has no inodes left"
+                  : "no space for " + bytes + " bytes",
+              e);
       case PERMISSION ->
           new PlacementException(Reason.PERMISSION, directory, "not permitted: " + e, e);
       case READ_ONLY ->

@@ -55,6 +55,7 @@ public final class ReadyCopies implements AutoCloseable {
   private static final int IDLE_SECONDS = 30;
   private static final long LOOK_MILLIS = 100;
   private static final int HASH_BYTES = 256 << 10;
+  private static final Duration STOP_TIMEOUT = Duration.ofSeconds(2);
 
   private final AllowedRoots roots;
   private final Reflink reflink;
@@ -470,6 +471,45 @@ public final class ReadyCopies implements AutoCloseable {
           log.warn("Cannot tell how full the disk of {} is: {}", copy.file(), e.toString());
         }
       }
+    }
+  }
+
+  /**
+   * Deletes the copies on the disk of a directory, and stops those that are made ahead there.
+   *
+   * @return whether that frees space
+   */
+  public boolean deleteOnDiskOf(Path other) {
+    boolean freed = false;
+    for (CopyDirectory directory : directories()) {
+      try {
+        if (!directory.isGone() && directory.isOnDiskOf(other)) {
+          List<Making> stopped = cancelAhead(directory);
+          long limit = System.nanoTime() + STOP_TIMEOUT.toNanos();
+          for (Making copy : stopped) {
+            awaitEnd(copy, limit);
+          }
+          freed |= directory.deleteAll() || !stopped.isEmpty();
+        }
+      } catch (IOException e) {
+        log.warn("Cannot delete the copies on the disk of {}: {}", other, e.toString());
+      }
+    }
+    return freed;
+  }
+
+  private synchronized List<Making> cancelAhead(CopyDirectory directory) {
+    return List.copyOf(making).stream()
+        .filter(copy -> copy.ahead && copy.directory == directory && cancel(copy))
+        .toList();
+  }
+
+  /** Waits until a cancelled copy has deleted its file. */
+  private static void awaitEnd(Making copy, long limitNanos) {
+    try {
+      await(copy, () -> limitNanos - System.nanoTime() > 0);
+    } catch (IOException e) {
+      log.debug("A cancelled copy did not end in order: {}", e.toString());
     }
   }
 

@@ -9,6 +9,7 @@ import dev.assetmanagerd.storage.blob.DirectUploads;
 import dev.assetmanagerd.storage.blob.InvalidLocationException;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.blob.StagingArea;
+import dev.assetmanagerd.storage.file.IoSteps;
 import java.io.IOException;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.file.Files;
@@ -162,6 +163,11 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
   }
 
   @Override
+  public IoSteps steps() {
+    return new SpoolSteps(staging.directory());
+  }
+
+  @Override
   public Optional<BlobStat> stat(String location) throws IOException {
     String relative = keys.location(location);
     return objects.head(keys.key(relative)).map(head -> head.stat(relative, attesting));
@@ -246,7 +252,8 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
       throw new IllegalArgumentException(
           "leftovers younger than " + MIN_LEFTOVER_AGE + " may be in use, asked for " + olderThan);
     }
-    return staging.deleteOlderThan(olderThan) + deleteLeftovers(olderThan);
+    return steps().run("delete old files", () -> staging.deleteOlderThan(olderThan))
+        + deleteLeftovers(olderThan);
   }
 
   /** Deletes the leftovers in the bucket. */

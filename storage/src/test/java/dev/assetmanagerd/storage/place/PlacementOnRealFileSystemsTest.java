@@ -102,6 +102,16 @@ class PlacementOnRealFileSystemsTest {
   }
 
   @Test
+  void lackOfInodesIsReported() throws Exception {
+    Path blob = Files.write(temp.resolve("blob"), new byte[1]);
+    try (ScratchFileSystem disk = ScratchFileSystem.tmpfs(temp, "size=4m,nr_inodes=1")) {
+      assertThatExceptionOfType(PlacementException.class)
+          .isThrownBy(() -> place(disk, blob, PlacementMode.COPY))
+          .withMessageContaining("no inodes left");
+    }
+  }
+
+  @Test
   void readOnlyFileSystemIsReported() throws Exception {
     Path blob = Files.write(temp.resolve("blob"), PlacementTest.content(3));
     try (ScratchFileSystem disk = ScratchFileSystem.tmpfs(temp, "size=4m,ro")) {

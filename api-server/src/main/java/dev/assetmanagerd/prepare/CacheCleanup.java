@@ -1,0 +1,143 @@
+package dev.assetmanagerd.prepare;
+
+import dev.assetmanagerd.call.CallThreads;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.garbage.v1.DeletedAsset;
+import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.cache.LocalBlobs;
+import dev.assetmanagerd.storage.cache.SpareFiles;
+import dev.assetmanagerd.storage.place.ReadyCopies;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Deletes the cache's files of purged assets, and tells the cache what goes first when it lacks
+ * space: files of deleted assets, and ready copies on its disk. Thread-safe.
+ */
+public final class CacheCleanup implements SpareFiles, AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(CacheCleanup.class);
+  private static final Duration INTERVAL = Duration.ofSeconds(5);
+
+  /** A registration fills the cache before its asset exists. */
+  private static final Duration GRACE = Duration.ofSeconds(10);
+
+  private static final int PAGE = 1000;
+
+  private final Optional<ReadyCopies> copies;
+  private final RegistryAccess registry;
+  private final ScheduledExecutorService timer = CallThreads.timer("cache-cleanup");
+
+  /** Deleted assets whose bytes are cached, by checksum. The registry has no index for that. */
+  private final Map<String, DeletedAsset> deleted = new ConcurrentHashMap<>();
+
+  /**
+   * @param cache empty if this node has none
+   * @param copies empty if none are made
+   */
+  public CacheCleanup(
+      Optional<LocalBlobs> cache, Optional<ReadyCopies> copies, RegistryAccess registry) {
+    this.copies = copies;
+    this.registry = registry;
+    if (cache.isPresent()) {
+      cache.get().useSpares(this);
+      long millis = INTERVAL.toMillis();
+      var unused =
+          timer.scheduleWithFixedDelay(
+              () -> deletePurged(cache.get()), millis, millis, TimeUnit.MILLISECONDS);
+    }
+  }
+
+  @Override
+  public List<Sha256> unused(List<Sha256> digests) {
+    return registry.readLocal(view -> withoutAsset(view, digests));
+  }
+
+  @Override
+  public boolean deleteOnDiskOf(Path directory) {
+    return copies.isPresent() && copies.get().deleteOnDiskOf(directory);
+  }
+
+  private void deletePurged(LocalBlobs cache) {
+    try {
+      List<Sha256> idle = cache.idle(GRACE);
+      List<Sha256> suspects =
+          registry.readLocal(
+              view -> {
+                forgetPurged(view);
+                return withoutOwner(view, idle);
+              });
+      if (suspects.isEmpty()) {
+        return;
+      }
+      // A node that lags behind, or is being rebuilt, must not empty its cache.
+      List<Sha256> purged =
+          registry.readLinearizableAndWait(
+              registry.deadline(),
+              view -> {
+                findDeleted(view, suspects);
+                return withoutOwner(view, suspects);
+              });
+      for (Sha256 digest : purged) {
+        log.info("{} is deleted from the cache, because no asset has these bytes", digest);
+        cache.evict(digest);
+      }
+    } catch (RuntimeException e) {
+      log.debug("The cache cannot be checked for purged assets: {}", e.toString());
+    }
+  }
+
+  private static List<Sha256> withoutAsset(RegistryView view, List<Sha256> digests) {
+    return digests.stream().filter(digest -> !view.hasContent(digest.hex())).toList();
+  }
+
+  private List<Sha256> withoutOwner(RegistryView view, List<Sha256> digests) {
+    return withoutAsset(view, digests).stream()
+        .filter(digest -> !deleted.containsKey(digest.hex()))
+        .toList();
+  }
+
+  /** Ids and numbers of deletions are used again, so the checksum is compared too. */
+  private void forgetPurged(RegistryView view) {
+    deleted
+        .values()
+        .removeIf(
+            known ->
+                view.deleted()
+                    .find(known.getAsset().getId(), known.getNumber())
+                    .filter(now -> checksum(now).equals(checksum(known)))
+                    .isEmpty());
+  }
+
+  private void findDeleted(RegistryView view, List<Sha256> digests) {
+    Set<String> wanted = digests.stream().map(Sha256::hex).collect(Collectors.toSet());
+    List<DeletedAsset> page = view.deleted().page(Long.MAX_VALUE, PAGE);
+    while (!page.isEmpty()) {
+      for (DeletedAsset asset : page) {
+        if (wanted.contains(checksum(asset))) {
+          deleted.putIfAbsent(checksum(asset), asset);
+        }
+      }
+      page = view.deleted().page(page.get(page.size() - 1).getNumber(), PAGE);
+    }
+  }
+
+  private static String checksum(DeletedAsset deleted) {
+    return deleted.getAsset().getChecksum();
+  }
+
+  @Override
+  public void close() {
+    timer.shutdownNow();
+  }
+}

@@ -1,0 +1,41 @@
+package dev.assetmanagerd.storage.s3;
+
+import dev.assetmanagerd.storage.cache.CacheDiskException;
+import dev.assetmanagerd.storage.file.IoSteps;
+import dev.assetmanagerd.storage.file.StaleHandles.IoAction;
+import dev.assetmanagerd.storage.file.StaleHandles.IoCall;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.function.Consumer;
+
+/**
+ * Runs the file system calls of uploads in the spool directory. That is in the cache's directory,
+ * so people may delete it, and its failures are not the bucket's.
+ */
+record SpoolSteps(Path directory) implements IoSteps {
+  @Override
+  public <T> T run(String what, IoCall<T> step, Consumer<? super T> late) throws IOException {
+    try {
+      try {
+        return step.run();
+      } catch (NoSuchFileException e) {
+        Files.createDirectories(directory);
+        return step.run();
+      }
+    } catch (IOException e) {
+      throw new CacheDiskException("cannot " + what + " in the spool directory: " + e, e);
+    }
+  }
+
+  @Override
+  public void cleanUp(String what, IoAction step) {
+    DIRECT.cleanUp(what, step);
+  }
+
+  @Override
+  public long maxUnflushedBytes() {
+    return DIRECT.maxUnflushedBytes();
+  }
+}
