@@ -120,19 +120,26 @@ class CopiesAheadTest {
   }
 
   @Test
-  void damagedBlobGetsNoCopyAndNoVmUntilItIsRestored() throws IOException {
+  void vmGetsTheRightBytesAfterADamagedBlobWasPrefetchedAndRestored() throws IOException {
     overwriteKeepingTheTime(bytes(IMAGE.length, 2));
-    Host damaged = prefetch("image");
-    Throwable refusal = catchThrowable(() -> prepare("vm-1", "0"));
+    var unused = prefetch("image");
     overwriteKeepingTheTime(IMAGE);
 
-    prepare("vm-2", "0");
+    prepare("vm-1", "0");
 
-    assertThat(Files.mismatch(service.vmRoot.resolve("vm-2/rootfs.ext4"), blob())).isEqualTo(-1);
-    assertThat(damaged.getReadyCopies()).isZero();
-    assertThat(damaged.getState()).isEqualTo(Host.State.STATE_FAILED);
-    assertThat(damaged.getError()).contains("do not have its checksum");
-    assertThat(refusal).hasMessageContaining("DATA_LOSS");
+    assertThat(Files.mismatch(service.vmRoot.resolve("vm-1/rootfs.ext4"), blob())).isEqualTo(-1);
+  }
+
+  @Test
+  void damagedBlobGetsNoCopyAndNoFurtherVm() throws IOException {
+    overwriteKeepingTheTime(bytes(IMAGE.length, 2));
+
+    Host host = prefetch("image");
+
+    assertThat(host.getReadyCopies()).isZero();
+    assertThat(host.getState()).isEqualTo(Host.State.STATE_FAILED);
+    assertThat(host.getError()).contains("do not have its checksum");
+    assertThat(catchThrowable(() -> prepare("vm-1", "0"))).hasMessageContaining("DATA_LOSS");
   }
 
   @Test

@@ -88,6 +88,7 @@ class MetricsPageTest {
       for (String metric : List.of("free_bytes", "free_inodes", "inodes")) {
         assertThat(many.value("assetmanager_disk_" + metric + "{volume=\"prepare:" + jails + "\"}"))
             .as(metric)
+            .isNotNaN()
             .isPositive();
       }
       assertTheSixPromisedMetricsExist(node);

@@ -61,7 +61,9 @@ final class FileStager {
   private record Unfinished(
       Copy copy,
       long sizeBytes,
-      boolean cloned, String stamp, Set<PosixFilePermission> permissions,
+      boolean cloned,
+      String stamp,
+      Set<PosixFilePermission> permissions,
       Optional<FileOwner> owner) {}
 
   /**
@@ -215,7 +217,7 @@ final class FileStager {
       throws IOException {
     Path temp = staging.newFile();
     String stamp = ContentStamp.ofPlaced(file, writable); // now: the blob may be restored meanwhile
-boolean cloned = reflink.tryClone(file.path(), temp);
+    boolean cloned = reflink.tryClone(file.path(), temp);
     unfinished.add(
         new Unfinished(new Copy(file, temp), source.size(), cloned, stamp, permissions, owner));
     return new Made(cloned ? PlacementMethod.REFLINKED : PlacementMethod.COPIED, temp);
