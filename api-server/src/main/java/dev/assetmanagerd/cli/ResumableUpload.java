@@ -98,6 +98,7 @@ final class ResumableUpload {
 
   /** Returns the id of the upload that an earlier run began, or an empty string. */
   private String readState() throws IOException {
+    OutputFile.requireRegularOrAbsent(state);
     try {
       if (Files.size(state) > MAX_STATE_BYTES) {
         throw new IOException(state + " does not hold the id of an upload");
@@ -110,6 +111,7 @@ final class ResumableUpload {
 
   private void writeState(String id) throws IOException {
     Path whole = state.resolveSibling(state.getFileName() + ".new");
+    OutputFile.requireRegularOrAbsent(whole);
     Files.writeString(whole, id + "\n");
     Files.move(whole, state, StandardCopyOption.ATOMIC_MOVE);
   }

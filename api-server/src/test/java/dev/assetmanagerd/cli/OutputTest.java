@@ -112,6 +112,25 @@ class OutputTest {
   }
 
   @Test
+  void stateOfAnUploadDoesNotReplaceADevice() throws Exception {
+    Path sink = device("null", 3);
+    Path image = Files.writeString(directory.resolve("image"), "bytes");
+
+    CliRun ran =
+        CliRun.of(
+            node,
+            "asset",
+            "upload",
+            image.toString(),
+            "--type=rootfs",
+            "--resumable",
+            "--state=" + sink);
+
+    assertThat(ran.err()).contains(sink + ": is not a regular file");
+    assertThat(isSpecial(sink)).as("still a device").isTrue();
+  }
+
+  @Test
   void replacedFileKeepsItsMode() throws Exception {
     Path target = Files.createFile(directory.resolve("image"));
     for (String mode : List.of("rw-------", "rwxrwxr-x", "r--r-----")) {
