@@ -4,12 +4,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import com.google.common.hash.Hashing;
 import dev.assetmanagerd.clustertests.client.GrpcLeaseClient;
 import dev.assetmanagerd.clustertests.client.LeaseAudit;
 import dev.assetmanagerd.clustertests.client.LeaseLedger;
 import dev.assetmanagerd.clustertests.client.LeaseLoops;
 import dev.assetmanagerd.clustertests.client.SampleAssets;
 import dev.assetmanagerd.node.v1.NodeStatus;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -18,8 +21,11 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
 
-/** A cluster of the release with format level 3 is upgraded node by node while clients call. */
+/**
+ * A cluster of the release with format level 3 or 4 is upgraded node by node while clients call.
+ */
 @Tag("slow")
 @Timeout(420)
 final class RollingUpgradeTest {
@@ -30,7 +36,8 @@ final class RollingUpgradeTest {
   @RegisterExtension final Clusters clusters = new Clusters();
 
   @Test
-  void noAcknowledgedCallIsLostAndTheNewFeaturesWorkAfterwards() {
+  void noAcknowledgedCallIsLostAndTheNewFeaturesWorkAfterwards(@TempDir Path directory)
+      throws IOException {
     String old = System.getenv(OLD_TREE);
     assumeTrue(old != null, "needs " + OLD_TREE + "; see cluster-tests/fixtures/build-release");
     TestCluster cluster = clusters.prepare(3, options -> options.with("UNDELETE_WINDOW", "24h"));
@@ -40,12 +47,22 @@ final class RollingUpgradeTest {
       cluster.start(node);
     }
     cluster.awaitReady();
-    awaitLevel(cluster, 3);
+    int oldLevel = cluster.statuses(false).get(0).getFormatLevelMax();
+    awaitLevel(cluster, oldLevel);
     Node leader = cluster.leader();
     List<Node> followers = nodes.stream().filter(node -> node != leader).toList();
     List<String> assets = SampleAssets.create(leader, "old", LOOPS + 3);
     String move = "channel move os/stable " + assets.get(LOOPS);
 
+    Path signature = Files.write(directory.resolve("signature"), new byte[64]);
+    String sign = "asset add-signature " + assets.get(LOOPS) + " " + signature;
+    String unsign =
+        "asset remove-signature %s %.16s"
+            .formatted(assets.get(LOOPS), Hashing.sha256().hashBytes(new byte[64]));
+    if (oldLevel > 3) {
+      Cli.ok(nodes, sign);
+    }
+    String[] tooNew = (oldLevel > 3 ? unsign : move).split(" ", -1);
     List<LeaseLedger> ledgers;
     try (LeaseLoops loops = LeaseLoops.persistent(nodes, assets.subList(0, LOOPS))) {
       loops.start();
@@ -53,12 +70,15 @@ final class RollingUpgradeTest {
       upgrade(cluster, first, loops);
       // The old leader must understand what the new program sends it, and the old nodes what a new
       // leader logs.
-      assertRefused(Cli.run(List.of(first), move.split(" ", -1)), "older program");
+      assertRefused(Cli.run(List.of(first), tooNew), "older program");
       assertThat(Cli.ok(List.of(first), "asset delete " + assets.get(LOOPS + 1)))
-          .endsWith("deleted");
+          .matches(
+              said ->
+                  said.contains("can be undeleted") == (oldLevel > 3) && said.contains("deleted"));
       Cli.ok(nodes, "cluster transfer --to " + first.id());
-      assertRefused(Cli.run(List.of(first), "cluster", "upgrade"), "supports levels up to 3");
-      assertRefused(Cli.run(List.of(first), move.split(" ", -1)), "cluster upgrade");
+      assertRefused(
+          Cli.run(List.of(first), "cluster", "upgrade"), "supports levels up to " + oldLevel);
+      assertRefused(Cli.run(List.of(first), tooNew), "cluster upgrade");
       upgrade(cluster, followers.get(1), loops);
       assertThat(Cli.ok(List.of(first), "cluster check")).contains("equal");
       upgrade(cluster, leader, loops);
@@ -72,6 +92,8 @@ final class RollingUpgradeTest {
         .as("broken promises")
         .isEmpty();
     Cli.ok(nodes, move);
+    Cli.ok(nodes, sign);
+    Cli.ok(nodes, unsign);
     Cli.ok(nodes, "asset acquire os/stable --by vm");
     Cli.ok(nodes, "asset delete " + assets.get(LOOPS + 2));
     Cli.ok(nodes, "asset undelete " + assets.get(LOOPS + 2));
