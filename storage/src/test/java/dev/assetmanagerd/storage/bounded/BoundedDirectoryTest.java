@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import dev.assetmanagerd.storage.testing.ScratchFileSystem;
+import dev.assetmanagerd.s3server.ScratchFileSystem;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;

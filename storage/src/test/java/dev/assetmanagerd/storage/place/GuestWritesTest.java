@@ -6,6 +6,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.assetmanagerd.s3server.ScratchFileSystem;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.blob.SharedDirectoryBlobStore;
 import dev.assetmanagerd.storage.cache.BlobCache;
@@ -14,7 +15,6 @@ import dev.assetmanagerd.storage.cache.BlobSource;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.cache.WantedBlob;
 import dev.assetmanagerd.storage.testing.Guest;
-import dev.assetmanagerd.storage.testing.ScratchFileSystem;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.ReadableByteChannel;

@@ -1,4 +1,4 @@
-package dev.assetmanagerd.storage.testing;
+package dev.assetmanagerd.s3server;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
