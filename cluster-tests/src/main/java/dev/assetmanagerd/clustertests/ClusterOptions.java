@@ -33,6 +33,9 @@ public record ClusterOptions(
     Network network,
     Optional<Path> planted,
     Encryption encryption) {
+  /** Stands for the id of the node in the value of a setting. */
+  public static final String NODE = "{node}";
+
   /**
    * Suits many short-lived JVMs on few cores: no optimising compiler, one collector thread. The
    * code cache would shrink with that compiler, and its cleaning would stop new nodes for a full

@@ -17,6 +17,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -167,6 +168,11 @@ public final class TestCluster implements AutoCloseable {
   /** Returns the blob directory that all nodes share. */
   public Path blobDirectory() {
     return options.blobDirectory();
+  }
+
+  /** Returns the directory of a node's cache. */
+  public Path cacheDirectory(Node node) {
+    return Path.of(Objects.requireNonNull(environment(node).get(NodeLaunch.PREFIX + "CACHE_DIR")));
   }
 
   /** Returns the only directory in which the nodes may prepare assets. */

@@ -148,6 +148,11 @@ public final class Namespaces implements Network {
         name, address, address, API_PORT, RAFT_PORT, METRICS_PORT, List.of("nsenter", IN + space));
   }
 
+  /** Returns the address at which the hosts reach this process. */
+  public String ownAddress() {
+    return subnet + SELF;
+  }
+
   private static void runIn(String space, String commandLine) {
     var unused = Shell.run("nsenter " + IN + space + " " + commandLine);
   }

@@ -50,6 +50,12 @@ public final class CheckNames {
   /** The clients' own checks of uploaded and prepared bytes. */
   public static final String BYTES = "clients get the bytes they asked for";
 
+  /** {@link PlacedFilesCheck}. */
+  public static final String PLACED = "placed files have their checksums";
+
+  /** The nodes' writes, threads and files after the clients have ended. */
+  public static final String REST = "a cluster left alone comes to rest";
+
   /** The time from the end of all harm until all nodes have caught up. */
   public static final String RECOVERS = "recovers";
 

@@ -5,7 +5,7 @@ package dev.assetmanagerd.clustertests.chaos.history;
  *
  * @param faults faults that were injected and removed
  * @param writes acknowledged writes
- * @param reads successful reads
+ * @param reads successful reads; neither number counts images, whose histories have no model
  */
 public record Amounts(long faults, long writes, long reads) {
   static final Amounts NONE = new Amounts(0, 0, 0);
@@ -26,7 +26,7 @@ public record Amounts(long faults, long writes, long reads) {
     if (event instanceof FaultEvent fault && !fault.begins()) {
       return new Amounts(faults + 1, writes, reads);
     }
-    if (event instanceof Call call && call.isOk()) {
+    if (event instanceof Call call && call.isOk() && call.kind().topic() != Topic.IMAGE) {
       return call.mustWrite()
           ? new Amounts(faults, writes + 1, reads)
           : new Amounts(faults, writes, reads + 1);

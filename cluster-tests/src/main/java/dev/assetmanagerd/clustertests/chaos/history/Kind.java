@@ -74,6 +74,28 @@ public enum Kind {
   ADD_SIGNATURE(true, Topic.SIGNATURES),
   /** GetSignatures. */
   GET_SIGNATURES(false, Topic.SIGNATURES),
+  /** UploadAsset of an image, or RegisterAsset by URL. */
+  ADD_IMAGE(true, Topic.IMAGE),
+  /** GetAsset of an image. */
+  GET_IMAGE(false, Topic.IMAGE),
+  /** PrefetchAsset. */
+  PREFETCH_IMAGE(false, Topic.IMAGE),
+  /** LocateAsset. */
+  LOCATE_IMAGE(false, Topic.IMAGE),
+  /** PrepareAssets of an image. */
+  PREPARE_IMAGE(true, Topic.IMAGE),
+  /** PrepareAssets of an image after all faults and all damage. */
+  PREPARE_RESTORED(true, Topic.IMAGE),
+  /** ChangeLabels of an image. */
+  RELABEL_IMAGE(true, Topic.IMAGE),
+  /** DeleteAsset of an image. */
+  DELETE_IMAGE(true, Topic.IMAGE),
+  /** UndeleteAsset of an image. */
+  UNDELETE_IMAGE(true, Topic.IMAGE),
+  /** No call of a node: the client changes a byte at the source of an image. */
+  DAMAGE_IMAGE(false, Topic.IMAGE),
+  /** No call of a node: the client changes that byte back. */
+  RESTORE_IMAGE(false, Topic.IMAGE),
   /** MoveChannel before the clients start, so that no collection takes an asset. */
   SHELTER(true, Topic.NONE),
   /** PurgeDeletedAssets of all ids, after the clients have ended. */
@@ -98,7 +120,11 @@ public enum Kind {
 
   /** Returns whether the call makes files, which it would make again if it were repeated. */
   public boolean makesFiles() {
-    return this == PREPARE || this == PREPARE_BY_CHANNEL || this == PREPARE_UNDELETED;
+    return this == PREPARE
+        || this == PREPARE_BY_CHANNEL
+        || this == PREPARE_UNDELETED
+        || this == PREPARE_IMAGE
+        || this == PREPARE_RESTORED;
   }
 
   /** Returns whether the call may change the registry. See also {@link Call#mustWrite}. */

@@ -15,6 +15,8 @@ public enum Topic {
   UNDELETING,
   /** The signatures of an asset. */
   SIGNATURES,
+  /** An image that hosts prefetch, copy and evict, and whose source is damaged and restored. */
+  IMAGE,
   /** Setting up and tidying up, which no model explains. */
   NONE
 }

@@ -37,7 +37,12 @@ final class Disks {
             "disk-full-blobs",
             "no space where blobs are stored",
             Need.SMALL_DISK,
-            Disks::fullBlobs),
+            scene -> fillSmallDisk(scene, "blobs")),
+        Nemesis.of(
+            "disk-full-hosts",
+            "no space for caches, ready copies and the files of VMs",
+            Need.SMALL_HOST_DISK,
+            scene -> fillSmallDisk(scene, "hosts")),
         // Needs snapshots: the log must be shorter than the history that an unsynced registry would
         // lose.
         new Nemesis(
@@ -146,12 +151,12 @@ final class Disks {
             });
   }
 
-  private static void fullBlobs(Scene scene) throws Exception {
+  private static void fillSmallDisk(Scene scene, String what) throws Exception {
     Path filler = scene.smallDisk().resolve("filler");
     scene.harm(
         "disk full",
         List.of(),
-        "blobs",
+        what,
         true,
         () -> {
           fill(filler);

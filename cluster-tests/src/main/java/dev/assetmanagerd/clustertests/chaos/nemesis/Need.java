@@ -20,6 +20,8 @@ public enum Need {
   TRACING,
   /** A small file system for blobs. */
   SMALL_DISK,
+  /** A small file system for the caches and the directories of VMs. */
+  SMALL_HOST_DISK,
   /** A file system for all files of all nodes that can lose power. */
   POWER,
   /** An object store behind a faulty connection. */
@@ -41,7 +43,7 @@ public enum Need {
               .or(() -> tool("mkfs.xfs"))
               .or(() -> tool("xfs_io"))
               .or(() -> refused("losetup -f"));
-      case SMALL_DISK -> root().or(() -> tool("mount"));
+      case SMALL_DISK, SMALL_HOST_DISK -> root().or(() -> tool("mount"));
       case SLOW_LINES, OBJECT_STORE, BUILDER, SNAPSHOTS -> Optional.empty();
     };
   }

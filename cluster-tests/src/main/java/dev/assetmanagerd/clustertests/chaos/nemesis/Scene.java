@@ -42,7 +42,7 @@ public final class Scene {
   /**
    * The equipment of a run besides its nodes. Each part exists only if a nemesis needs it.
    *
-   * @param smallDisk mount point of a small file system with the blobs
+   * @param smallDisk mount point of a small file system with the blobs, or the hosts' files
    * @param power the file system with all files of the nodes
    */
   public record Stage(

@@ -107,7 +107,29 @@ public enum PlantedBug {
           """
               }
               if (before.isEmpty() &&
-          """));
+          """)),
+
+  /** A ready copy is not verified, so a VM gets damaged bytes after the blob was restored. */
+  DAMAGED_READY_COPY(
+      "transfer-storm",
+      ImmutableSet.of(CheckNames.PLACED),
+      new Edit(
+          "storage/src/main/java/dev/assetmanagerd/storage/place/ReadyCopies.java",
+          "if (!digest.finish().hex().equals(copy.source.content())) {",
+          "if (copy.cancelled) {")),
+
+  /** A node makes ready copies of a deleted image for ever, because it also deletes them. */
+  ENDLESS_COPY(
+      "partition-leader",
+      ImmutableSet.of(CheckNames.REST),
+      new Edit(
+          "storage/src/main/java/dev/assetmanagerd/storage/place/ReadyCopies.java",
+          "made < count && ",
+          ""),
+      new Edit(
+          "api-server/src/main/java/dev/assetmanagerd/prepare/CopiesAhead.java",
+          "() -> exists(checksum)",
+          "() -> true"));
 
   /** A seed with which every bug has been found. */
   public static final long SEED = 5;

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.clustertests.chaos.run;
 
 import dev.assetmanagerd.clustertests.ClusterOptions;
+import dev.assetmanagerd.clustertests.Node;
 import dev.assetmanagerd.clustertests.TestCluster;
 import dev.assetmanagerd.clustertests.chaos.check.Budget;
 import dev.assetmanagerd.clustertests.chaos.check.CheckNames;
@@ -8,11 +9,13 @@ import dev.assetmanagerd.clustertests.chaos.check.EnoughCheck;
 import dev.assetmanagerd.clustertests.chaos.check.FinalState;
 import dev.assetmanagerd.clustertests.chaos.check.HistoryChecks;
 import dev.assetmanagerd.clustertests.chaos.check.Leaderless;
+import dev.assetmanagerd.clustertests.chaos.check.PlacedFilesCheck;
 import dev.assetmanagerd.clustertests.chaos.check.Verdict;
 import dev.assetmanagerd.clustertests.chaos.check.Verdict.Finding;
 import dev.assetmanagerd.clustertests.chaos.history.History;
 import dev.assetmanagerd.clustertests.chaos.history.HistoryReader;
 import dev.assetmanagerd.clustertests.chaos.history.HistoryWriter;
+import dev.assetmanagerd.clustertests.chaos.history.Seen;
 import dev.assetmanagerd.clustertests.chaos.nemesis.Need;
 import dev.assetmanagerd.clustertests.chaos.nemesis.Pace;
 import dev.assetmanagerd.clustertests.chaos.planted.PlantedClasses;
@@ -23,13 +26,18 @@ import dev.assetmanagerd.clustertests.client.LeaseBook;
 import dev.assetmanagerd.clustertests.observe.ChangeObserver;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Clock;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import org.awaitility.core.ConditionTimeoutException;
 
 /**
@@ -44,6 +52,7 @@ final class ChaosRun {
 
   private static final Duration CANARY_MAX = Duration.ofSeconds(30);
   private static final Duration READ_MAX = Duration.ofSeconds(10);
+  private static final Duration REST_MAX = Duration.ofMinutes(2);
 
   /**
    * Longest allowed time without a write while a quorum is alive. Allows for elections and for the
@@ -97,6 +106,7 @@ final class ChaosRun {
       verdicts.addAll(
           HistoryChecks.all(
               history, played.flatMap(Played::end), pace.stretch(GAP_MAX), Budget.of(history)));
+      verdicts.add(new PlacedFilesCheck(HostFiles.placed(props.jails())).check(history));
       verdicts.add(new EnoughCheck().check(history));
       result = new ChaosResult(options, history, verdicts);
       if (result.isGood()) {
@@ -131,6 +141,7 @@ final class ChaosRun {
                 history,
                 book,
                 observers.stopwatch(),
+                props.imageSources(),
                 workloadOptions(cluster, props, pace));
         BuildLoad builds = BuildLoad.start(cluster, props.stage().builder(), options.seed())) {
       observers.start();
@@ -139,26 +150,45 @@ final class ChaosRun {
       if (watched) {
         watcher.start();
       }
+      List<Long> processes = pids(cluster);
       verdicts.add(new Harm(options, pace, nanoClock).to(cluster, props.stage(), history));
       if (workload.isBroken()) {
         verdicts.add(failed("clients work", new AssertionError("a client ended by itself")));
       }
       verdicts.add(healed(cluster, workload, pace));
+      Instant lastExit =
+          pids(cluster).equals(processes) ? Instant.EPOCH : Clock.systemUTC().instant();
       verdicts.addAll(builds.stop());
+      Optional<Supplier<Verdict>> atRest = Optional.empty();
       AssetClient reader = new AssetClient(cluster::nodes, 0, READ_MAX);
       try {
         workload.quiesce();
+        Rest rest = new Rest(cluster, nanoClock);
         end = Optional.of(workload.finalState(reader));
         if (watched) {
           verdicts.add(Verdict.of(CheckNames.WATCHED, watcher.compare(reader)));
         }
         // The observers continue until every lease with an end should have ended.
         verdicts.addAll(
-            new Leaks(props.store(), reader, workload.closedSessions(), nanoClock).look());
+            new Leaks(
+                    props.store(),
+                    reader,
+                    workload.closedSessions(),
+                    workload.imageChecksums(),
+                    nanoClock)
+                .look());
+        Set<String> checksums =
+            workload.finalState(reader).assets().values().stream()
+                .map(Seen::content)
+                .collect(Collectors.toSet());
+        HostFiles files =
+            new HostFiles(options.directory(), props.jails(), checksums, workload.imageChecksums());
+        atRest = Optional.of(() -> rest.await(files, lastExit, REST_MAX));
       } catch (IllegalStateException | AssertionError e) {
         verdicts.add(failed("the run itself", e)); // the recorded history is still checked
       }
       verdicts.addAll(observers.stop());
+      atRest.map(Supplier::get).ifPresent(verdicts::add);
       verdicts.add(workload.bytesVerdict());
       verdicts.add(equalReplicas(cluster));
       return new Played(
@@ -168,6 +198,10 @@ final class ChaosRun {
                   (from, to) ->
                       leaderless.nanos(history.sinceBegin(from), history.sinceBegin(to))));
     }
+  }
+
+  private static List<Long> pids(TestCluster cluster) {
+    return cluster.running().stream().map(Node::pid).toList();
   }
 
   private boolean sharedFiles() {

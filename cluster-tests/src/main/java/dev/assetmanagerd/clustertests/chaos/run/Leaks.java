@@ -2,6 +2,7 @@ package dev.assetmanagerd.clustertests.chaos.run;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.clustertests.chaos.check.Verdict;
 import dev.assetmanagerd.clustertests.chaos.check.Verdict.Finding;
 import dev.assetmanagerd.clustertests.client.AssetClient;
@@ -42,17 +43,25 @@ final class Leaks {
   private final StoreView store;
   private final AssetClient client;
   private final QuietLeases leases;
+  private final Set<String> damaged;
   private final LongSupplier nanoClock;
 
   /**
    * Checks nothing yet.
    *
    * @param closedSessions sessions that must not exist any more
+   * @param damaged checksums of the blobs that were damaged on purpose
    */
-  Leaks(StoreView store, AssetClient client, Set<String> closedSessions, LongSupplier nanoClock) {
+  Leaks(
+      StoreView store,
+      AssetClient client,
+      Set<String> closedSessions,
+      Set<String> damaged,
+      LongSupplier nanoClock) {
     this.store = store;
     this.client = client;
     this.leases = new QuietLeases(closedSessions);
+    this.damaged = Set.copyOf(damaged);
     this.nanoClock = nanoClock;
   }
 
@@ -71,13 +80,14 @@ final class Leaks {
    *
    * @param isFinal whether another look cannot change the result
    */
-  private record Wrong(List<String> what, boolean isFinal) {
-    private Wrong {
+  record Wrong(List<String> what, boolean isFinal) {
+    Wrong {
       what = List.copyOf(what);
     }
   }
 
-  private static List<Finding> await(String condition, Duration most, Supplier<Wrong> look) {
+  /** Looks until the result is final or the time is up, and returns the last problems. */
+  static List<Finding> await(String condition, Duration most, Supplier<Wrong> look) {
     List<String> last = new ArrayList<>(List.of("nobody has looked yet"));
     try {
       Awaitility.await(condition)
@@ -117,7 +127,14 @@ final class Leaks {
       client
           .list(AssetStatus.ASSET_STATUS_DELETING)
           .forEach(asset -> left.add("still being deleted: " + asset.getId()));
-      left.addAll(StoreAudit.check(store, client.listAll()));
+      List<Asset> stored =
+          client.listAll().stream()
+              .filter(asset -> asset.getBackend() != StorageBackend.STORAGE_BACKEND_HTTP)
+              .toList();
+      left.addAll(StoreAudit.check(store, stored));
+      // If scrubbing has found the damage, it keeps the bytes for the operator.
+      left.removeIf(
+          what -> what.contains(".quarantine/") && damaged.stream().anyMatch(what::contains));
       return new Wrong(left, left.isEmpty());
     } catch (CallFailedException | IOException e) {
       return new Wrong(List.of("could not look: " + e), false);

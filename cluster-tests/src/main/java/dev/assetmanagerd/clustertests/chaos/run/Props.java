@@ -7,6 +7,9 @@ import dev.assetmanagerd.clustertests.chaos.nemesis.Need;
 import dev.assetmanagerd.clustertests.chaos.nemesis.PowerDisk;
 import dev.assetmanagerd.clustertests.chaos.nemesis.Scene;
 import dev.assetmanagerd.clustertests.chaos.nemesis.StaleDisks;
+import dev.assetmanagerd.clustertests.chaos.workload.ImageClient;
+import dev.assetmanagerd.clustertests.chaos.workload.ImageSources;
+import dev.assetmanagerd.clustertests.chaos.workload.WebServer;
 import dev.assetmanagerd.clustertests.network.Namespaces;
 import dev.assetmanagerd.clustertests.network.OwnedNames;
 import dev.assetmanagerd.clustertests.network.Shell;
@@ -36,6 +39,7 @@ final class Props implements AutoCloseable {
   static final String LOGS = "logs";
 
   private static final String SMALL_DISK_BYTES = "128m";
+  private static final String HOST_DISK_BYTES = "256m";
   private static final String SNAPSHOT_EVERY = "300";
   private static final Duration RESCUE_MAX = Duration.ofMinutes(10);
 
@@ -47,6 +51,8 @@ final class Props implements AutoCloseable {
   private Optional<SlowLoopback> slowLines = Optional.empty();
   private Optional<FaultProxy> storeLine = Optional.empty();
   private Optional<StoreView> store = Optional.empty();
+  private Optional<ImageSources.BlobWriter> objects = Optional.empty();
+  private Optional<WebServer> web = Optional.empty();
   private Optional<BuilderdStandIn> builder = Optional.empty();
   private Optional<Path> smallDisk = Optional.empty();
   private Optional<PowerDisk> power = Optional.empty();
@@ -64,12 +70,15 @@ final class Props implements AutoCloseable {
   static Props make(Set<Need> needs, ClusterOptions options) throws Exception {
     Props props = new Props(options);
     try {
-      if (needs.contains(Need.POWER) || needs.contains(Need.SMALL_DISK)) {
+      if (needs.contains(Need.POWER)
+          || needs.contains(Need.SMALL_DISK)
+          || needs.contains(Need.SMALL_HOST_DISK)) {
         StaleDisks.takeAway();
       }
       for (Need need : needs) {
         props.make(need);
       }
+      props.startWebServer();
       return props;
     } catch (Exception e) {
       props.close();
@@ -90,7 +99,8 @@ final class Props implements AutoCloseable {
       }
       case CLOCKS -> options = options.withWallClocks(WallClock.library().orElseThrow());
       case SNAPSHOTS -> options = options.with("SNAPSHOT_THRESHOLD", SNAPSHOT_EVERY);
-      case SMALL_DISK -> mountBlobs();
+      case SMALL_DISK -> mountSmall(options.blobDirectory(), SMALL_DISK_BYTES);
+      case SMALL_HOST_DISK -> mountHostDisk();
       case POWER -> mountPower();
       case OBJECT_STORE -> startStore();
       case BUILDER -> startBuilder();
@@ -100,14 +110,37 @@ final class Props implements AutoCloseable {
     }
   }
 
-  private void mountBlobs() throws IOException {
-    Path blobs = Files.createDirectories(options.blobDirectory());
+  /** Gives every node a cache, and makes it so small that images evict each other. */
+  private void startWebServer() throws IOException {
+    web = Optional.of(keep(WebServer.start(links.map(Namespaces::ownAddress).orElse("127.0.0.1"))));
+    options =
+        options
+            .with("HTTP_SOURCE_HOSTS", web.get().host())
+            .with("HTTP_SOURCE_ALLOW_PRIVATE", "true")
+            .with("HTTP_SOURCE_ALLOW_PLAIN", "true")
+            .with("MAX_ASSET_SIZE", Long.toString(ImageClient.CACHE_BYTES))
+            .with("MAX_CACHE_SIZE", Long.toString(ImageClient.CACHE_BYTES))
+            .with("PREFETCH_CACHE_SHARE", "1");
+  }
+
+  private void mountHostDisk() throws IOException {
+    Path disk = options.directory().resolve("hosts");
+    mountSmall(disk, HOST_DISK_BYTES);
+    jails = Files.createDirectories(disk.resolve("jailer"));
+    options =
+        options
+            .with("PREPARE_ROOTS", jails.toString())
+            .with("CACHE_DIR", disk.resolve(ClusterOptions.NODE).toString());
+  }
+
+  private void mountSmall(Path disk, String size) throws IOException {
+    Files.createDirectories(disk);
     String name = OwnedNames.next();
-    run("mount", "-t", "tmpfs", "-o", "size=" + SMALL_DISK_BYTES, name, blobs.toString());
-    made.push(() -> put(blobs));
-    made.push(() -> run("umount", "-l", blobs.toString()));
-    made.push(() -> rescue(blobs));
-    smallDisk = Optional.of(blobs);
+    run("mount", "-t", "tmpfs", "-o", "size=" + size, name, disk.toString());
+    made.push(() -> put(disk));
+    made.push(() -> run("umount", "-l", disk.toString()));
+    made.push(() -> rescue(disk));
+    smallDisk = Optional.of(disk);
   }
 
   /**
@@ -141,6 +174,7 @@ final class Props implements AutoCloseable {
     S3Server server = S3Server.shared();
     String bucket = server.newBucket();
     store = Optional.of(new BucketStore(server.endpoint(), bucket));
+    objects = Optional.of((key, bytes, position) -> server.damage(bucket, key, bytes));
     FaultProxy proxy = keep(FaultProxy.start(server.endpoint()));
     storeLine = Optional.of(proxy);
     options =
@@ -214,8 +248,19 @@ final class Props implements AutoCloseable {
 
   /** Returns direct access to the blobs, without the product and without injected faults. */
   StoreView store() {
-    Lock reading = power.map(PowerDisk::reading).orElseGet(ReentrantLock::new);
-    return store.orElseGet(() -> new FileStore(options.blobDirectory(), reading));
+    return store.orElseGet(() -> new FileStore(options.blobDirectory(), powerLock()));
+  }
+
+  /** Returns the places where the workload may damage images. */
+  ImageSources imageSources() {
+    return new ImageSources(
+        web.orElseThrow(),
+        objects.orElseGet(() -> ImageSources.inPlace(options.blobDirectory(), powerLock())),
+        objects.isEmpty());
+  }
+
+  private Lock powerLock() {
+    return power.map(PowerDisk::reading).orElseGet(ReentrantLock::new);
   }
 
   /** Returns the equipment for the nemeses. */

@@ -60,8 +60,8 @@ record Scenario(String id, List<Nemesis> nemeses) {
           Optional.of("hosts with links that can be cut have no slow lines between them");
       case OBJECT_STORE, BUILDER ->
           Optional.of("it is reached over loopback, which hosts of their own do not share");
-      case SMALL_DISK ->
-          Optional.of("blobs on a disk of their own would not be on the one that loses power");
+      case SMALL_DISK, SMALL_HOST_DISK ->
+          Optional.of("files on a disk of their own would not be on the one that loses power");
       case LINKS, CLOCKS, TRACING, POWER, SNAPSHOTS -> Optional.empty();
     };
   }

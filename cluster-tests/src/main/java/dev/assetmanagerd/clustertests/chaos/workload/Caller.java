@@ -60,6 +60,11 @@ final class Caller {
     calls.turnAway();
   }
 
+  /** Returns the id of the node that gets the next call. */
+  String node() {
+    return calls.node().id();
+  }
+
   /** A call that still needs its request. */
   final class Wording {
     private final Kind kind;
@@ -128,6 +133,11 @@ final class Caller {
               },
               value),
           within);
+    }
+
+    /** Runs an action instead of a request, and records it like a call. */
+    void locally(Runnable action, Value value) {
+      calls.locally(kind, assets, input, action, value);
     }
 
     Ended<Asset> upload(

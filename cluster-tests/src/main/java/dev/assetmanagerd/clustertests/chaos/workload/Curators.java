@@ -108,7 +108,7 @@ final class Curators {
    * No collection takes an earlier target of a channel, but DeleteAsset may. Unlike a lease, this
    * protects an id also after it was deleted and has come back.
    */
-  private static void shelter(Caller caller, String channel, String id) {
+  static void shelter(Caller caller, String channel, String id) {
     MoveChannelRequest request =
         MoveChannelRequest.newBuilder().setName(channel).setAssetId(id).setKeep(50).build();
     require(
@@ -126,6 +126,11 @@ final class Curators {
                             request,
                             moved -> Value.DONE),
                 ended -> !ended.code().equals("failed_precondition")));
+  }
+
+  /** Returns an asset that is never deleted, at which a channel can stay. */
+  String lastingAsset() {
+    return shelf.signed();
   }
 
   private static void require(Ended<?> ended) {

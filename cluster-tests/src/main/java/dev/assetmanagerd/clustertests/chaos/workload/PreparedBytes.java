@@ -71,7 +71,8 @@ final class PreparedBytes {
             answer -> Value.saying(facts.apply(read(name, answer.message()))));
   }
 
-  private static Prepared read(String name, PrepareAssetsResponse answer) {
+  /** Hashes the file that the answer names, and deletes it. */
+  static Prepared read(String name, PrepareAssetsResponse answer) {
     String asset = answer.getChannelAssetsOrDefault(name, name);
     if (!answer.containsAssetPaths(asset)) {
       return new Prepared(asset, "");

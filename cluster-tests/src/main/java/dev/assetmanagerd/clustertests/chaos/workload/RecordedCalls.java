@@ -117,6 +117,19 @@ final class RecordedCalls {
     turn++;
   }
 
+  /** Returns the node that gets the next attempt. */
+  Node node() {
+    List<Node> all = nodes.get();
+    return all.get(Math.floorMod(turn, all.size()));
+  }
+
+  /** Records something that the client does without a node. */
+  void locally(Kind kind, List<String> assets, Input input, Runnable action, Value value) {
+    PendingCall call = history.invoke(process, kind, assets, input, "");
+    action.run();
+    call.ok(value);
+  }
+
   /** Makes a call. Remembers it for {@link #repeat} if repeating it is harmless. */
   <T> Ended<T> make(Plan<T> plan, Duration patience) {
     Ended<T> ended = attempts(plan, patience);
@@ -150,8 +163,7 @@ final class RecordedCalls {
     long deadline = System.nanoTime() + patience.toNanos();
     String doubt = ""; // code of an attempt that may have taken effect
     for (int number = 0; ; number++) {
-      List<Node> all = nodes.get();
-      Node node = all.get(Math.floorMod(turn, all.size()));
+      Node node = node();
       call.attempt(node.id());
       try {
         T answer = plan.attempt().at(caller, node, headers, timeout(deadline));

@@ -13,6 +13,7 @@ import dev.assetmanagerd.clustertests.client.LeaseBook;
 import dev.assetmanagerd.clustertests.client.UnaryCaller;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.SplittableRandom;
@@ -60,6 +61,7 @@ public final class Workload implements AutoCloseable {
   private final CountDownLatch abort;
   private final ExecutorService threads;
   private final List<Future<?>> running = new ArrayList<>();
+  private final Set<String> imageChecksums = new HashSet<>();
   private volatile boolean release;
 
   private Workload(
@@ -83,7 +85,8 @@ public final class Workload implements AutoCloseable {
                 + Beacon.WRITERS
                 + Beacon.READERS
                 + Curators.CLIENTS
-                + Racers.CLIENTS);
+                + Racers.CLIENTS
+                + 1); // the ImageClient
   }
 
   /**
@@ -93,6 +96,7 @@ public final class Workload implements AutoCloseable {
    *     may change; thread-safe
    * @param book is told of all leases
    * @param stopwatch is told of some leases that nobody releases
+   * @param sources where the bytes of images are kept
    * @throws IllegalStateException if the first calls fail
    */
   public static Workload start(
@@ -100,6 +104,7 @@ public final class Workload implements AutoCloseable {
       HistoryWriter history,
       LeaseBook book,
       LeaseStopwatch stopwatch,
+      ImageSources sources,
       WorkloadOptions options) {
     SplittableRandom random = new SplittableRandom(options.seed());
     SplittableRandom beaconRandom = new SplittableRandom(~options.seed());
@@ -129,6 +134,22 @@ public final class Workload implements AutoCloseable {
     Workload workload =
         new Workload(options, anchors, curators, violations, tally, abort, ground.closedSessions());
     Client.Ending ending = new Client.Ending(workload.stop, () -> workload.release);
+    if (options.jails().isPresent()) {
+      int process = keeper + 1 + Curators.CLIENTS + Racers.CLIENTS;
+      Caller caller =
+          crew.caller(
+              process,
+              nodes,
+              options.callMax(),
+              ImageClient.PATIENCE,
+              new SplittableRandom(options.seed() + process));
+      ImageClient images =
+          new ImageClient(ground, caller, sources, workload.stop, ending.release());
+      images.setUp(
+          curators.lastingAsset(), crew.caller(process + 1, new SplittableRandom(process)));
+      workload.imageChecksums.addAll(images.checksums());
+      workload.running.add(workload.threads.submit(images));
+    }
     for (int i = 0; i < options.clients(); i++) {
       Caller caller = crew.caller(i, random.split());
       workload.running.add(
@@ -277,6 +298,11 @@ public final class Workload implements AutoCloseable {
    */
   public FinalState finalState(AssetClient client) {
     return FinalStates.read(client);
+  }
+
+  /** Returns the checksums of the images, which the workload damages on purpose and purges last. */
+  public Set<String> imageChecksums() {
+    return Set.copyOf(imageChecksums);
   }
 
   /** Returns the sessions whose closing was acknowledged. */

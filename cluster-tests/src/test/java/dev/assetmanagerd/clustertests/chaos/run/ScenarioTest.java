@@ -15,7 +15,7 @@ final class ScenarioTest {
     assertThat(Scenario.mix().nemeses().size() + Scenario.leftOutOfMix().size())
         .isEqualTo(Nemeses.all().size());
     assertThat(Scenario.leftOutOfMix())
-        .containsKeys("delay", "object-store", "builder", "disk-full-blobs")
+        .containsKeys("delay", "object-store", "builder", "disk-full-blobs", "disk-full-hosts")
         .allSatisfy((id, why) -> assertThat(why).as(id).isNotBlank());
   }
 }
