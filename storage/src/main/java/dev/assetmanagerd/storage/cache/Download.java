@@ -39,6 +39,7 @@ final class Download {
   private boolean deletedSpares;
   private boolean evicted;
   private boolean startedAgain;
+  private boolean readTwice;
 
   /**
    * @param ranges threads that read from sources
@@ -77,7 +78,7 @@ final class Download {
       int number = 0;
       while (true) {
         BlobSource source = flight.source(number).orElseThrow(failures::summary);
-        Next next = tryOnce(source);
+        Next next = tryOnce(source, flight.isLastSource(number));
         if (next == Next.DONE && partial != null) {
           Path whole = partial.path();
           partial = null;
@@ -90,7 +91,7 @@ final class Download {
     }
   }
 
-  private Next tryOnce(BlobSource source) throws IOException, InterruptedException {
+  private Next tryOnce(BlobSource source, boolean isLast) throws IOException, InterruptedException {
     boolean goesOn = partial != null && partial.position() > 0;
     try {
       transfer(source);
@@ -107,6 +108,11 @@ final class Download {
         return Next.SAME_SOURCE;
       }
       failures.add(source, e);
+      if (isLast && !readTwice) {
+        readTwice =
+            true; // the network may have changed the bytes, and a VM's start depends on them
+        return Next.SAME_SOURCE;
+      }
     } catch (IOException e) {
       if (e instanceof InterruptedIOException && deadlineNanos - nanoClock.getAsLong() <= 0) {
         throw e;

@@ -80,6 +80,10 @@ final class Flight {
     return Optional.empty();
   }
 
+  synchronized boolean isLastSource(int number) {
+    return number == sources.size() - 1;
+  }
+
   /** Returns whether the fetch has failed and is about to end. Takes no lock. */
   boolean isEnding() {
     return ending;

@@ -86,6 +86,29 @@ class DownloadTest {
     }
   }
 
+  @Test
+  void lastSourceIsReadAgainIfItsBytesWereChangedOnTheWay() throws Exception {
+    byte[] content = content(6, RANGE);
+    TestSource lying = new TestSource("store", TestSource.Manner.LYING, content);
+    BlobSource wrongOnce =
+        new BlobSource() {
+          @Override
+          public String name() {
+            return "store";
+          }
+
+          @Override
+          public ReadableByteChannel open(long offset, long length) throws IOException {
+            return (lying.opened.get() == 0 ? lying : TestSource.good(content))
+                .open(offset, length);
+          }
+        };
+    try (CacheFixture fixture = new CacheFixture(temp, 4 << 20);
+        LocalBlob blob = fixture.hold(content, wrongOnce)) {
+      assertThat(blob.path()).hasBinaryContent(content);
+    }
+  }
+
   /** Has only the bytes before an offset. */
   private static final class Part implements BlobSource {
     final List<Long> offsets = new CopyOnWriteArrayList<>();

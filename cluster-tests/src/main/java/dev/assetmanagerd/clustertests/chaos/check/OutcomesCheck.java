@@ -29,7 +29,7 @@ public final class OutcomesCheck implements HistoryCheck {
     }
     List<Finding> findings = new ArrayList<>();
     history.calls().stream()
-        .filter(call -> !Refusals.mayEndSo(call))
+        .filter(call -> !Refusals.mayEndSo(call) && !Refusals.readFlippedBits(call, history))
         .map(call -> new Finding("unexpected: " + call.inWords(), List.of(call.sequence())))
         .forEach(findings::add);
     findings.addAll(SessionRefusals.unexplained(history));

@@ -66,7 +66,9 @@ public final class PlacedFilesCheck implements HistoryCheck {
         if (!found.equals(checksum) && !found.equals(damagedNow.get(checksum))) {
           findings.add(finding("the file does not have the asset's checksum", call));
         }
-      } else if (Refusals.code(call).equals("data_loss") && !damagedEver.containsKey(checksum)) {
+      } else if (Refusals.code(call).equals("data_loss")
+          && !damagedEver.containsKey(checksum)
+          && !Refusals.readFlippedBits(call, history)) {
         findings.add(finding("nobody has damaged the asset", call));
       }
       if (call.kind() == Kind.PREPARE_RESTORED) {

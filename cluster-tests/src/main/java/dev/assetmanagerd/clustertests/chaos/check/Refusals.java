@@ -1,6 +1,8 @@
 package dev.assetmanagerd.clustertests.chaos.check;
 
 import dev.assetmanagerd.clustertests.chaos.history.Call;
+import dev.assetmanagerd.clustertests.chaos.history.FaultEvent;
+import dev.assetmanagerd.clustertests.chaos.history.History;
 import dev.assetmanagerd.clustertests.chaos.history.Kind;
 import dev.assetmanagerd.clustertests.chaos.history.Outcome;
 import dev.assetmanagerd.clustertests.client.CallFailedException;
@@ -24,6 +26,8 @@ final class Refusals {
   private static final Set<String> NOT_FOUND = Set.of("not_found");
   private static final Set<String> NOT_USABLE = Set.of("not_found", "failed_precondition");
   private static final Set<String> TAKEN = Set.of("already_exists", "failed_precondition");
+
+  private static final long FETCH_NANOS = 2_000_000_000L;
 
   private Refusals() {}
 
@@ -72,6 +76,23 @@ final class Refusals {
         || PASSING.contains(code)
         || byState(call.kind()).contains(code)
         || (!call.input().candidates().isEmpty() && NOT_USABLE.contains(code));
+  }
+
+  /**
+   * Returns whether a call got {@code data_loss} while every read of the store had the same wrong
+   * bit. No node can tell that from a damaged blob. A call may join a fetch from a little earlier.
+   */
+  static boolean readFlippedBits(Call call, History history) {
+    if (!code(call).equals("data_loss")) {
+      return false;
+    }
+    boolean flipping = false;
+    for (FaultEvent fault : history.faults()) {
+      if (fault.detail().equals("flipped") && fault.atNanos() <= call.returnNanos()) {
+        flipping = fault.begins() || fault.atNanos() >= call.invokeNanos() - FETCH_NANOS;
+      }
+    }
+    return flipping;
   }
 
   /** Returns whether a call was refused because an asset was not available. */

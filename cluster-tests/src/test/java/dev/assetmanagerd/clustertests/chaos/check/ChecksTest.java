@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.clustertests.chaos.check.Verdict.Finding;
 import dev.assetmanagerd.clustertests.chaos.check.Verdict.Result;
+import dev.assetmanagerd.clustertests.chaos.history.FaultEvent;
+import dev.assetmanagerd.clustertests.chaos.history.History;
 import dev.assetmanagerd.clustertests.chaos.history.Input;
 import dev.assetmanagerd.clustertests.chaos.history.Kind;
 import dev.assetmanagerd.clustertests.chaos.history.Outcome;
@@ -313,6 +315,31 @@ final class ChecksTest {
     script.call(
         1, 60, 70, Kind.ACQUIRE, Script.ASSET, Input.NONE, new Outcome.Unknown("data_loss", ""));
     assertThat(unexpected(script)).hasSize(3);
+  }
+
+  @Test
+  void dataLossIsAllowedOnlyWhileTheStoreFlipsBits() {
+    Script script = new Script();
+    for (long at : List.of(0L, 1_500L, 9_000L)) {
+      script.call(
+          1,
+          at,
+          at + 10,
+          Kind.PREPARE,
+          Script.ASSET,
+          Input.NONE,
+          new Outcome.Unknown("data_loss", ""));
+    }
+    History history =
+        new History(
+            script.history().calls(),
+            List.of(
+                new FaultEvent("object store", true, List.of(), "flipped", true, 1_000_000_000L),
+                new FaultEvent("object store", false, List.of(), "flipped", true, 2_000_000_000L)));
+
+    assertThat(history.calls())
+        .map(call -> Refusals.readFlippedBits(call, history))
+        .containsExactly(false, true, false);
   }
 
   @Test
