@@ -64,6 +64,15 @@ final class AssetStreams {
     }
   }
 
+  /** Checks this host's file of an asset whose download had wrong bytes, so that no VM gets it. */
+  void recheck(Asset asset, Duration timeout) throws IOException {
+    if (files.isHere(asset)) {
+      try (LocalBlob file = files.hold(asset, timeout)) {
+        var unused = files.recheck(asset, file, timeout);
+      }
+    }
+  }
+
   /** If the store has a digest, compares it before any byte is sent. */
   private static void checkAttested(BlobStat stat, Asset asset) {
     if (stat.digest().isPresent()

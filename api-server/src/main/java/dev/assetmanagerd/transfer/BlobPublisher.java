@@ -21,17 +21,22 @@ import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStat;
-import dev.assetmanagerd.storage.blob.BlobWriter;
+import dev.assetmanagerd.storage.blob.BlobStore;
+import dev.assetmanagerd.storage.blob.Hashing;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.blob.SpooledFile;
 import io.grpc.Context;
 import io.grpc.Deadline;
 import java.io.IOException;
+import java.nio.channels.ReadableByteChannel;
+import java.nio.file.NoSuchFileException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Stores the bytes of an upload as a blob, then registers the asset. In this order, no record ever
@@ -42,18 +47,19 @@ import java.util.concurrent.TimeUnit;
  * delete, and protects it while the reservation lasts. If the store is slower than that, the
  * publisher reserves again, but does not store the bytes twice.
  *
- * <p>An existing blob is reused unseen only if the store could set it aside after it was found to
- * be damaged. Otherwise the bytes are put again, and the store replaces damaged ones.
+ * <p>An existing blob is read, and replaced if it is damaged. Object stores do that themselves.
  *
  * <p>The spool file stays until the end: each attempt puts a second link to it.
  */
 final class BlobPublisher {
+  private static final Logger log = LoggerFactory.getLogger(BlobPublisher.class);
+
   private static final long FIRST_PAUSE_MILLIS = 20;
   private static final long LONGEST_PAUSE_MILLIS = 500;
 
   private final RegistryAccess registry;
   private final BlobReader reader;
-  private final BlobWriter writer;
+  private final BlobStore writer;
   private final SignatureCheck signatures;
   private final SignatureSlots slots;
 
@@ -66,7 +72,7 @@ final class BlobPublisher {
   BlobPublisher(
       RegistryAccess registry,
       BlobReader reader,
-      BlobWriter writer,
+      BlobStore writer,
       SignatureCheck signatures,
       Duration reservation,
       FailPoints failPoints) {
@@ -117,6 +123,7 @@ final class BlobPublisher {
     @Override
     public void put(String location) throws IOException {
       if (!location.equals(done) || !isThere(location, sizeBytes())) {
+        setAsideIfDamaged(location, digest());
         bytes.put(location);
         done = location;
       }
@@ -244,7 +251,7 @@ final class BlobPublisher {
       throws IOException {
     BlobReserved reserved = reserve(scope, asset, registry.deadlineAfterTransfer());
     failPoints.hit(FailPoint.UPLOAD_AFTER_RESERVE);
-    // Also if the registry knows the blob: it may be gone or, in an object store, damaged.
+    // Also if the registry knows the blob: it may be gone or damaged.
     bytes.put(reserved.getLocation());
     failPoints.hit(FailPoint.UPLOAD_AFTER_PUT);
     Command.Builder command =
@@ -281,6 +288,25 @@ final class BlobPublisher {
     RegistryAccess.await(
         new CompletableFuture<Boolean>().completeOnTimeout(true, millis, TimeUnit.MILLISECONDS),
         deadline);
+  }
+
+  /** A directory keeps any file of the right size, so an upload would not repair it. */
+  private void setAsideIfDamaged(String location, Sha256 digest) throws IOException {
+    try {
+      if (reader.localFile(location).isEmpty()) {
+        return;
+      }
+      BlobStat stored = reader.stat(location).orElseThrow(() -> new NoSuchFileException(location));
+      try (ReadableByteChannel bytes = reader.open(location, 0)) {
+        if (Hashing.sha256(bytes).digest().equals(digest)) {
+          return;
+        }
+      }
+      log.error("the blob {} is damaged; an upload replaces it", location);
+      var unused = writer.setAside(stored, true);
+    } catch (NoSuchFileException e) {
+      // The bytes are new.
+    }
   }
 
   private boolean isThere(String location, long sizeBytes) throws IOException {

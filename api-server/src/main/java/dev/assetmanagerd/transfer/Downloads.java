@@ -190,7 +190,7 @@ final class Downloads {
   }
 
   /** Sends the last chunk of a whole asset only after all its bytes are verified. */
-  private static void copy(
+  private void copy(
       Asset asset,
       Range range,
       ReadableByteChannel bytes,
@@ -206,6 +206,7 @@ final class Downloads {
       if (hashed) {
         digest.update(buffer.duplicate());
         if (left == 0 && !digest.finish().hex().equals(asset.getChecksum())) {
+          streams.recheck(asset, fetchTimeout());
           throw AssetFiles.wrong(asset);
         }
       }
