@@ -19,15 +19,16 @@ const handOver = ({ nodeId }) =>
   );
 
 /** @param {Member} member */
-const level = ({ formatLevel, formatLevelMax }) =>
-  number(formatLevel) < number(formatLevelMax)
-    ? [state(`${formatLevel} of ${formatLevelMax}`, "warn"), note('Newer features are off until "cluster upgrade".')]
-    : count(formatLevel);
+const isBehind = ({ formatLevel, formatLevelMax }) => number(formatLevel) < number(formatLevelMax);
+
+/** @param {Member} member */
+const level = (member) =>
+  isBehind(member) ? state(`${member.formatLevel} of ${member.formatLevelMax}`, "warn") : count(member.formatLevel);
 
 async function members() {
   const { nodes } = await call("cluster/GetClusterStatus");
   const committed = Math.max(...nodes.map((node) => number(node.commitIndex)));
-  return table("members", nodes, {
+  const rows = table("members", nodes, {
     Node: (node) => h("strong", {}, node.nodeId),
     Role: (node) => node.role,
     State: (node) => [node.ready ? state("ready", "good") : state("not ready", "bad"), node.error && note(node.error)],
@@ -38,6 +39,7 @@ async function members() {
     Version: (node) => node.version,
     Leadership: may("operator") && ((node) => node.role === "follower" && handOver(node)),
   });
+  return [rows, nodes.some(isBehind) && note('Newer features are off until you run "cluster upgrade".')];
 }
 
 export const cluster = () => [

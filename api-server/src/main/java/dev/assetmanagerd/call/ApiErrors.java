@@ -319,7 +319,7 @@ public final class ApiErrors {
   private static StatusRuntimeException ofCacheDisk(IOException failure) {
     String disk = "the disk of this node's CACHE_DIR ";
     return switch (DiskFailure.of(failure)) {
-      case NO_SPACE -> resourceExhausted(disk + "has no space or no inodes left");
+      case NO_SPACE -> resourceExhausted(disk + "has no space left, or no inodes");
       case PERMISSION -> unavailable("this node lacks permissions for its CACHE_DIR");
       case READ_ONLY -> unavailable(disk + "is read-only");
       case NOT_FOUND, STALE_HANDLE, IO_ERROR, OTHER -> unavailable(disk + "failed; see its log");

@@ -29,7 +29,7 @@ record UnsentResponses(SendBudget budget) {
   SendBudget.Account open(ServiceRequestContext ctx, long unreadBytes) {
     Channel channel = Objects.requireNonNull(ctx.log().partial().channel());
     ChannelHandlerContext http2 =
-        ctx.sessionProtocol().isMultiplex()
+        ctx.sessionProtocol().isMultiplex() && channel.isActive()
             ? channel.pipeline().context(Http2ConnectionHandler.class)
             : null;
     // Armeria does not tell the stream's id. But it has just read the headers of this request.

@@ -1,8 +1,10 @@
 package dev.assetmanagerd.host;
 
+import com.google.common.collect.Iterables;
 import dev.assetmanagerd.cli.Finding;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.process.KernelClock;
+import dev.assetmanagerd.storage.file.DiskStat;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
@@ -128,6 +130,15 @@ final class HostChecks {
               directory,
               disk.getUsableSpace() / (double) (MIB << 10),
               free * 100));
+    }
+    for (Path directory : Iterables.concat(directories(config), config.prepareRoots())) {
+      Optional<DiskStat> disk = DiskStat.of(existing(directory)).filter(stat -> stat.inodes() > 0);
+      if (disk.isPresent() && disk.get().freeInodes() < FREE_LOW * disk.get().inodes()) {
+        least = Math.min(least, (double) disk.get().freeInodes() / disk.get().inodes());
+        found.add(
+            "%s: %d of %d inodes free"
+                .formatted(directory, disk.get().freeInodes(), disk.get().inodes()));
+      }
     }
     String text = String.join(", ", found);
     String advice = "make room, or move the directory to a larger disk";

@@ -13,6 +13,7 @@ import dev.assetmanagerd.raft.RaftNodeOptions;
 import dev.assetmanagerd.raft.data.Founding;
 import dev.assetmanagerd.registry.FormatLevels;
 import dev.assetmanagerd.s3server.S3Server;
+import dev.assetmanagerd.s3server.ScratchFileSystem;
 import dev.assetmanagerd.tls.TestAuthority;
 import dev.assetmanagerd.tls.TlsFiles;
 import java.io.IOException;
@@ -213,6 +214,16 @@ class DoctorTest {
       assertThat(report.of("blob-store")).startsWith("problem: ").contains(".staging");
       assertThat(report.of("placement")).startsWith("problem: ").contains("is not a directory");
       assertThat(report.of("disk-sync")).contains("p99");
+    }
+  }
+
+  @Test
+  void diskWithoutInodesIsAProblem() throws Exception {
+    try (ScratchFileSystem disk = ScratchFileSystem.tmpfs(directory, "size=1m,nr_inodes=2")) {
+      Files.createFile(disk.directory().resolve("last"));
+      set("PREPARE_ROOTS", disk.directory());
+
+      assertThat(examine().of("disk-space")).startsWith("problem: ").contains("0 of 2 inodes free");
     }
   }
 
