@@ -17,7 +17,7 @@ import java.util.regex.Pattern;
  *
  * @param id a ULID, the backup's id in the cluster
  * @param clusterId name of the cluster
- * @param lineage generation of the cluster; empty for the first
+ * @param lineage generation of the cluster
  * @param formatLevel of the registry
  * @param position log position of the registry
  * @param createdAt wall time of the node that made the backup, for people to read

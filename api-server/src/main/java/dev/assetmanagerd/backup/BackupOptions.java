@@ -7,7 +7,7 @@ import java.time.Duration;
  * Settings for the backups of a node.
  *
  * @param clusterId name of the cluster
- * @param lineage generation of the cluster; empty for the first
+ * @param lineage generation of the cluster
  * @param programVersion for the manifest
  * @param work directory for temporary files, used by this node alone; emptied at the start
  * @param interval between scheduled backups; zero: none are scheduled

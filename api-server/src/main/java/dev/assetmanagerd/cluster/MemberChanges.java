@@ -51,7 +51,7 @@ final class MemberChanges {
   private final AtomicReference<@Nullable String> underWay = new AtomicReference<>();
 
   /**
-   * @param lineage of the cluster; empty for the first
+   * @param lineage generation of the cluster
    */
   MemberChanges(String clusterId, String lineage, Membership membership, NodeLinks links) {
     this.clusterId = clusterId;

@@ -11,8 +11,8 @@ public final class Main {
       List.of(
           "start",
           "cold",
-          "a",
-          "b",
+          "calls",
+          "gc",
           "keepalive",
           "upload",
           "list",
@@ -67,8 +67,8 @@ public final class Main {
       case "start" -> new StartBench(options, report, quick).run();
       case "cold" -> new ColdBench(options, report).run(false);
       case "writes" -> new ColdBench(options, report).run(true);
-      case "a" -> new CallBench(options, report).run();
-      case "b" -> new GarbageBench(options, report).run();
+      case "calls" -> new CallBench(options, report).run();
+      case "gc" -> new GarbageBench(options, report).run();
       case "keepalive" -> new KeepaliveBench(options, report).run();
       case "upload" -> new UploadBench(options, report).run();
       case "list" -> new ListBench(options, report).run();

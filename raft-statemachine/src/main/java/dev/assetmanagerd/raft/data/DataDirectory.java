@@ -104,7 +104,7 @@ public final class DataDirectory {
     return !owner.bootstrapped() && Files.notExists(database());
   }
 
-  /** The cluster's generation; empty for the first. See {@link NodeMarker}. */
+  /** The cluster's generation. See {@link NodeMarker}. */
   public String lineage() {
     return owner.lineage();
   }
