@@ -1,0 +1,101 @@
+package dev.assetmanagerd.registry;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.common.io.Resources;
+import com.google.protobuf.Descriptors.Descriptor;
+import com.google.protobuf.Descriptors.FieldDescriptor;
+import dev.assetmanagerd.channel.v1.Channel;
+import dev.assetmanagerd.log.v1.AuditedEntries;
+import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.DeletedRecord;
+import dev.assetmanagerd.log.v1.LogEntry;
+import dev.assetmanagerd.log.v1.Outcome;
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Pins every field and enum value that can reach the log or the registry. Messages of the API, such
+ * as {@code Asset}, are among them, so a change of the API can change the stored format.
+ */
+class StoredFormatTest {
+  private static final String FILE = "stored-format.txt";
+
+  @Test
+  void everyStoredFieldIsListedWithItsLevel() throws IOException {
+    assertThat(stored())
+        .as("add new fields to %s with the newest level; never change a line", FILE)
+        .containsExactlyInAnyOrderElementsOf(levels().keySet());
+    assertThat(levels().values()).allMatch(level -> level >= 3 && level <= FormatLevels.HIGHEST);
+  }
+
+  @Test
+  void everyCommandNeedsTheLevelThatBroughtIt() throws IOException {
+    Map<String, Integer> levels = levels();
+    for (FieldDescriptor kind : Command.getDescriptor().getRealOneofs().get(0).getFields()) {
+      Command.Builder command = Command.newBuilder();
+      command.setField(kind, command.newBuilderForField(kind).build());
+
+      assertThat(Math.max(3, FormatLevels.neededBy(command.build())))
+          .as(kind.getName())
+          .isEqualTo(levels.get(line(kind)));
+    }
+  }
+
+  private static Map<String, Integer> levels() throws IOException {
+    Map<String, Integer> levels = new HashMap<>();
+    for (String line : Resources.readLines(Resources.getResource(FILE), UTF_8)) {
+      if (!line.startsWith("#")) {
+        String[] parts = line.split(" ", 2);
+        levels.put(parts[1], Integer.parseInt(parts[0]));
+      }
+    }
+    return levels;
+  }
+
+  private static Set<String> stored() {
+    Set<String> lines = new LinkedHashSet<>();
+    Stream.of(
+            LogEntry.getDescriptor(),
+            Outcome.getDescriptor(),
+            AuditedEntries.getDescriptor(),
+            DeletedRecord.getDescriptor(),
+            Channel.getDescriptor())
+        .forEach(message -> collect(message, lines));
+    return lines;
+  }
+
+  private static void collect(Descriptor message, Set<String> lines) {
+    for (FieldDescriptor field : message.getFields()) {
+      if (!lines.add(line(field))) {
+        return;
+      }
+      if (field.getType() == FieldDescriptor.Type.MESSAGE) {
+        collect(field.getMessageType(), lines);
+      } else if (field.getType() == FieldDescriptor.Type.ENUM) {
+        field
+            .getEnumType()
+            .getValues()
+            .forEach(value -> lines.add(value.getFullName() + " = " + value.getNumber()));
+      }
+    }
+  }
+
+  private static String line(FieldDescriptor field) {
+    String type =
+        switch (field.getType()) {
+          case MESSAGE -> field.getMessageType().getName();
+          case ENUM -> field.getEnumType().getName();
+          default -> field.getType().name().toLowerCase(Locale.ROOT);
+        };
+    return "%s = %d %s%s"
+        .formatted(field.getFullName(), field.getNumber(), field.isRepeated() ? "repeated " : "", type);
+  }
+}
