@@ -161,7 +161,8 @@ public final class AssetQueries {
       Request request, RequestBuild wanted, Context context) {
     // Without the call's idempotency key: joining a build twice does no harm, and a repeated call
     // should get the build's current state, not a stored answer.
-    Command.Builder command = request.scope().signed(Command.newBuilder().setRequestBuild(wanted));
+    Command.Builder command =
+        request.scope().withOrigin(Command.newBuilder().setRequestBuild(wanted));
     return registry
         .propose(request.scope(), command, request.deadline())
         .thenCompose(

@@ -82,7 +82,7 @@ public final class LabelService implements LabelServiceGrpc.AsyncService {
       view.asset(edit.getAssetId())
           .filter(asset -> edit.getSetCount() > 0)
           .ifPresent(
-              asset -> signatures.registered(view, "edits", LabelCommands.edited(asset, edit)));
+              asset -> signatures.requireSigned(view, "edits", LabelCommands.edited(asset, edit)));
     }
     return edits;
   }

@@ -40,7 +40,7 @@ public final class SignatureCheck {
   }
 
   /** Registers the metrics. */
-  public void show(Meters meters) {
+  public void registerMetrics(Meters meters) {
     meters.counter(
         "assetmanager_signature_refusals",
         "Calls that the signature policy of this node refused",
@@ -86,11 +86,11 @@ public final class SignatureCheck {
    * @param field the request field that the error names
    * @param asset with the labels that count
    */
-  public void registered(RegistryView view, String field, Asset asset) {
+  public void requireSigned(RegistryView view, String field, Asset asset) {
     requireSigned(field, asset, view.signatures(asset.getId()));
   }
 
-  /** Like {@link #registered}, with signatures that were read already. */
+  /** Like {@link #requireSigned}, with signatures that were read already. */
   public void requireSigned(String field, Asset asset, List<ByteString> signatures) {
     require(field + ": asset " + ApiErrors.quoted(asset.getId()), asset, signatures, "");
   }

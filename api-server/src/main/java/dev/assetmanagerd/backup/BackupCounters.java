@@ -25,7 +25,7 @@ final class BackupCounters {
     lastSizeBytes = sizeBytes;
   }
 
-  void show(Meters meters) {
+  void registerMetrics(Meters meters) {
     meters.timer(
         "assetmanager_backup_duration",
         "Backups made and verified by this node, and how long they took",

@@ -109,8 +109,8 @@ public final class BackupModule implements AutoCloseable {
   }
 
   /** Registers the metrics of this node's backups. */
-  public void show(Meters meters) {
-    counters.show(meters);
+  public void registerMetrics(Meters meters) {
+    counters.registerMetrics(meters);
     meters.gauge(
         "assetmanager_backup_last_success_timestamp_seconds",
         "When the cluster's last verified backup was completed; 0 before the first",

@@ -54,7 +54,7 @@ final class BackupRegistry {
    *
    * @param method for example {@code BackupService/ForgetBackup}
    */
-  static Runnable signed(String method, Runnable work) {
+  static Runnable withOrigin(String method, Runnable work) {
     Origin origin =
         Origin.newBuilder().setCaller(Caller.current().name()).setMethod(method).build();
     return Context.ROOT.withValue(ORIGIN, origin).wrap(work);

@@ -287,7 +287,7 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
   private void execute(String method, StreamObserver<?> response, Work work) {
     try {
       threads.execute(
-          BackupRegistry.signed(
+          BackupRegistry.withOrigin(
               "BackupService/" + method,
               () -> {
                 try {

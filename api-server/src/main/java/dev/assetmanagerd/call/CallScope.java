@@ -156,13 +156,13 @@ public final class CallScope {
    * Adds the caller and the method to a command, for the audit trail, and returns the command. Use
    * it only for the command that does what the caller asked for, not for intermediate steps.
    */
-  public Command.Builder signed(Command.Builder command) {
+  public Command.Builder withOrigin(Command.Builder command) {
     return origin == null ? command : command.setOrigin(origin);
   }
 
   /**
-   * {@link #signed Signs} a command, adds the call's idempotency key if there is one, and returns
-   * the command.
+   * Calls {@link #withOrigin}, adds the call's idempotency key if there is one, and returns the
+   * command.
    */
   public Command.Builder keyed(Command.Builder command) {
     return keyed(command, "");
@@ -179,7 +179,7 @@ public final class CallScope {
   }
 
   private Command.Builder keyed(Command.Builder command, String suffix) {
-    var unused = signed(command);
+    var unused = withOrigin(command);
     if (headers.idempotencyKey().isEmpty()) {
       return command;
     }

@@ -123,7 +123,7 @@ public final class ChannelService implements ChannelServiceGrpc.AsyncService {
               deadline,
               view -> {
                 Optional<Asset> asset = target.apply(view).flatMap(view::asset);
-                asset.ifPresent(found -> signatures.registered(view, field, found));
+                asset.ifPresent(found -> signatures.requireSigned(view, field, found));
                 return asset;
               });
     }

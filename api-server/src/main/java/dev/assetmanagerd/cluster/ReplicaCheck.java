@@ -85,8 +85,8 @@ public final class ReplicaCheck {
    * @param setAside returns when this node was last found to differ and rebuilt, in Unix time; 0 if
    *     the old data are gone
    */
-  public void show(Meters meters, DoubleSupplier setAside) {
-    counters.show(meters);
+  public void registerMetrics(Meters meters, DoubleSupplier setAside) {
+    counters.registerMetrics(meters);
     meters.gauge(
         "assetmanager_replica_set_aside_timestamp_seconds",
         "When this node last set aside data that differed from the other replicas; 0 if there are"

@@ -31,7 +31,7 @@ final class ReplicaCheckCounters {
     this.lastMillis = millis;
   }
 
-  void show(Meters meters) {
+  void registerMetrics(Meters meters) {
     for (Verdict verdict : VERDICTS) {
       meters.counter(
           "assetmanager_replica_check_runs",

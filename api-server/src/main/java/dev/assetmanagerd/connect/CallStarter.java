@@ -23,7 +23,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Starts the call of a request whose method and protocol are known. */
 final class CallStarter {
-  private static final Patience ENDLESS = new Patience(Duration.ZERO, 0, () -> {});
+  private static final ReadTimeoutBudget ENDLESS =
+      new ReadTimeoutBudget(Duration.ZERO, 0, () -> {});
 
   /** Requests for health or reflection only name a service, a symbol or a file. */
   private static final int MAX_QUESTION_BYTES = 4096;
@@ -39,7 +40,7 @@ final class CallStarter {
   record Limits(
       int maxMessageBytes,
       int maxStreamedMessageBytes,
-      Patience patience,
+      ReadTimeoutBudget patience,
       @Nullable Duration maxTimeout) {
     int messageBytes(RpcMethod method) {
       if (method.isOfGrpc()) {

@@ -48,7 +48,7 @@ final class RequestReader implements Subscriber<HttpObject> {
   private final MessageReader messages;
   private final boolean streaming;
   private final Sink sink;
-  private final Patience patience;
+  private final ReadTimeoutBudget patience;
   private final MemoryBudget budget;
 
   /** The part of the budget taken for data received since the last message. */
@@ -77,7 +77,7 @@ final class RequestReader implements Subscriber<HttpObject> {
       WireFormat format,
       MessageReader messages,
       boolean streaming,
-      Patience patience,
+      ReadTimeoutBudget patience,
       MemoryBudget budget,
       Sink sink) {
     this.loop = loop;

@@ -194,7 +194,7 @@ public final class RpcHttpServiceBuilder {
             new CallStarter.Limits(
                 maxMessageBytes,
                 maxStreamedMessageBytes,
-                new Patience(
+                new ReadTimeoutBudget(
                     streamIdleTimeout, minBytesPerSecond, () -> told.accept(FrontLimit.PACE)),
                 maxTimeout),
             memory(told),

@@ -38,7 +38,7 @@ public final class GarbageCounters {
     collectionNanos.add(nanos);
   }
 
-  void show(Meters meters) {
+  void registerMetrics(Meters meters) {
     meters.timer(
         "assetmanager_gc_duration",
         "Garbage collections on this node and how long they took",

@@ -148,8 +148,8 @@ public final class GarbageDuties implements LeadershipListener, AutoCloseable {
   }
 
   /** Registers the metrics, including one that shows whether collections are overdue. */
-  public void show(Meters meters) {
-    counters.show(meters);
+  public void registerMetrics(Meters meters) {
+    counters.registerMetrics(meters);
     double intervalSeconds = options.enabled() ? options.interval().toMillis() / 1000.0 : 0;
     meters.gauge(
         "assetmanager_gc_interval_seconds",

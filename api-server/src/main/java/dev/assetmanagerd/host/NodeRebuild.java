@@ -71,7 +71,8 @@ public final class NodeRebuild {
     if (standing.voter().isPresent()) {
       cluster.requireSilent(silence());
     }
-    new ComeBack(role(standing, wanted), standing.others().stream().map(HostPort::parse).toList())
+    new RejoinMarker(
+            role(standing, wanted), standing.others().stream().map(HostPort::parse).toList())
         .write(directory);
     if (standing.voter().isPresent()) {
       cluster.leave();
@@ -122,7 +123,7 @@ public final class NodeRebuild {
         standing
             .voter()
             .map(voter -> voter ? JoinAs.VOTER : JoinAs.LISTENER)
-            .or(() -> noted().map(ComeBack::as));
+            .or(() -> noted().map(RejoinMarker::as));
     return wanted
         .or(() -> was)
         .orElseThrow(
@@ -135,9 +136,9 @@ public final class NodeRebuild {
   /**
    * Reads the file that an interrupted rebuild left; empty if there is none or it is unreadable.
    */
-  private Optional<ComeBack> noted() {
+  private Optional<RejoinMarker> noted() {
     try {
-      return ComeBack.find(config.cluster().dataDirectory());
+      return RejoinMarker.find(config.cluster().dataDirectory());
     } catch (IOException e) {
       say.accept(String.valueOf(e.getMessage()));
       return Optional.empty();
@@ -152,7 +153,7 @@ public final class NodeRebuild {
     String self = config.cluster().nodeId();
     List<HostPort> configured = new ArrayList<>(more);
     configured.addAll(config.cluster().join().members());
-    noted().map(ComeBack::members).ifPresent(configured::addAll);
+    noted().map(RejoinMarker::members).ifPresent(configured::addAll);
     Stream<String> known =
         new NodeData(config.cluster().dataDirectory()).otherMembers(self).stream();
     Stream<String> founders =

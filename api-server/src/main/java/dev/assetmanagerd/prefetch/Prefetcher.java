@@ -93,7 +93,7 @@ public final class Prefetcher implements AutoCloseable {
   }
 
   /** Registers the metrics. */
-  public void show(Meters meters) {
+  public void registerMetrics(Meters meters) {
     String ended = "Prefetches to this host that have ended, by result";
     meters.counter("assetmanager_prefetches", ended, completed::sum, "result", "completed");
     meters.counter("assetmanager_prefetches", ended, failed::sum, "result", "failed");

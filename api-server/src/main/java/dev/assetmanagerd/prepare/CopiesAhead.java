@@ -224,7 +224,7 @@ public final class CopiesAhead implements AutoCloseable {
     }
   }
 
-  void show(Meters meters) {
+  void registerMetrics(Meters meters) {
     copies.ifPresent(
         ready -> {
           meters.gauge(

@@ -97,9 +97,9 @@ public final class Preparation {
   }
 
   /** Registers the metrics. */
-  public void show(Meters meters) {
-    counters.show(meters);
-    ahead.show(meters);
+  public void registerMetrics(Meters meters) {
+    counters.registerMetrics(meters);
+    ahead.registerMetrics(meters);
   }
 
   /** Returns the counters of this node. */

@@ -38,7 +38,7 @@ public final class PrepareCounters {
     }
   }
 
-  void show(Meters meters) {
+  void registerMetrics(Meters meters) {
     meters.timer(
         "assetmanager_prepare_duration",
         "Preparations that succeeded and how long they took",

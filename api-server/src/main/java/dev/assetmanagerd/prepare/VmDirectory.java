@@ -69,7 +69,7 @@ final class VmDirectory {
       throw ApiErrors.invalid(
           "target_path",
           target.toString(),
-          "is where all VMs have their directories; name one VM's below it");
+          "is a PREPARE_ROOTS directory; use a subdirectory for each VM");
     }
     try {
       placement.checkTarget(target);

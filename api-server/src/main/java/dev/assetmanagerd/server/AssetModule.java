@@ -225,10 +225,10 @@ public final class AssetModule implements AutoCloseable {
   }
 
   /** Adds metrics of the garbage collected and the assets prepared and prefetched on this node. */
-  void show(Meters meters) {
-    garbage.show(meters);
-    preparation.show(meters);
-    rollouts.prefetcher().show(meters);
+  void registerMetrics(Meters meters) {
+    garbage.registerMetrics(meters);
+    preparation.registerMetrics(meters);
+    rollouts.prefetcher().registerMetrics(meters);
   }
 
   /** Counters of garbage collection on this node. */

@@ -42,7 +42,7 @@ record AssetParts(NodeCache cache, BuildModule builds, AssetModule assets, Backu
     NodeCache cache = NodeCache.open(config, raft, base.metrics(), parts);
     LocalCopies copies = cache.copies(new PeerBlobs(member.links(), System::nanoTime));
     SignatureCheck signatures = SignaturePolicies.open(config, parts);
-    signatures.show(base.metrics().meters());
+    signatures.registerMetrics(base.metrics().meters());
     ArtifactRegistrar registrar =
         new LeaderRegistrar(
             new RegistryAccess(raft, DEFAULT_DEADLINE, base.io()),
@@ -64,7 +64,7 @@ record AssetParts(NodeCache cache, BuildModule builds, AssetModule assets, Backu
     BackupModule backups = backups(config, raft, base.store().blobs(), parts);
     member.leadership().add(backups.leadershipListener());
     AssetParts all = new AssetParts(cache, builds, assets, backups);
-    all.show(base.metrics(), config, member);
+    all.registerMetrics(base.metrics(), config, member);
     return all;
   }
 
@@ -133,9 +133,9 @@ record AssetParts(NodeCache cache, BuildModule builds, AssetModule assets, Backu
     }
   }
 
-  private void show(Metrics metrics, NodeConfig config, NodeMember member) {
-    NodeMetrics.show(config, member.raft(), metrics);
-    assets.show(metrics.meters());
-    backups.show(metrics.meters());
+  private void registerMetrics(Metrics metrics, NodeConfig config, NodeMember member) {
+    NodeMetrics.registerMetrics(config, member.raft(), metrics);
+    assets.registerMetrics(metrics.meters());
+    backups.registerMetrics(metrics.meters());
   }
 }

@@ -45,7 +45,7 @@ final class ClusterParts {
     this.check =
         new ReplicaCheck(
             self, raft::members, member.local(), member.links(), base.io(), NANO_CLOCK);
-    check.show(
+    check.registerMetrics(
         base.metrics().meters(),
         () -> SetAside.differedSeconds(base.config().cluster().dataDirectory()));
     leaderTasks();

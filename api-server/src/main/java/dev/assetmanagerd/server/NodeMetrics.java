@@ -30,7 +30,7 @@ final class NodeMetrics {
   }
 
   /** Shows Raft, the registry, and the disks. */
-  static void show(NodeConfig config, RaftNode raft, Metrics metrics) {
+  static void registerMetrics(NodeConfig config, RaftNode raft, Metrics metrics) {
     metrics.raft(raft, Clock.systemUTC());
     metrics.disks(volumes(config));
   }

@@ -10,10 +10,10 @@ import dev.assetmanagerd.config.HostPort;
 import dev.assetmanagerd.config.JoinAs;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.connect.RpcServer;
-import dev.assetmanagerd.host.ComeBack;
 import dev.assetmanagerd.host.NodeRebuild;
 import dev.assetmanagerd.host.NodeSecurity;
 import dev.assetmanagerd.host.OpenedStore;
+import dev.assetmanagerd.host.RejoinMarker;
 import dev.assetmanagerd.host.StartException;
 import dev.assetmanagerd.process.ProgramVersion;
 import dev.assetmanagerd.raft.LeadershipListener;
@@ -78,7 +78,7 @@ final class NodeParts {
   static NodeConfig comingBack(NodeConfig config, NodeSecurity security) throws StartException {
     try {
       new NodeRebuild(config, security.toNodes(), Clock.systemUTC(), LOG::warn).runIfNoted();
-      return ComeBack.find(config.cluster().dataDirectory())
+      return RejoinMarker.find(config.cluster().dataDirectory())
           .map(note -> note.applyTo(config))
           .orElse(config);
     } catch (IOException e) {
@@ -112,7 +112,7 @@ final class NodeParts {
 
   private static boolean joins(RaftNode raft, Path dataDirectory) {
     if (!raft.waitsToBeAdded()) {
-      return JoinNote.exists(dataDirectory) || ComeBack.exists(dataDirectory);
+      return JoinNote.exists(dataDirectory) || RejoinMarker.exists(dataDirectory);
     }
     try {
       JoinNote.write(dataDirectory);
@@ -131,7 +131,7 @@ final class NodeParts {
 
   private static void forgetJoining(Path dataDirectory) {
     try {
-      ComeBack.forget(dataDirectory);
+      RejoinMarker.forget(dataDirectory);
       JoinNote.forget(dataDirectory);
     } catch (IOException e) {
       LOG.warn("a file for joining cannot be deleted; it does no harm", e);

@@ -158,7 +158,11 @@ final class BlobPublisher {
    * @param room the quota reservation that the asset uses
    */
   Asset publish(
-      CallScope scope, Asset wanted, List<ByteString> given, SpooledFile bytes, QuotaRoom room)
+      CallScope scope,
+      Asset wanted,
+      List<ByteString> given,
+      SpooledFile bytes,
+      QuotaReservation room)
       throws IOException {
     return publish(scope, wanted, given, spooled(bytes), "", room);
   }
@@ -175,7 +179,7 @@ final class BlobPublisher {
         AssetRequests.signatures(OpenUploads.metadata(upload)),
         bytes,
         upload.getId(),
-        QuotaRoom.UNLIMITED);
+        QuotaReservation.UNLIMITED);
   }
 
   private Asset publish(
@@ -184,7 +188,7 @@ final class BlobPublisher {
       List<ByteString> given,
       Content bytes,
       String uploadId,
-      QuotaRoom room)
+      QuotaReservation room)
       throws IOException {
     Deadline deadline = registry.deadlineAfterTransfer();
     Asset complete =
@@ -247,7 +251,7 @@ final class BlobPublisher {
       List<ByteString> toStore,
       Content bytes,
       String uploadId,
-      QuotaRoom room)
+      QuotaReservation room)
       throws IOException {
     BlobReserved reserved = reserve(scope, asset, registry.deadlineAfterTransfer());
     failPoints.hit(FailPoint.UPLOAD_AFTER_RESERVE);

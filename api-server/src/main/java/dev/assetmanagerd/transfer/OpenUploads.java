@@ -55,7 +55,7 @@ final class OpenUploads {
   private final RegistryAccess registry;
   private final AssetSettings assets;
   private final TransferSettings settings;
-  private final QuotaRooms quotas;
+  private final QuotaReservations quotas;
   private final SignatureCheck signatures;
   private final SignatureSlots slots;
 
@@ -63,7 +63,7 @@ final class OpenUploads {
       RegistryAccess registry,
       AssetSettings assets,
       TransferSettings settings,
-      QuotaRooms quotas,
+      QuotaReservations quotas,
       SignatureCheck signatures) {
     this.signatures = signatures;
     this.slots = new SignatureSlots(registry, signatures);

@@ -63,7 +63,8 @@ public final class TransferModule implements AutoCloseable {
     this.completing = CallThreads.waiting(limits.maxRunning(), "asset-complete-%d");
     BlobPublisher publisher =
         new BlobPublisher(registry, blobs, blobs, signatures, limits.reservation(), failPoints);
-    QuotaRooms quotas = new QuotaRooms(registry, timer, new Ulids(new SecureRandom()), clock);
+    QuotaReservations quotas =
+        new QuotaReservations(registry, timer, new Ulids(new SecureRandom()), clock);
     this.uploads =
         new Uploads(
             assets, limits, nodeId, blobs, publisher, quotas, signatures, spoolWriters, timer);

@@ -26,7 +26,7 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
   private @Nullable Asset wanted;
   private List<ByteString> signatures = List.of();
   private @Nullable Spool spool;
-  private QuotaRoom room = QuotaRoom.UNLIMITED;
+  private QuotaReservation room = QuotaReservation.UNLIMITED;
 
   UploadCall(Uploads uploads, CallScope scope) {
     this.uploads = uploads;

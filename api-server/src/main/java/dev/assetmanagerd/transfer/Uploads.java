@@ -29,7 +29,7 @@ final class Uploads implements AutoCloseable {
   private final String nodeId;
   private final BlobWriter blobs;
   private final BlobPublisher publisher;
-  private final QuotaRooms quotas;
+  private final QuotaReservations quotas;
   private final SignatureCheck signatures;
   private final Executor executor;
   private final InboundStreams streams;
@@ -40,7 +40,7 @@ final class Uploads implements AutoCloseable {
       String nodeId,
       BlobWriter blobs,
       BlobPublisher publisher,
-      QuotaRooms quotas,
+      QuotaReservations quotas,
       SignatureCheck signatures,
       Executor executor,
       ScheduledExecutorService scheduler) {
@@ -75,7 +75,7 @@ final class Uploads implements AutoCloseable {
   }
 
   /** Reserves room in quotas; throws if there is none. */
-  QuotaRoom openRoom(CallScope scope, Asset wanted) {
+  QuotaReservation openRoom(CallScope scope, Asset wanted) {
     return quotas.open(scope, wanted);
   }
 
@@ -85,7 +85,11 @@ final class Uploads implements AutoCloseable {
 
   /** Stores complete, verified bytes as a blob and registers the asset. Blocks. */
   Asset publish(
-      CallScope scope, Asset wanted, List<ByteString> given, SpooledFile bytes, QuotaRoom room)
+      CallScope scope,
+      Asset wanted,
+      List<ByteString> given,
+      SpooledFile bytes,
+      QuotaReservation room)
       throws IOException {
     Asset complete =
         wanted.toBuilder()

@@ -159,7 +159,7 @@ class BackupModuleTest {
     Parts parts = parts(directory(kept), "");
     long leading = leading();
     parts.maker.makeIn(parts.place, leading);
-    BackupRegistry.signed(
+    BackupRegistry.withOrigin(
             "BackupService/CreateBackup", () -> parts.maker.makeIn(parts.place, leading))
         .run();
 

@@ -125,7 +125,8 @@ class CompletingAtTwoNodesTest {
     TransferSettings settings =
         new TransferSettings(parts, Optional.empty(), UPLOAD_TTL, PART_BYTES, UPLOAD_LIMITS);
     Clock clock = Clock.systemUTC();
-    QuotaRooms quotas = new QuotaRooms(registry, timer, new Ulids(new SecureRandom()), clock);
+    QuotaReservations quotas =
+        new QuotaReservations(registry, timer, new Ulids(new SecureRandom()), clock);
     return new UploadCompletion(
         registry,
         assets,

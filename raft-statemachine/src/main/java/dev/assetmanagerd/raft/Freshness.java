@@ -18,11 +18,11 @@ final class Freshness {
   private final RaftView raft;
   private final LeaderReads leaderReads;
   private final AppliedIndex applied;
-  private final LeaseClock clock;
+  private final LeaderLeaseClock clock;
   private @Nullable Announced fresh;
   private @Nullable Announced awaited;
 
-  Freshness(RaftView raft, LeaderReads leaderReads, AppliedIndex applied, LeaseClock clock) {
+  Freshness(RaftView raft, LeaderReads leaderReads, AppliedIndex applied, LeaderLeaseClock clock) {
     this.raft = raft;
     this.leaderReads = leaderReads;
     this.applied = applied;

@@ -25,8 +25,9 @@ import java.util.concurrent.Executor;
  *       before.
  * </ul>
  *
- * <p>The lease is measured by the {@link LeaseClock} from the making of the message, so pauses,
- * suspended machines and wrong wall clocks do no harm. A hypervisor that stops both clocks does.
+ * <p>The lease is measured by the {@link LeaderLeaseClock} from the making of the message, so
+ * pauses, suspended machines and wrong wall clocks do no harm. A hypervisor that stops both clocks
+ * does.
  *
  * <p>For Ratis's own linearizable reads, see {@link LeadershipEvidence}.
  *

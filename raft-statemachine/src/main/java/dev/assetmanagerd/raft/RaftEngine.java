@@ -97,7 +97,7 @@ final class RaftEngine {
       DataDirectory directory,
       PeerLink link,
       LeadershipListener listener,
-      LeaseClock clock)
+      LeaderLeaseClock clock)
       throws IOException {
     founding = directory.isFresh() && !directory.joined();
     lineage = directory.lineage();
@@ -211,7 +211,7 @@ final class RaftEngine {
   }
 
   static RaftEngine start(
-      RaftNodeOptions options, PeerLink link, LeadershipListener listener, LeaseClock clock)
+      RaftNodeOptions options, PeerLink link, LeadershipListener listener, LeaderLeaseClock clock)
       throws IOException {
     DataDirectory directory =
         DataDirectory.open(

@@ -67,11 +67,11 @@ public final class RaftNode implements ReplicatedRegistry, AutoCloseable {
   public static RaftNode start(RaftNodeOptions options, PeerLink link, LeadershipListener listener)
       throws IOException {
     return start(
-        options, link, listener, new LeaseClock(System::nanoTime, System::currentTimeMillis));
+        options, link, listener, new LeaderLeaseClock(System::nanoTime, System::currentTimeMillis));
   }
 
   static RaftNode start(
-      RaftNodeOptions options, PeerLink link, LeadershipListener listener, LeaseClock clock)
+      RaftNodeOptions options, PeerLink link, LeadershipListener listener, LeaderLeaseClock clock)
       throws IOException {
     var node = new RaftNode(options, RaftEngine.start(options, link, listener, clock));
     node.learnWhatIsCommitted();

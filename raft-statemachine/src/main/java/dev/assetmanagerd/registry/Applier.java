@@ -153,7 +153,7 @@ final class Applier {
     return outcomes;
   }
 
-  /** What the row of progress is to hold of the audit trail; null where it does already. */
+  /** Audit events not yet saved in the progress row, or null. */
   byte @Nullable [] unsavedAuditTail() {
     return audit.unsavedTail();
   }
@@ -162,7 +162,7 @@ final class Applier {
     if (!command.hasIdempotency()) {
       return decide(command, time);
     }
-    Outcome instead = replies.instead(command.getIdempotency(), time.clockMillis());
+    Outcome instead = replies.replayOrReject(command.getIdempotency(), time.clockMillis());
     if (instead != null) {
       return instead;
     }

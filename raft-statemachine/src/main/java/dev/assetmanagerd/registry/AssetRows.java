@@ -38,7 +38,7 @@ final class AssetRows {
   }
 
   /** An asset that is not DELETING, with its labels. */
-  static Optional<Asset> findUndeleted(Sql sql, String id) {
+  static Optional<Asset> findUnlessDeleting(Sql sql, String id) {
     return find(sql, id)
         .map(Asset.Builder::build)
         .filter(asset -> asset.getStatus() != AssetStatus.ASSET_STATUS_DELETING);

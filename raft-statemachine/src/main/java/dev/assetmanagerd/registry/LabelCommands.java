@@ -43,7 +43,7 @@ public final class LabelCommands {
     List<Relabelled> assets = new ArrayList<>();
     for (Edit edit : edits) {
       String field = "edits[" + assets.size() + "].";
-      Optional<Asset> before = AssetRows.findUndeleted(sql, edit.getAssetId());
+      Optional<Asset> before = AssetRows.findUnlessDeleting(sql, edit.getAssetId());
       if (before.isEmpty()) {
         return Outcomes.assetNotFound(field + "asset_id", edit.getAssetId());
       }

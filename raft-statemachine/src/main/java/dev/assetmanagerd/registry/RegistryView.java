@@ -427,7 +427,8 @@ public final class RegistryView {
    * Empty if the command would be applied.
    */
   public Optional<Outcome> reply(IdempotencyKey key) {
-    return Optional.ofNullable(new Replies(open()).instead(key, progress.clusterTimeMillis()));
+    return Optional.ofNullable(
+        new Replies(open()).replayOrReject(key, progress.clusterTimeMillis()));
   }
 
   /**

@@ -31,7 +31,7 @@ final class Replies {
   }
 
   /** The outcome of a command that must not be applied because of its key; null to apply it. */
-  @Nullable Outcome instead(IdempotencyKey key, long clockMillis) {
+  @Nullable Outcome replayOrReject(IdempotencyKey key, long clockMillis) {
     if (key.getKey().isEmpty()) {
       return Outcomes.invalid("idempotency.key", "the idempotency key is empty");
     }

@@ -49,7 +49,7 @@ public final class SignatureRows {
     if (command.getSignature().isEmpty()) {
       return Outcomes.invalid("signature", "must not be empty");
     }
-    if (AssetRows.findUndeleted(sql, id).isEmpty()) {
+    if (AssetRows.findUnlessDeleting(sql, id).isEmpty()) {
       return Outcomes.assetNotFound("asset_id", id);
     }
     return add(id, command.getSignature()) ? ADDED : tooMany(id);
@@ -97,7 +97,7 @@ public final class SignatureRows {
     if (command.getSignatureIdsCount() == 0) {
       return Outcomes.invalid("signature_ids", "must not be empty");
     }
-    if (AssetRows.findUndeleted(sql, assetId).isEmpty()) {
+    if (AssetRows.findUnlessDeleting(sql, assetId).isEmpty()) {
       return Outcomes.assetNotFound("asset_id", assetId);
     }
     List<ByteString> present = of(assetId);

@@ -121,7 +121,7 @@ public final class TestCluster implements AutoCloseable {
             options(id),
             new Link(id),
             recorded,
-            new LeaseClock(
+            new LeaderLeaseClock(
                 () -> frozen.getOrDefault(id, System.nanoTime()),
                 () -> System.currentTimeMillis() + sleptMillis.getOrDefault(id, 0L)));
     running.put(id, node);

@@ -96,6 +96,7 @@ class StoredFormatTest {
           default -> field.getType().name().toLowerCase(Locale.ROOT);
         };
     return "%s = %d %s%s"
-        .formatted(field.getFullName(), field.getNumber(), field.isRepeated() ? "repeated " : "", type);
+        .formatted(
+            field.getFullName(), field.getNumber(), field.isRepeated() ? "repeated " : "", type);
   }
 }

@@ -25,7 +25,8 @@ import org.apache.ratis.protocol.RaftGroupId;
  * @param clusterId name of the cluster
  * @param nodeId id of the node
  * @param lineage the cluster's generation. Founding and each restore from a backup begin a new one.
- *     Empty if a program of format level 2 founded the cluster. Members of different generations ignore each other
+ *     Empty if a program of format level 2 founded the cluster. Members of different generations
+ *     ignore each other
  * @param bootstrapped whether Raft has run here, so that its data must exist
  * @param joined whether the node was added to a running cluster
  * @param member whether such a node has become a member; until then it waits

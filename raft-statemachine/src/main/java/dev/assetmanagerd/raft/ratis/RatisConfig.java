@@ -162,7 +162,7 @@ public record RatisConfig(
         properties, TimeDuration.valueOf(10, TimeUnit.SECONDS));
     GrpcConfigKeys.setMessageSizeMax(properties, SizeInBytes.valueOf("64MB"));
     GrpcConfigKeys.Server.setHeartbeatChannel(properties, true);
-    // With more connections, Knock might not use the one that it is to test.
+    // With more connections, PeerProbe might not use the one that it is to test.
     GrpcConfigKeys.Server.setStubPoolSize(properties, 1);
   }
 }

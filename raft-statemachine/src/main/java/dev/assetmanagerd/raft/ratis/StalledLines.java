@@ -21,8 +21,8 @@ import org.slf4j.LoggerFactory;
  * Replaces Raft connections that do not work. Ratis itself waits for TCP to recover.
  *
  * <p>Without it, members that can reach each other again after a network failure may have no leader
- * for another ten seconds or more; see {@link StuckConnections}, and {@link DeafLines} for lost
- * hosts.
+ * for another ten seconds or more; see {@link StuckConnections}, and {@link UnresponsivePeers} for
+ * lost hosts.
  *
  * <p>Not reported. The partitions of the chaos suite in cluster-tests cover it. Delete this class
  * when Ratis supports gRPC's keepalive.
@@ -31,7 +31,7 @@ public final class StalledLines {
   private static final Logger LOG = LoggerFactory.getLogger(StalledLines.class);
 
   private final Supplier<Set<String>> silent;
-  private final DeafLines deafLines;
+  private final UnresponsivePeers deafLines;
   private final Supplier<Map<String, String>> addresses;
   private final Supplier<Set<InetSocketAddress>> stuck;
   private final Consumer<String> reconnect;
@@ -52,7 +52,7 @@ public final class StalledLines {
    */
   StalledLines(
       Supplier<Set<String>> silent,
-      DeafLines deafLines,
+      UnresponsivePeers deafLines,
       Supplier<Map<String, String>> addresses,
       Supplier<Set<InetSocketAddress>> stuck,
       Consumer<String> reconnect) {
@@ -71,7 +71,7 @@ public final class StalledLines {
       Supplier<Map<String, String>> addresses) {
     return new StalledLines(
         silent,
-        new DeafLines(new Knock(server, division)::at, System::nanoTime),
+        new UnresponsivePeers(new PeerProbe(server, division)::at, System::nanoTime),
         addresses,
         new StuckConnections()::remotes,
         member -> reconnect(server, member));

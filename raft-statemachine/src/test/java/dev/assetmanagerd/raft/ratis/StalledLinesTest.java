@@ -49,7 +49,7 @@ final class StalledLinesTest {
     StalledLines lines = lines(Set.of("b"), Set::of);
     lines.look();
     assertThat(reconnected).isEmpty();
-    nanos = DeafLines.PATIENCE.toNanos();
+    nanos = UnresponsivePeers.PATIENCE.toNanos();
     lines.look();
     assertThat(reconnected).containsExactly("b");
   }
@@ -73,7 +73,8 @@ final class StalledLinesTest {
   }
 
   private StalledLines lines(Set<String> silent, Supplier<Set<InetSocketAddress>> stuck) {
-    var deaf = new DeafLines(member -> CompletableFuture.completedFuture(false), () -> nanos);
+    var deaf =
+        new UnresponsivePeers(member -> CompletableFuture.completedFuture(false), () -> nanos);
     return new StalledLines(() -> silent, deaf, () -> ADDRESSES, stuck, reconnected::add);
   }
 

@@ -31,8 +31,8 @@ import org.slf4j.LoggerFactory;
  * quotas cost nothing. It may not have the latest quota yet. Then the upload is refused at its end,
  * because registering an asset checks all quotas again.
  */
-final class QuotaRooms {
-  private static final Logger log = LoggerFactory.getLogger(QuotaRooms.class);
+final class QuotaReservations {
+  private static final Logger log = LoggerFactory.getLogger(QuotaReservations.class);
 
   /** How long a reservation outlives this node. It is renewed three times as often. */
   private static final Duration TTL = Duration.ofSeconds(60);
@@ -49,7 +49,8 @@ final class QuotaRooms {
    * @param timer renews reservations; never blocked
    * @param clock for the time in the ids of reservations
    */
-  QuotaRooms(RegistryAccess registry, ScheduledExecutorService timer, Ulids ids, Clock clock) {
+  QuotaReservations(
+      RegistryAccess registry, ScheduledExecutorService timer, Ulids ids, Clock clock) {
     this.registry = registry;
     this.timer = timer;
     this.ids = ids;
@@ -80,10 +81,10 @@ final class QuotaRooms {
    * @param wanted the asset with its labels and its size. Size 0 means unknown: then room is
    *     reserved as the bytes arrive
    */
-  QuotaRoom open(CallScope scope, Asset wanted) {
+  QuotaReservation open(CallScope scope, Asset wanted) {
     Optional<QuotaClaim> claim = claim(scope, wanted, wanted.getSizeBytes());
     if (claim.isEmpty()) {
-      return QuotaRoom.UNLIMITED;
+      return QuotaReservation.UNLIMITED;
     }
     Reserved room = new Reserved(scope, claim.get(), wanted.getId());
     try {
@@ -121,7 +122,7 @@ final class QuotaRooms {
   }
 
   /** A reservation in the registry, renewed until this is closed. */
-  private final class Reserved implements QuotaRoom {
+  private final class Reserved implements QuotaReservation {
     private final CallScope scope;
     private final QuotaClaim claim;
     private final String assetId;
@@ -157,7 +158,8 @@ final class QuotaRooms {
       Deadline deadline = registry.deadlineAfterTransfer();
       long wanted = bytes == 0 ? sizeBytes : 2 * sizeBytes;
       Outcome outcome =
-          registry.proposeRawAndWait(scope, scope.signed(reservation(sizeBytes, wanted)), deadline);
+          registry.proposeRawAndWait(
+              scope, scope.withOrigin(reservation(sizeBytes, wanted)), deadline);
       if (outcome.hasRejection() && renewal == null) {
         held = false;
         needed =

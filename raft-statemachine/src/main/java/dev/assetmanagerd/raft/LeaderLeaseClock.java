@@ -10,7 +10,7 @@ import java.util.function.LongSupplier;
  * its lease intact. The wall clock runs on. So this clock follows the monotonic one, and also takes
  * each forward jump of the wall clock. A wall clock that is set can only shorten a lease.
  */
-final class LeaseClock implements LongSupplier {
+final class LeaderLeaseClock implements LongSupplier {
   /** Smaller differences come from rounding. The lease has a larger margin. */
   private static final long JUMP_NANOS_MIN = TimeUnit.MILLISECONDS.toNanos(2);
 
@@ -24,7 +24,7 @@ final class LeaseClock implements LongSupplier {
   private long jumpedNanos;
   private long lastJumpNanos;
 
-  LeaseClock(LongSupplier monotonicNanos, LongSupplier wallMillis) {
+  LeaderLeaseClock(LongSupplier monotonicNanos, LongSupplier wallMillis) {
     this.monotonicNanos = monotonicNanos;
     this.wallMillis = wallMillis;
     lastNanos = monotonicNanos.getAsLong();

@@ -9,13 +9,13 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
-final class DeafLinesTest {
+final class UnresponsivePeersTest {
   private final List<String> asked = new ArrayList<>();
   private CompletableFuture<Boolean> answer = new CompletableFuture<>();
   private long nanos;
 
-  private final DeafLines lines =
-      new DeafLines(
+  private final UnresponsivePeers lines =
+      new UnresponsivePeers(
           member -> {
             asked.add(member);
             answer = new CompletableFuture<>();
@@ -32,12 +32,12 @@ final class DeafLinesTest {
   @Test
   void unansweredCallsAreReportedPeriodically() {
     lines.look(Set.of("b"));
-    pass(DeafLines.PATIENCE.minusMillis(1));
+    pass(UnresponsivePeers.PATIENCE.minusMillis(1));
     assertThat(lines.look(Set.of("b"))).isEmpty();
     pass(Duration.ofMillis(1));
     assertThat(lines.look(Set.of("b"))).containsExactly("b");
     assertThat(lines.look(Set.of("b"))).isEmpty();
-    pass(DeafLines.PATIENCE);
+    pass(UnresponsivePeers.PATIENCE);
     assertThat(lines.look(Set.of("b"))).containsExactly("b");
   }
 
@@ -45,17 +45,17 @@ final class DeafLinesTest {
   void answeringMemberIsNotReported() {
     lines.look(Set.of("b"));
     answer.complete(true);
-    pass(DeafLines.PATIENCE.multipliedBy(2));
+    pass(UnresponsivePeers.PATIENCE.multipliedBy(2));
     assertThat(lines.look(Set.of("b"))).isEmpty();
     answer.complete(false);
-    pass(DeafLines.PATIENCE);
+    pass(UnresponsivePeers.PATIENCE);
     assertThat(lines.look(Set.of("b"))).containsExactly("b");
   }
 
   @Test
   void contactRestartsTheWait() {
     lines.look(Set.of("b"));
-    pass(DeafLines.PATIENCE);
+    pass(UnresponsivePeers.PATIENCE);
     assertThat(lines.look(Set.of())).isEqualTo(List.of());
     assertThat(lines.look(Set.of("b"))).isEmpty();
   }

@@ -22,7 +22,7 @@ import java.util.function.LongSupplier;
  *
  * <p>Thread-safe.
  */
-final class DeafLines {
+final class UnresponsivePeers {
   /** Longer than a member under load takes to answer. */
   static final Duration PATIENCE = Duration.ofSeconds(10);
 
@@ -35,7 +35,7 @@ final class DeafLines {
   /**
    * @param knock asks a member the question; completes with true if it answers
    */
-  DeafLines(Function<String, CompletableFuture<Boolean>> knock, LongSupplier nanoTime) {
+  UnresponsivePeers(Function<String, CompletableFuture<Boolean>> knock, LongSupplier nanoTime) {
     this.knock = knock;
     this.nanoTime = nanoTime;
   }

@@ -4,10 +4,10 @@ package dev.assetmanagerd.transfer;
  * The room that an upload has reserved in quotas. For one thread at a time; the methods may wait
  * for the cluster.
  */
-interface QuotaRoom extends AutoCloseable {
+interface QuotaReservation extends AutoCloseable {
   /** For uploads that no quota applies to, or whose room is reserved under the upload's own id. */
-  QuotaRoom UNLIMITED =
-      new QuotaRoom() {
+  QuotaReservation UNLIMITED =
+      new QuotaReservation() {
         @Override
         public String id() {
           return "";

@@ -26,10 +26,10 @@ import java.util.stream.StreamSupport;
  * @param as the role in which the node joins
  * @param members API addresses of members to ask
  */
-public record ComeBack(JoinAs as, List<HostPort> members) {
+public record RejoinMarker(JoinAs as, List<HostPort> members) {
   private static final String FILE = "rebuild.json";
 
-  public ComeBack {
+  public RejoinMarker {
     members = List.copyOf(members);
   }
 
@@ -38,7 +38,7 @@ public record ComeBack(JoinAs as, List<HostPort> members) {
   }
 
   /** Reads the file of a data directory, if there is one. */
-  public static Optional<ComeBack> find(Path dataDirectory) throws IOException {
+  public static Optional<RejoinMarker> find(Path dataDirectory) throws IOException {
     Path file = dataDirectory.resolve(FILE);
     if (!exists(dataDirectory)) {
       return Optional.empty();
@@ -46,7 +46,7 @@ public record ComeBack(JoinAs as, List<HostPort> members) {
     try {
       JsonObject json = JsonParser.parseString(Files.readString(file)).getAsJsonObject();
       return Optional.of(
-          new ComeBack(
+          new RejoinMarker(
               JoinAs.valueOf(json.get("as").getAsString().toUpperCase(Locale.ROOT)),
               StreamSupport.stream(json.getAsJsonArray("members").spliterator(), false)
                   .map(member -> HostPort.parse(member.getAsString()))

@@ -13,7 +13,7 @@ import java.util.concurrent.TimeUnit;
  * @param bytesPerSecond lowest rate in the long run; 0: any byte restores the full reserve
  * @param whenUsed runs when a client has used up its reserve; must not block
  */
-record Patience(Duration most, int bytesPerSecond, Runnable whenUsed) {
+record ReadTimeoutBudget(Duration most, int bytesPerSecond, Runnable whenUsed) {
   boolean endless() {
     return most.isZero();
   }

@@ -15,16 +15,16 @@ import org.apache.ratis.util.JavaUtils;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The question of {@link DeafLines}: asks a member for a read index. Of all of Ratis's requests
- * only this one uses the connection of entries and snapshots, is answered while they are being
- * processed, and changes nothing.
+ * The question of {@link UnresponsivePeers}: asks a member for a read index. Of all of Ratis's
+ * requests only this one uses the connection of entries and snapshots, is answered while they are
+ * being processed, and changes nothing.
  */
-final class Knock {
+final class PeerProbe {
   private final RaftServer server;
   private final RaftServer.Division division;
   private final ClientId clientId = ClientId.randomId();
 
-  Knock(RaftServer server, RaftServer.Division division) {
+  PeerProbe(RaftServer server, RaftServer.Division division) {
     this.server = server;
     this.division = division;
   }

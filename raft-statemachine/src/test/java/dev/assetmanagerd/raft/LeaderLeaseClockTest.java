@@ -8,7 +8,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-class LeaseClockTest {
+class LeaderLeaseClockTest {
   @ParameterizedTest
   @CsvSource({
     "100, 100, 100",
@@ -21,7 +21,7 @@ class LeaseClockTest {
       long monotonicMillis, long wallMillis, long countedMillis) {
     AtomicLong nanos = new AtomicLong();
     AtomicLong millis = new AtomicLong();
-    LeaseClock clock = new LeaseClock(nanos::get, millis::get);
+    LeaderLeaseClock clock = new LeaderLeaseClock(nanos::get, millis::get);
 
     nanos.set(TimeUnit.MILLISECONDS.toNanos(monotonicMillis));
     millis.set(wallMillis);
