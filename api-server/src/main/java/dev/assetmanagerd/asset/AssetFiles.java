@@ -281,7 +281,9 @@ public final class AssetFiles {
   /** Returns the error for an asset whose stored bytes are wrong. */
   public static RuntimeException wrong(Asset asset) {
     return ApiErrors.dataLoss(
-        "asset " + asset.getId() + ": the bytes in storage do not have its checksum");
+        "asset "
+            + asset.getId()
+            + ": the bytes in storage do not have its checksum; upload it again or restore its blob");
   }
 
   /** Asks the store about the asset's bytes. Throws if they are missing or have another size. */

@@ -5,6 +5,7 @@ import dev.assetmanagerd.cli.Finding.Result;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.StorageKind;
 import dev.assetmanagerd.storage.blob.StoreTrial;
+import dev.assetmanagerd.storage.file.DiskStat;
 import dev.assetmanagerd.storage.nfs.Mount;
 import dev.assetmanagerd.storage.nfs.MountCheck;
 import dev.assetmanagerd.storage.place.Placement;
@@ -169,6 +170,10 @@ final class StoreChecks {
               "put %s and %s under one mount, for hard links".formatted(source, usable.root()));
     }
     if (report instanceof RootReport.Unusable unusable) {
+      if (DiskStat.lacksInodes(unusable.root())) {
+        return Finding.warning(
+            PLACEMENT, unusable.root() + ": its disk has no inodes left", "delete files there");
+      }
       String found = unusable.root() + ": " + unusable.problem();
       return unusable.reason() == Reason.OWNER_REFUSED || unusable.reason() == Reason.IN_THE_WAY
           ? Finding.problem(

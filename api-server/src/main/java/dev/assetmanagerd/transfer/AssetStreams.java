@@ -13,6 +13,8 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Opens the bytes of assets for downloads, which usually go to other hosts. They come from:
@@ -32,6 +34,8 @@ import java.util.Optional;
  * <p>Thread-safe; blocks for I/O.
  */
 final class AssetStreams {
+  private static final Logger log = LoggerFactory.getLogger(AssetStreams.class);
+
   private final AssetFiles files;
 
   AssetStreams(AssetFiles files) {
@@ -68,7 +72,12 @@ final class AssetStreams {
   void recheck(Asset asset, Duration timeout) throws IOException {
     if (files.isHere(asset)) {
       try (LocalBlob file = files.hold(asset, timeout)) {
-        var unused = files.recheck(asset, file, timeout);
+        if (!files.recheck(asset, file, timeout)) {
+          log.error(
+              "{} is damaged: it does not have the checksum of asset {}",
+              file.path(),
+              asset.getId());
+        }
       }
     }
   }

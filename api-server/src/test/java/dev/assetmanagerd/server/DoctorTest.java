@@ -223,7 +223,10 @@ class DoctorTest {
       Files.createFile(disk.directory().resolve("last"));
       set("PREPARE_ROOTS", disk.directory());
 
-      assertThat(examine().of("disk-space")).startsWith("problem: ").contains("0 of 2 inodes free");
+      Report report = examine();
+
+      assertThat(report.of("disk-space")).startsWith("problem: ").contains("0 of 2 inodes free");
+      assertThat(report.of("placement")).contains("no inodes left");
     }
   }
 
