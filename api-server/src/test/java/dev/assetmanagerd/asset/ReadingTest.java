@@ -28,6 +28,7 @@ import io.grpc.Metadata;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.MetadataUtils;
+import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -103,7 +104,11 @@ class ReadingTest {
                           if (method.getName().equals("localFile") && gone.getAndSet(false)) {
                             throw new NoSuchFileException("the blob");
                           }
-                          return method.invoke(store, arguments);
+                          try {
+                            return method.invoke(store, arguments);
+                          } catch (InvocationTargetException e) {
+                            throw e.getCause();
+                          }
                         }));
     service.upload(kernel("k").setId("k-1"), bytes(1000, 1));
     gone.set(true);
