@@ -17,6 +17,7 @@
 
   <modules>
     <module>proto</module>
+    <module>storage/base</module>
     <module>raft-statemachine</module>
     <module>storage/s3-server</module>
     <module>storage</module>
@@ -161,6 +162,11 @@
         <scope>import</scope>
       </dependency>
 
+      <dependency>
+        <groupId>dev.assetmanagerd</groupId>
+        <artifactId>assetmanagerd-base</artifactId>
+        <version>${project.version}</version>
+      </dependency>
       <dependency>
         <groupId>dev.assetmanagerd</groupId>
         <artifactId>assetmanagerd-proto</artifactId>

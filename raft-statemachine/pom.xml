@@ -14,6 +14,10 @@
   <dependencies>
     <dependency>
       <groupId>dev.assetmanagerd</groupId>
+      <artifactId>assetmanagerd-base</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.assetmanagerd</groupId>
       <artifactId>assetmanagerd-proto</artifactId>
     </dependency>
     <dependency>

@@ -13,6 +13,10 @@
 
   <dependencies>
     <dependency>
+      <groupId>dev.assetmanagerd</groupId>
+      <artifactId>assetmanagerd-base</artifactId>
+    </dependency>
+    <dependency>
       <groupId>net.java.dev.jna</groupId>
       <artifactId>jna</artifactId>
     </dependency>

@@ -3,9 +3,9 @@ package dev.assetmanagerd.asset;
 import com.google.common.cache.Cache;
 import com.google.common.cache.CacheBuilder;
 import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallReads;
-import dev.assetmanagerd.call.CallThreads;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.Hashing;
@@ -70,7 +70,7 @@ public final class StoredContent {
 
   private final Optional<LocalBlobs> cache;
   private final Duration timeout;
-  private final ExecutorService threads = CallThreads.upTo(MAX_READING, "asset-digest-%d");
+  private final ExecutorService threads = Threads.pool("asset-digest-%d", MAX_READING);
   private final ConcurrentMap<Version, CompletableFuture<Sha256>> reading =
       new ConcurrentHashMap<>();
   private final Cache<Version, Sha256> results =

@@ -2,8 +2,8 @@ package dev.assetmanagerd.channel;
 
 import com.google.common.base.Ascii;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.CallThreads;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.channel.v1.Channel;
 import dev.assetmanagerd.channel.v1.Warming;
@@ -52,7 +52,7 @@ public final class ChannelWarming implements LeadershipListener, AutoCloseable {
 
   private final RegistryAccess registry;
   private final Fleet fleet;
-  private final ScheduledExecutorService thread = CallThreads.timer("channel-warming");
+  private final ScheduledExecutorService thread = Threads.timer("channel-warming");
 
   /** Used by the thread alone. */
   private final Map<Channel, Try> tries = new HashMap<>();

@@ -84,10 +84,6 @@ final class CallFailedException extends RuntimeException {
     return outcomeUnknown;
   }
 
-  int exitCode() {
-    return ExitCodes.of(code, outcomeUnknown);
-  }
-
   /** The failure as one line for standard error. */
   String line() {
     return "error: "

@@ -1,7 +1,5 @@
 package dev.assetmanagerd.cli;
 
-import io.grpc.Status;
-
 /**
  * Exit codes of the commands. Scripts rely on them.
  *
@@ -33,8 +31,9 @@ public final class ExitCodes {
 
   private ExitCodes() {}
 
-  static int of(Status.Code code, boolean outcomeUnknown) {
-    return switch (code) {
+  static int of(CallFailedException failure) {
+    boolean outcomeUnknown = failure.outcomeUnknown();
+    return switch (failure.code()) {
       case OK -> OK;
       case INVALID_ARGUMENT, OUT_OF_RANGE -> USAGE;
       case NOT_FOUND -> NOT_FOUND;

@@ -76,7 +76,7 @@ abstract class RemoteCommand implements Callable<Integer> {
       return run(client);
     } catch (CallFailedException e) {
       err().println(e.line());
-      return e.exitCode();
+      return ExitCodes.of(e);
     } catch (BadFileException e) {
       err().println("error: data_loss: " + e.getMessage());
       return ExitCodes.INTEGRITY;

@@ -88,7 +88,7 @@ final class SysdumpCommand extends RemoteCommand {
       }
       return "ok";
     } catch (CallFailedException e) {
-      if (e.exitCode() == ExitCodes.NOT_ALLOWED) {
+      if (ExitCodes.of(e) == ExitCodes.NOT_ALLOWED) {
         throw e;
       }
       archive.add(directory + "missing.txt", e.line() + "\n");

@@ -81,7 +81,7 @@ final class UpgradeCheckCommand extends RemoteCommand {
           return findings.good() ? ExitCodes.OK : ExitCodes.CONFLICT;
         }
       } catch (CallFailedException e) {
-        if (last || e.exitCode() != ExitCodes.UNAVAILABLE) {
+        if (last || ExitCodes.of(e) != ExitCodes.UNAVAILABLE) {
           throw e;
         }
       }

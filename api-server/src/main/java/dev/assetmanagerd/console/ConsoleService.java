@@ -1,8 +1,8 @@
 package dev.assetmanagerd.console;
 
 import dev.assetmanagerd.access.Caller;
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.Answers;
-import dev.assetmanagerd.call.CallThreads;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.console.v1.ConsoleServiceGrpc;
@@ -29,7 +29,7 @@ public final class ConsoleService implements ConsoleServiceGrpc.AsyncService, Au
    * Surveys are long reads. They take turns, so that calls of VMs still find a connection to the
    * registry.
    */
-  private final ExecutorService threads = CallThreads.upTo(1, "console-%d");
+  private final ExecutorService threads = Threads.pool("console-%d", 1);
 
   public ConsoleService(RaftNodeOptions node, RegistryAccess registry, LastHour lastHour) {
     this.node = node;

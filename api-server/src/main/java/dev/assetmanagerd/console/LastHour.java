@@ -1,7 +1,7 @@
 package dev.assetmanagerd.console;
 
 import dev.assetmanagerd.api.v1.AssetStatus;
-import dev.assetmanagerd.call.CallThreads;
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.console.v1.Sample;
 import dev.assetmanagerd.node.v1.NodeServiceGrpc;
 import dev.assetmanagerd.raft.RaftNode;
@@ -38,7 +38,7 @@ public final class LastHour implements AutoCloseable {
   private final RaftNode raft;
   private final Metrics metrics;
   private final Clock clock;
-  private final ScheduledExecutorService thread = CallThreads.timer("console-samples");
+  private final ScheduledExecutorService thread = Threads.timer("console-samples");
   private final Queue<Sample> samples = new ConcurrentLinkedQueue<>();
   private Metrics.Calls before = new Metrics.Calls(0, 0);
 

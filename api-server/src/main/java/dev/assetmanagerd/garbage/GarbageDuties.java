@@ -5,8 +5,8 @@ import dev.assetmanagerd.api.v1.GarbageCollectRequest;
 import dev.assetmanagerd.api.v1.GarbageCollectResponse;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.StoredContent;
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.CallThreads;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.garbage.v1.GarbageServiceGrpc;
 import dev.assetmanagerd.process.FailPoints;
@@ -33,9 +33,9 @@ public final class GarbageDuties implements LeadershipListener, AutoCloseable {
   private static final LongSupplier NANO_CLOCK = System::nanoTime;
   private static final long NOT_LEADING = -1;
 
-  private final ScheduledExecutorService reaperThread = CallThreads.timer("asset-reaper");
-  private final ScheduledExecutorService collectorThread = CallThreads.timer("asset-collector");
-  private final ScheduledExecutorService sweeperThread = CallThreads.timer("asset-sweeper");
+  private final ScheduledExecutorService reaperThread = Threads.timer("asset-reaper");
+  private final ScheduledExecutorService collectorThread = Threads.timer("asset-collector");
+  private final ScheduledExecutorService sweeperThread = Threads.timer("asset-sweeper");
   private final LeaderTerm leader = new LeaderTerm();
   private final GarbageCounters counters = new GarbageCounters();
   private final Reaper reaper;
@@ -192,8 +192,8 @@ public final class GarbageDuties implements LeadershipListener, AutoCloseable {
     onLeadershipLost();
     schedules.forEach(LeaderSchedule::close);
     reaper.close();
-    CallThreads.stop(reaperThread);
-    CallThreads.stop(collectorThread);
-    CallThreads.stop(sweeperThread);
+    Threads.stop(reaperThread);
+    Threads.stop(collectorThread);
+    Threads.stop(sweeperThread);
   }
 }

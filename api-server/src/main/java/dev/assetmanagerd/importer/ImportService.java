@@ -3,9 +3,9 @@ package dev.assetmanagerd.importer;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.AssetSettings;
 import dev.assetmanagerd.asset.StoredContent;
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.CallThreads;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.importer.v1.ImportAssetsRequest;
 import dev.assetmanagerd.importer.v1.ImportAssetsResponse;
@@ -24,8 +24,8 @@ public final class ImportService implements ImportServiceGrpc.AsyncService, Auto
   private static final int CALLS = 8;
   private static final int LOOKERS = 16;
 
-  private final ExecutorService threads = CallThreads.waiting(CALLS, "asset-import-%d");
-  private final ExecutorService lookers = CallThreads.upTo(LOOKERS, "asset-look-%d");
+  private final ExecutorService threads = Threads.unqueued("asset-import-%d", CALLS);
+  private final ExecutorService lookers = Threads.pool("asset-look-%d", LOOKERS);
   private final Imports imports;
 
   /**
@@ -64,7 +64,7 @@ public final class ImportService implements ImportServiceGrpc.AsyncService, Auto
 
   @Override
   public void close() {
-    CallThreads.stop(threads);
-    CallThreads.stop(lookers);
+    Threads.stop(threads);
+    Threads.stop(lookers);
   }
 }

@@ -4,8 +4,8 @@ import com.google.common.cache.CacheBuilder;
 import com.google.common.util.concurrent.RateLimiter;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.asset.AssetFiles;
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.call.CallThreads;
 import dev.assetmanagerd.cluster.PeerBlobs;
 import dev.assetmanagerd.prefetch.v1.Host;
 import dev.assetmanagerd.prepare.CopiesAhead;
@@ -60,7 +60,7 @@ public final class Prefetcher implements AutoCloseable {
   private final PeerBlobs peers;
   private final PrefetchOptions options;
   private final RateLimiter rate;
-  private final ExecutorService thread = CallThreads.upTo(1, "asset-prefetch-%d");
+  private final ExecutorService thread = Threads.pool("asset-prefetch-%d", 1);
   private final LongAdder completed = new LongAdder();
   private final LongAdder failed = new LongAdder();
 

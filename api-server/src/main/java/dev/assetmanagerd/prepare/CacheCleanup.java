@@ -1,6 +1,6 @@
 package dev.assetmanagerd.prepare;
 
-import dev.assetmanagerd.call.CallThreads;
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.garbage.v1.DeletedAsset;
 import dev.assetmanagerd.registry.RegistryView;
@@ -36,7 +36,7 @@ public final class CacheCleanup implements SpareFiles, AutoCloseable {
 
   private final Optional<ReadyCopies> copies;
   private final RegistryAccess registry;
-  private final ScheduledExecutorService timer = CallThreads.timer("cache-cleanup");
+  private final ScheduledExecutorService timer = Threads.timer("cache-cleanup");
 
   /** Deleted assets whose bytes are cached, by checksum. The registry has no index for that. */
   private final Map<String, DeletedAsset> deleted = new ConcurrentHashMap<>();

@@ -5,8 +5,8 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.asset.AssetFiles;
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.call.CallThreads;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.registry.AssetQuery;
 import dev.assetmanagerd.storage.cache.LocalBlob;
@@ -69,8 +69,8 @@ public final class CopiesAhead implements AutoCloseable {
   private final AssetFiles files;
   private final RegistryAccess registry;
   private final PrepareOptions options;
-  private final ExecutorService threads = CallThreads.upTo(THREADS, "asset-ahead-%d");
-  private final ScheduledExecutorService timer = CallThreads.timer("asset-ahead-timer");
+  private final ExecutorService threads = Threads.pool("asset-ahead-%d", THREADS);
+  private final ScheduledExecutorService timer = Threads.timer("asset-ahead-timer");
   private final Set<Wish> queued = ConcurrentHashMap.newKeySet();
   private final Map<Wish, Boolean> checked =
       CacheBuilder.newBuilder().expireAfterWrite(RECHECK).<Wish, Boolean>build().asMap();

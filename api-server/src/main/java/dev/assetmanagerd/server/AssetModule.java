@@ -12,12 +12,12 @@ import dev.assetmanagerd.asset.Registration;
 import dev.assetmanagerd.asset.SignatureCheck;
 import dev.assetmanagerd.asset.StoredContent;
 import dev.assetmanagerd.audit.v1.AuditServiceGrpc;
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.build.BuildListing;
 import dev.assetmanagerd.build.Builds;
 import dev.assetmanagerd.build.v1.BuildServiceGrpc;
 import dev.assetmanagerd.call.CallInterceptor;
 import dev.assetmanagerd.call.CallReads;
-import dev.assetmanagerd.call.CallThreads;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.cluster.AuditListing;
 import dev.assetmanagerd.cluster.NodeLinks;
@@ -54,6 +54,7 @@ import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ThreadPoolExecutor;
 import java.util.stream.Stream;
 
 /**
@@ -68,12 +69,11 @@ public final class AssetModule implements AutoCloseable {
   private static final int WAITING_THREADS = 256;
   private static final int CLOSING_THREADS = 16;
 
-  private final ScheduledExecutorService timer = CallThreads.timer("asset-timer");
-  private final ExecutorService fetchers = CallThreads.helping(FETCH_THREADS, "asset-fetch-%d");
-  private final ExecutorService localPaths = CallThreads.waiting(WAITING_THREADS, "asset-local-%d");
-  private final ExecutorService preparing =
-      CallThreads.waiting(WAITING_THREADS, "asset-prepare-%d");
-  private final ExecutorService closers = CallThreads.upTo(CLOSING_THREADS, "asset-close-%d");
+  private final ScheduledExecutorService timer = Threads.timer("asset-timer");
+  private final ThreadPoolExecutor fetchers = Threads.unqueued("asset-fetch-%d", FETCH_THREADS);
+  private final ExecutorService localPaths = Threads.unqueued("asset-local-%d", WAITING_THREADS);
+  private final ExecutorService preparing = Threads.unqueued("asset-prepare-%d", WAITING_THREADS);
+  private final ExecutorService closers = Threads.pool("asset-close-%d", CLOSING_THREADS);
   private final AccessTracker access;
   private final GarbageDuties garbage;
   private final TransferModule transfers;
@@ -115,6 +115,8 @@ public final class AssetModule implements AutoCloseable {
       Executor executor,
       Clock clock,
       FailPoints failPoints) {
+    // When all are busy, a call fetches on its own thread: it never waits for the bytes of others.
+    fetchers.setRejectedExecutionHandler(new ThreadPoolExecutor.CallerRunsPolicy());
     RegistryAccess calls = new RegistryAccess(registry, defaultDeadline, executor);
     String nodeId = config.cluster().nodeId();
     AssetSettings assets = config.storage().assets();
@@ -265,10 +267,10 @@ public final class AssetModule implements AutoCloseable {
     imports.close();
     ahead.close();
     cleanup.close();
-    CallThreads.stop(timer);
-    CallThreads.stop(localPaths);
-    CallThreads.stop(preparing);
-    CallThreads.stop(fetchers);
-    CallThreads.stop(closers);
+    Threads.stop(timer);
+    Threads.stop(localPaths);
+    Threads.stop(preparing);
+    Threads.stop(fetchers);
+    Threads.stop(closers);
   }
 }

@@ -5,7 +5,7 @@ import dev.assetmanagerd.asset.AssetFiles;
 import dev.assetmanagerd.asset.LabelService;
 import dev.assetmanagerd.asset.SignatureCheck;
 import dev.assetmanagerd.asset.SignatureService;
-import dev.assetmanagerd.call.CallThreads;
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.channel.ChannelService;
 import dev.assetmanagerd.channel.ChannelWarming;
@@ -33,8 +33,8 @@ final class RolloutParts implements AutoCloseable {
   /** Enough for the clients' calls of several nodes. */
   private static final int HOST_CALLS = 256;
 
-  private final ExecutorService clients = CallThreads.waiting(CLIENT_CALLS, "asset-locate-%d");
-  private final ExecutorService disk = CallThreads.waiting(HOST_CALLS, "asset-holding-%d");
+  private final ExecutorService clients = Threads.unqueued("asset-locate-%d", CLIENT_CALLS);
+  private final ExecutorService disk = Threads.unqueued("asset-holding-%d", HOST_CALLS);
   private final Prefetcher prefetcher;
   private final ChannelWarming warming;
   private final PrefetchService prefetches;

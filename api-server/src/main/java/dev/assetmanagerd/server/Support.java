@@ -3,7 +3,7 @@ package dev.assetmanagerd.server;
 import com.google.protobuf.util.JsonFormat;
 import dev.assetmanagerd.cluster.LocalNode;
 import dev.assetmanagerd.cluster.NodeReport;
-import dev.assetmanagerd.cluster.Threads;
+import dev.assetmanagerd.cluster.ThreadDump;
 import dev.assetmanagerd.config.ConfigText;
 import dev.assetmanagerd.config.ProcessEnvironment;
 import dev.assetmanagerd.process.RecentLog;
@@ -35,7 +35,7 @@ final class Support {
     files.put("status.json", () -> JsonFormat.printer().print(local.status(false).get()) + "\n");
     files.put("configuration.txt", () -> ConfigText.print(ProcessEnvironment.variables()));
     files.put("metrics.txt", metrics::get);
-    files.put("threads.txt", Threads::dump);
+    files.put("threads.txt", ThreadDump::dump);
     files.put("log.txt", log::text);
     files.put(
         "registry.txt",

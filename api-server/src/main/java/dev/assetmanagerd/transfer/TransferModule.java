@@ -5,8 +5,8 @@ import dev.assetmanagerd.api.v1.UploadAssetResponse;
 import dev.assetmanagerd.asset.AssetFiles;
 import dev.assetmanagerd.asset.AssetSettings;
 import dev.assetmanagerd.asset.SignatureCheck;
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.CallReads;
-import dev.assetmanagerd.call.CallThreads;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.lease.WorkingLeases;
 import dev.assetmanagerd.process.FailPoints;
@@ -57,10 +57,10 @@ public final class TransferModule implements AutoCloseable {
       Clock clock,
       FailPoints failPoints) {
     UploadLimits limits = settings.limits();
-    this.spoolWriters = CallThreads.upTo(limits.maxRunning(), "asset-spool-%d");
-    this.partThreads = CallThreads.upTo(limits.maxRunning(), "asset-part-%d");
-    this.downloadThreads = CallThreads.upTo(MAX_DOWNLOADS, "asset-download-%d");
-    this.completing = CallThreads.waiting(limits.maxRunning(), "asset-complete-%d");
+    this.spoolWriters = Threads.pool("asset-spool-%d", limits.maxRunning());
+    this.partThreads = Threads.pool("asset-part-%d", limits.maxRunning());
+    this.downloadThreads = Threads.pool("asset-download-%d", MAX_DOWNLOADS);
+    this.completing = Threads.unqueued("asset-complete-%d", limits.maxRunning());
     BlobPublisher publisher =
         new BlobPublisher(registry, blobs, blobs, signatures, limits.reservation(), failPoints);
     QuotaReservations quotas =
@@ -117,9 +117,9 @@ public final class TransferModule implements AutoCloseable {
   public void close() {
     uploads.close();
     writes.close();
-    CallThreads.stop(downloadThreads);
-    CallThreads.stop(completing);
-    CallThreads.stop(partThreads);
-    CallThreads.stop(spoolWriters);
+    Threads.stop(downloadThreads);
+    Threads.stop(completing);
+    Threads.stop(partThreads);
+    Threads.stop(spoolWriters);
   }
 }

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.watch;
 
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.call.CallThreads;
 import dev.assetmanagerd.raft.ChangeHistory;
 import dev.assetmanagerd.raft.ChangeHistory.Position;
 import dev.assetmanagerd.raft.ReplicatedRegistry;
@@ -42,7 +42,7 @@ public final class Watches implements WatchServiceGrpc.AsyncService, AutoCloseab
   private final ChangeHistory history;
   private final Supplier<OptionalLong> offset;
   private final LongSupplier nanoClock;
-  private final ScheduledExecutorService thread = CallThreads.timer("watch");
+  private final ScheduledExecutorService thread = Threads.timer("watch");
   private final Queue<Watcher> watchers = new ConcurrentLinkedQueue<>();
   private long freshNanos;
   private boolean turning;

@@ -1,6 +1,6 @@
 package dev.assetmanagerd.raft;
 
-import dev.assetmanagerd.raft.data.FilesDurable;
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.registry.LogPosition;
 import dev.assetmanagerd.registry.RegistryClosedException;
 import dev.assetmanagerd.registry.RegistryDatabase;
@@ -163,12 +163,12 @@ final class LiveRegistry implements AutoCloseable {
   private void replaceFile(Path snapshot) throws IOException {
     Path incoming = sibling(".tmp");
     Files.copy(snapshot, incoming, StandardCopyOption.REPLACE_EXISTING);
-    FilesDurable.syncFile(incoming);
+    DurableFiles.syncFile(incoming);
     Files.deleteIfExists(file);
-    FilesDurable.syncDirectory(FilesDurable.directoryOf(file));
+    DurableFiles.syncDirectory(DurableFiles.directoryOf(file));
     Files.deleteIfExists(sibling("-wal"));
     Files.deleteIfExists(sibling("-shm"));
-    FilesDurable.move(incoming, file);
+    DurableFiles.move(incoming, file);
   }
 
   private Path sibling(String suffix) {

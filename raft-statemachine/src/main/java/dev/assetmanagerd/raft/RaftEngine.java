@@ -2,6 +2,7 @@ package dev.assetmanagerd.raft;
 
 import static java.util.stream.Collectors.toSet;
 
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.raft.data.DataDirectory;
 import dev.assetmanagerd.raft.data.RemovedException;
 import dev.assetmanagerd.raft.data.SnapshotFiles;
@@ -17,6 +18,7 @@ import java.time.Duration;
 import java.util.SortedMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
+import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.ratis.conf.Parameters;
@@ -45,7 +47,7 @@ final class RaftEngine {
 
   final CompletableFuture<Throwable> terminated = new CompletableFuture<>();
   final Timers timers = new Timers("raft-timers");
-  final ExecutorService callbacks = CallbackThreads.start();
+  final ExecutorService callbacks = callbackThreads();
   final AppliedIndex applied = new AppliedIndex(callbacks, -1);
   final LiveRegistry registry;
   final ReplicaHashes replicaHashes;
@@ -445,5 +447,14 @@ final class RaftEngine {
     public void snapshotInstalled(LogPosition position) {
       callbacks.execute(proposals::wake);
     }
+  }
+
+  /**
+   * Completes the futures of callers, so that Ratis and the applying thread never run their code.
+   */
+  private static ExecutorService callbackThreads() {
+    ThreadPoolExecutor threads = Threads.pool("raft-callback-%d", 4);
+    threads.setRejectedExecutionHandler((task, stopped) -> task.run());
+    return threads;
   }
 }

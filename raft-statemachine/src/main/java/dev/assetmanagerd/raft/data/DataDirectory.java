@@ -1,5 +1,6 @@
 package dev.assetmanagerd.raft.data;
 
+import dev.assetmanagerd.base.DurableFiles;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -67,7 +68,7 @@ public final class DataDirectory {
             .orElse(fresh);
     var directory = new DataDirectory(root.toAbsolutePath(), marker);
     directory.check();
-    Files.createDirectories(FilesDurable.directoryOf(directory.database()));
+    Files.createDirectories(DurableFiles.directoryOf(directory.database()));
     return directory;
   }
 
@@ -92,7 +93,7 @@ public final class DataDirectory {
 
   /** Syncs the votes that Ratis has written. */
   public void syncVotes() throws IOException {
-    FilesDurable.syncDirectory(group().resolve("current"));
+    DurableFiles.syncDirectory(group().resolve("current"));
   }
 
   public Path database() {
@@ -243,7 +244,7 @@ public final class DataDirectory {
     if (!owner.bootstrapped()) {
       removeUnfinished(group);
     }
-    if (owner.bootstrapped() || !FilesDurable.isMissingOrEmpty(group)) {
+    if (owner.bootstrapped() || !DurableFiles.isMissingOrEmpty(group)) {
       begun = new DirectoryCheck(group, database(), owner).run();
     }
     Set<String> founders =
@@ -261,7 +262,7 @@ public final class DataDirectory {
    */
   private static void removeUnfinished(Path group) throws IOException {
     Path current = group.resolve("current");
-    if (FilesDurable.isMissingOrEmpty(group) || !Files.notExists(current.resolve("raft-meta"))) {
+    if (DurableFiles.isMissingOrEmpty(group) || !Files.notExists(current.resolve("raft-meta"))) {
       return;
     }
     boolean log = false;
@@ -272,7 +273,7 @@ public final class DataDirectory {
     }
     if (!log) {
       LOG.info("removing {}, left by an interrupted first start", group);
-      FilesDurable.deleteRecursively(group);
+      DurableFiles.deleteRecursively(group);
     }
   }
 
@@ -297,7 +298,7 @@ public final class DataDirectory {
 
   private void check() throws IOException {
     RestoredDirectory.requireFinished(root);
-    boolean noRaft = FilesDurable.isMissingOrEmpty(raft());
+    boolean noRaft = DurableFiles.isMissingOrEmpty(raft());
     if (Files.notExists(marker())) {
       if (!noRaft || !Files.notExists(database())) {
         throw new IOException(

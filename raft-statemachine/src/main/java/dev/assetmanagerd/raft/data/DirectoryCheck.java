@@ -1,5 +1,6 @@
 package dev.assetmanagerd.raft.data;
 
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.registry.LogPosition;
 import dev.assetmanagerd.registry.RegistryDatabase;
 import dev.assetmanagerd.registry.RegistryException;
@@ -66,7 +67,7 @@ final class DirectoryCheck {
     checkMembers(log, reached);
     raiseTerm(term, Math.max(log.lastTerm(), Math.max(applied.term(), snapshot.term())));
     // A crash may have followed the rename that ended an installation.
-    FilesDurable.syncDirectory(group);
+    DurableFiles.syncDirectory(group);
     LOG.info(
         "data checked in {} ms: log {} to {}, registry at {}, snapshot at {}",
         TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - started),
@@ -106,7 +107,7 @@ final class DirectoryCheck {
     if (noted < seen) {
       LOG.warn(
           "{} has term {}, but the log has entries of term {}; raising it", current, noted, seen);
-      FilesDurable.write(
+      DurableFiles.write(
           current.resolve(VOTES), "term=%d\nvotedFor=%s\n".formatted(seen, marker.nodeId()));
     }
   }

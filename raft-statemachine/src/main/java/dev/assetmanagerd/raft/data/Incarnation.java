@@ -3,6 +3,7 @@ package dev.assetmanagerd.raft.data;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
+import dev.assetmanagerd.base.DurableFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -36,7 +37,7 @@ public final class Incarnation {
     String name = HexFormat.of().formatHex(random);
     JsonObject json = new JsonObject();
     json.addProperty(FIELD, name);
-    FilesDurable.write(file, json + "\n");
+    DurableFiles.write(file, json + "\n");
     return name;
   }
 

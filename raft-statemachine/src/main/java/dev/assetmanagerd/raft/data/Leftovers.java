@@ -1,5 +1,6 @@
 package dev.assetmanagerd.raft.data;
 
+import dev.assetmanagerd.base.DurableFiles;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -54,14 +55,14 @@ final class Leftovers {
       aside.sort(Comparator.comparing(Path::toString)); // their names contain the time
       Path latest = aside.get(aside.size() - 1);
       LOG.warn("restoring {}, which an interrupted snapshot installation had moved", latest);
-      FilesDurable.move(latest, snapshots);
+      DurableFiles.move(latest, snapshots);
     }
   }
 
   private static void removeMatching(Path directory, String glob) throws IOException {
     for (Path leftover : matching(directory, glob)) {
       LOG.info("removing {}, left by an interrupted snapshot", leftover);
-      FilesDurable.deleteRecursively(leftover);
+      DurableFiles.deleteRecursively(leftover);
     }
   }
 

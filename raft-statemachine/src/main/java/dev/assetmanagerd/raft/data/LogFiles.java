@@ -1,5 +1,6 @@
 package dev.assetmanagerd.raft.data;
 
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.raft.ratis.RatisConfig;
 import dev.assetmanagerd.raft.ratis.TornTail;
 import java.io.IOException;
@@ -112,13 +113,13 @@ final class LogFiles {
       }
       if (segment.open()) {
         // Ratis assumes that entries that it can read are synced, and acknowledges them.
-        FilesDurable.syncFile(segment.path());
+        DurableFiles.syncFile(segment.path());
         if (!newest && last >= segment.first()) {
           finish(segment, segments.get(i + 1));
         }
       }
     }
-    FilesDurable.syncDirectory(current);
+    DurableFiles.syncDirectory(current);
     return new Extent(first, last, lastTerm, members);
   }
 
@@ -139,7 +140,7 @@ final class LogFiles {
       file.truncate(end); // zeros that Ratis had written ahead
       file.force(true);
     }
-    FilesDurable.move(segment.path(), finished);
+    DurableFiles.move(segment.path(), finished);
   }
 
   private List<Segment> segments() throws IOException {

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.raft.data;
 
+import dev.assetmanagerd.base.DurableFiles;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -91,9 +92,9 @@ public final class NodeData {
     for (String part : PARTS) {
       Path from = root.resolve(part);
       if (!Files.notExists(from)) {
-        FilesDurable.deleteRecursively(target.resolve(part));
-        FilesDurable.move(from, target.resolve(part));
-        FilesDurable.syncDirectory(root);
+        DurableFiles.deleteRecursively(target.resolve(part));
+        DurableFiles.move(from, target.resolve(part));
+        DurableFiles.syncDirectory(root);
       }
     }
     LOG.info("moved the contents of {} to {}", root, target);
@@ -104,7 +105,7 @@ public final class NodeData {
     try (DirectoryStream<Path> found = Files.newDirectoryStream(root, prefix + "*")) {
       for (Path directory : found) {
         if (!directory.equals(root.resolve(kept))) {
-          FilesDurable.deleteRecursively(directory);
+          DurableFiles.deleteRecursively(directory);
         }
       }
     }

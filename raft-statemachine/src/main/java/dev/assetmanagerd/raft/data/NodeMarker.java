@@ -5,6 +5,7 @@ import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
+import dev.assetmanagerd.base.DurableFiles;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -263,7 +264,7 @@ record NodeMarker(
       restored.members().forEach(members::add);
       json.add("restored_with", members);
     }
-    FilesDurable.write(file, json + "\n");
+    DurableFiles.write(file, json + "\n");
   }
 
   private static SortedMap<String, String> founders(JsonObject json) {

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.raft.data;
 
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.registry.LogPosition;
 import dev.assetmanagerd.registry.RegistryDatabase;
 import java.io.File;
@@ -72,7 +73,7 @@ public final class RestoredDirectory {
               .formatted(directory.root, found.get().getFileName()));
     }
     Files.createDirectory(directory.work);
-    FilesDurable.syncDirectory(directory.root);
+    DurableFiles.syncDirectory(directory.root);
     return directory;
   }
 
@@ -130,21 +131,21 @@ public final class RestoredDirectory {
         Files.createDirectories(raft.resolve(marker.groupId().getUuid().toString()));
     format(groupDirectory.toFile(), position.term());
     layOutSnapshot(groupDirectory, registry, position);
-    FilesDurable.syncTree(raft); // Ratis does not sync directories
-    FilesDurable.move(raft, root.resolve("raft"));
+    DurableFiles.syncTree(raft); // Ratis does not sync directories
+    DurableFiles.move(raft, root.resolve("raft"));
     marker.write(root.resolve("node.json"));
-    FilesDurable.deleteRecursively(work);
-    FilesDurable.syncDirectory(root);
+    DurableFiles.deleteRecursively(work);
+    DurableFiles.syncDirectory(root);
   }
 
   /** Removes everything that the restore created. */
   public void abandon() throws IOException {
     for (String made : MADE) {
-      FilesDurable.deleteRecursively(root.resolve(made));
+      DurableFiles.deleteRecursively(root.resolve(made));
     }
-    FilesDurable.syncDirectory(root);
-    FilesDurable.deleteRecursively(work);
-    FilesDurable.syncDirectory(root);
+    DurableFiles.syncDirectory(root);
+    DurableFiles.deleteRecursively(work);
+    DurableFiles.syncDirectory(root);
   }
 
   /** Formats Ratis's directory, with the term of the snapshot's last entry. */
@@ -170,7 +171,7 @@ public final class RestoredDirectory {
         snapshots.resolve(
             SimpleStateMachineStorage.getSnapshotFileName(position.term(), position.index()));
     MD5Hash digest = MD5FileUtil.computeMd5ForFile(registry.toFile());
-    FilesDurable.move(registry, snapshot);
+    DurableFiles.move(registry, snapshot);
     MD5FileUtil.saveMD5File(snapshot.toFile(), digest);
   }
 }

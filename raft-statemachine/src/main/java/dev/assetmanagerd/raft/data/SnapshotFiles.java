@@ -1,5 +1,6 @@
 package dev.assetmanagerd.raft.data;
 
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.registry.LogPosition;
 import java.io.File;
 import java.io.IOException;
@@ -81,21 +82,21 @@ public final class SnapshotFiles extends SimpleStateMachineStorage {
     }
     try (DirectoryStream<Path> received = Files.newDirectoryStream(directory, "snapshot-*")) {
       for (Path snapshot : received) {
-        FilesDurable.syncTree(snapshot);
+        DurableFiles.syncTree(snapshot);
       }
     }
-    FilesDurable.syncDirectory(directory);
+    DurableFiles.syncDirectory(directory);
   }
 
   public static void sync(Path snapshot) throws IOException {
-    FilesDurable.syncFile(snapshot);
+    DurableFiles.syncFile(snapshot);
     Path md5 = MD5FileUtil.getDigestFileForFile(snapshot.toFile()).toPath();
     if (Files.exists(md5)) {
-      FilesDurable.syncFile(md5);
+      DurableFiles.syncFile(md5);
     }
-    Path directory = FilesDurable.directoryOf(snapshot);
-    FilesDurable.syncDirectory(directory);
-    FilesDurable.syncDirectory(FilesDurable.directoryOf(directory));
+    Path directory = DurableFiles.directoryOf(snapshot);
+    DurableFiles.syncDirectory(directory);
+    DurableFiles.syncDirectory(DurableFiles.directoryOf(directory));
   }
 
   /** Index of the newest snapshot; -1 if there is none. */
@@ -134,7 +135,7 @@ public final class SnapshotFiles extends SimpleStateMachineStorage {
     File target = getSnapshotFile(position.term(), position.index());
     // The digest comes first, because a snapshot without one counts as incomplete.
     MD5FileUtil.saveMD5File(target, snapshot.md5());
-    FilesDurable.move(snapshot.file(), target.toPath());
+    DurableFiles.move(snapshot.file(), target.toPath());
     updateLatestSnapshot(
         new SingleFileSnapshotInfo(
             new FileInfo(target.toPath(), snapshot.md5()),

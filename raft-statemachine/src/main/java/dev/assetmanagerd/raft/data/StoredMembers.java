@@ -1,5 +1,6 @@
 package dev.assetmanagerd.raft.data;
 
+import dev.assetmanagerd.base.DurableFiles;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -76,7 +77,7 @@ final class StoredMembers {
               .setConfigurationEntry(members)
               .build());
     } else {
-      FilesDurable.syncDirectory(FilesDurable.directoryOf(file));
+      DurableFiles.syncDirectory(DurableFiles.directoryOf(file));
     }
   }
 
@@ -86,7 +87,7 @@ final class StoredMembers {
 
   /** Durable when this returns. */
   void write(LogEntryProto members) throws IOException {
-    FilesDurable.write(file, members.toByteArray());
+    DurableFiles.write(file, members.toByteArray());
   }
 
   /** Deletes a damaged file. */

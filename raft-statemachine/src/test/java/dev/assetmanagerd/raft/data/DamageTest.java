@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.node.v1.NodeStatus;
 import dev.assetmanagerd.raft.RaftNode;
 import dev.assetmanagerd.raft.TestCluster;
@@ -166,15 +167,15 @@ class DamageTest {
         damage(
             "the log directory is gone",
             "raft-meta is missing",
-            test -> FilesDurable.deleteRecursively(test.current())),
+            test -> DurableFiles.deleteRecursively(test.current())),
         damage(
             "the directory of the group is gone",
             "is missing or empty",
-            test -> FilesDurable.deleteRecursively(test.group())),
+            test -> DurableFiles.deleteRecursively(test.group())),
         damage(
             "all that Raft had is gone",
             "is missing or empty",
-            test -> FilesDurable.deleteRecursively(test.node().resolve("raft"))),
+            test -> DurableFiles.deleteRecursively(test.node().resolve("raft"))),
         damage(
             "the log is another cluster's",
             "data of another cluster",
@@ -240,7 +241,7 @@ class DamageTest {
 
   @Test
   void missingDatabaseIsRestoredFromSnapshotAndLog() throws Exception {
-    FilesDurable.deleteRecursively(FilesDurable.directoryOf(database()));
+    DurableFiles.deleteRecursively(DurableFiles.directoryOf(database()));
     startsAsBefore();
   }
 
@@ -250,15 +251,15 @@ class DamageTest {
     Path snapshot = snapshot();
     Path olderLeftover = Files.createDirectory(group().resolve("sm.tmp20261123-235959_999"));
     Files.move(group().resolve("sm"), group().resolve("sm.tmp20261124-043000_123"));
-    FilesDurable.deleteRecursively(FilesDurable.directoryOf(database()));
+    DurableFiles.deleteRecursively(DurableFiles.directoryOf(database()));
     startsAsBefore();
     assertThat(snapshot).isRegularFile();
     assertThat(olderLeftover).doesNotExist();
   }
 
   private void emptyDatabase() throws IOException {
-    Path directory = FilesDurable.directoryOf(database());
-    FilesDurable.deleteRecursively(directory);
+    Path directory = DurableFiles.directoryOf(database());
+    DurableFiles.deleteRecursively(directory);
     Files.createDirectory(directory);
     Files.createFile(database());
   }
@@ -274,10 +275,10 @@ class DamageTest {
   /** As if the process was killed while Ratis created its directory. */
   @Test
   void raftDirectoryOfAnInterruptedFirstStartIsReplaced() throws Exception {
-    FilesDurable.deleteRecursively(current());
+    DurableFiles.deleteRecursively(current());
     Files.createDirectory(current());
-    FilesDurable.deleteRecursively(group().resolve("sm"));
-    FilesDurable.deleteRecursively(FilesDurable.directoryOf(database()));
+    DurableFiles.deleteRecursively(group().resolve("sm"));
+    DurableFiles.deleteRecursively(DurableFiles.directoryOf(database()));
     unmarkBootstrapped();
 
     try (var cluster = new TestCluster(root, 1, SNAPSHOT_THRESHOLD)) {

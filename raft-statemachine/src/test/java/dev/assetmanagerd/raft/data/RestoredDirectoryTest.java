@@ -4,6 +4,7 @@ import static dev.assetmanagerd.raft.TestCluster.seconds;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.node.v1.NodeStatus;
 import dev.assetmanagerd.raft.ClusterUnavailableException;
 import dev.assetmanagerd.raft.ClusterUnavailableException.Reason;
@@ -73,7 +74,7 @@ class RestoredDirectoryTest {
     List<String> synced = new CopyOnWriteArrayList<>();
     try (var restored = new TestCluster(root.resolve("new"), 1)) {
       String work = restored.directory("n1").resolve("restoring/raft").toString();
-      FilesDurable.WATCHERS.add(
+      DurableFiles.WATCHERS.add(
           path -> {
             if (path.toString().startsWith(work)) {
               synced.add(path.toString().substring(work.length()).replaceFirst("^/[^/]+", "G"));
@@ -81,7 +82,7 @@ class RestoredDirectoryTest {
           });
       restore(restored, "n1", LINEAGE, copy);
     } finally {
-      FilesDurable.WATCHERS.clear();
+      DurableFiles.WATCHERS.clear();
     }
     String snapshot =
         "G/sm/snapshot.%d_%d".formatted(copy.position().term(), copy.position().index());

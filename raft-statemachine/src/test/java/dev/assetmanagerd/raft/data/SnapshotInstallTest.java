@@ -2,6 +2,7 @@ package dev.assetmanagerd.raft.data;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.raft.RaftNode;
 import dev.assetmanagerd.raft.TestCluster;
 import dev.assetmanagerd.raft.TestCommands;
@@ -28,7 +29,7 @@ class SnapshotInstallTest {
 
   @AfterEach
   void forgetWatchers() {
-    FilesDurable.WATCHERS.clear();
+    DurableFiles.WATCHERS.clear();
   }
 
   @Test
@@ -108,7 +109,7 @@ class SnapshotInstallTest {
   }
 
   private static void onSync(Path directory, Consumer<Path> watcher) {
-    FilesDurable.WATCHERS.add(
+    DurableFiles.WATCHERS.add(
         path -> {
           if (path.startsWith(directory.resolve("raft"))) {
             watcher.accept(path);
@@ -127,7 +128,7 @@ class SnapshotInstallTest {
 
   private static void delete(Path directory) {
     try {
-      FilesDurable.deleteRecursively(directory);
+      DurableFiles.deleteRecursively(directory);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

@@ -3,6 +3,7 @@ package dev.assetmanagerd.raft.data;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.raft.TestCluster;
 import dev.assetmanagerd.raft.TestCommands;
 import java.io.IOException;
@@ -31,12 +32,12 @@ class StoredMembersTest {
 
   @BeforeEach
   void watch() {
-    FilesDurable.WATCHERS.add(synced::add);
+    DurableFiles.WATCHERS.add(synced::add);
   }
 
   @AfterEach
   void forgetWatchers() {
-    FilesDurable.WATCHERS.clear();
+    DurableFiles.WATCHERS.clear();
   }
 
   @Test
@@ -77,7 +78,7 @@ class StoredMembersTest {
   @Test
   void nodeSyncsNewMembersWhenItAppliesThem() throws Exception {
     List<String> threads = new CopyOnWriteArrayList<>();
-    FilesDurable.WATCHERS.add(
+    DurableFiles.WATCHERS.add(
         path -> {
           if (path.endsWith("current")) {
             threads.add(Thread.currentThread().getName());

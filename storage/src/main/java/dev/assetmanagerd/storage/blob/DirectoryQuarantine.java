@@ -1,6 +1,6 @@
 package dev.assetmanagerd.storage.blob;
 
-import dev.assetmanagerd.storage.file.DurableFiles;
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.file.StaleHandles;
 import java.io.IOException;
 import java.nio.file.DirectoryIteratorException;

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.storage.blob;
 
-import dev.assetmanagerd.storage.file.DurableFiles;
+import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.storage.file.FileModes;
 import dev.assetmanagerd.storage.file.StaleHandles;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -56,7 +57,7 @@ final class SharedDirectoryBlobParts implements BlobParts {
       if (Files.exists(target, LinkOption.NOFOLLOW_LINKS)) {
         throw new FileAlreadyExistsException(target.toString());
       }
-      DurableFiles.setPermissions(staged, "r--r--r--");
+      FileModes.setPermissions(staged, "r--r--r--");
       DurableFiles.syncFile(staged);
       makeDirectory(uploads, root);
       makeDirectory(directory, uploads);

@@ -1,7 +1,8 @@
 package dev.assetmanagerd.storage.blob;
 
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.blob.ConfinedDirectory.Found;
-import dev.assetmanagerd.storage.file.DurableFiles;
+import dev.assetmanagerd.storage.file.FileModes;
 import dev.assetmanagerd.storage.file.PageCache;
 import dev.assetmanagerd.storage.file.StaleHandles;
 import java.io.IOException;
@@ -330,14 +331,14 @@ public final class SharedDirectoryBlobStore implements BlobStore {
   }
 
   private void publish(Path staged, Path target, long sizeBytes) throws IOException {
-    DurableFiles.setPermissions(staged, "r--r--r--");
+    FileModes.setPermissions(staged, "r--r--r--");
     DurableFiles.syncFile(staged);
     try {
       StaleHandles.retryingAction(() -> rename(staged, target, sizeBytes));
     } catch (AtomicMoveNotSupportedException e) {
       Path copy = staging.newFile();
       try {
-        DurableFiles.copy(staged, copy, "r--r--r--");
+        FileModes.copy(staged, copy, "r--r--r--");
         StaleHandles.retryingAction(() -> rename(copy, target, sizeBytes));
       } finally {
         StagingArea.discard(copy);

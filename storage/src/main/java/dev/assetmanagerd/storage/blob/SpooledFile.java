@@ -1,6 +1,6 @@
 package dev.assetmanagerd.storage.blob;
 
-import dev.assetmanagerd.storage.file.DurableFiles;
+import dev.assetmanagerd.storage.file.FileModes;
 import dev.assetmanagerd.storage.file.IoSteps;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
@@ -31,7 +31,7 @@ public record SpooledFile(Path path, long sizeBytes, Sha256 digest) {
     try {
       return Files.createLink(duplicate, path);
     } catch (UnsupportedOperationException | FileSystemException e) {
-      DurableFiles.copy(path, duplicate, "rw-------");
+      FileModes.copy(path, duplicate, "rw-------");
       return duplicate;
     }
   }

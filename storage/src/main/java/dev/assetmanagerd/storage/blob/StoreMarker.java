@@ -2,7 +2,7 @@ package dev.assetmanagerd.storage.blob;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.assetmanagerd.storage.file.DurableFiles;
+import dev.assetmanagerd.base.DurableFiles;
 import java.io.IOException;
 import java.io.StringReader;
 import java.nio.charset.CharacterCodingException;

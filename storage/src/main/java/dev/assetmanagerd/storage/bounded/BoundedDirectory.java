@@ -1,8 +1,8 @@
 package dev.assetmanagerd.storage.bounded;
 
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.blob.SteppedFile;
-import dev.assetmanagerd.storage.file.DurableFiles;
 import dev.assetmanagerd.storage.file.IoSteps;
 import java.io.IOException;
 import java.io.InputStream;

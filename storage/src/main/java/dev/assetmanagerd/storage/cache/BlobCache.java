@@ -1,5 +1,6 @@
 package dev.assetmanagerd.storage.cache;
 
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.blob.Sha256;
 import java.io.IOException;
@@ -15,7 +16,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.ArrayBlockingQueue;
-import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
@@ -73,11 +73,11 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     // Some threads may still wait for sources that were given up. They end when the source answers
     // or the connection is closed.
     this.ranges =
-        CacheThreads.pool("cache-range", 2 * streams, new ArrayBlockingQueue<>(2 * streams));
+        Threads.pool("cache-range-%d", 2 * streams, new ArrayBlockingQueue<>(2 * streams));
     Fetcher fetcher =
         new Fetcher(files, contents, room, verifier, options, counters, ranges, nanoClock);
     this.flights = new Flights(fetcher, contents, counters, options, nanoClock);
-    this.keeper = Executors.newSingleThreadScheduledExecutor(CacheThreads.named("cache-keeper"));
+    this.keeper = Threads.timer("cache-keeper");
     var unused =
         keeper.scheduleWithFixedDelay(
             this::keep,

@@ -1,8 +1,9 @@
 package dev.assetmanagerd.storage.cache;
 
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.blob.Sha256;
-import dev.assetmanagerd.storage.file.DurableFiles;
+import dev.assetmanagerd.storage.file.FileModes;
 import dev.assetmanagerd.storage.file.LockFile;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import java.io.IOException;
@@ -127,6 +128,7 @@ final class CacheFiles implements AutoCloseable {
   }
 
   private void clearPartial() throws IOException {
+    Files.deleteIfExists(DurableFiles.temporaryOf(root.resolve("index")));
     try (DirectoryStream<Path> left = Files.newDirectoryStream(partial)) {
       for (Path file : left) {
         Files.delete(file);
@@ -209,7 +211,7 @@ final class CacheFiles implements AutoCloseable {
 
   /** Flushes a complete file and makes it read-only for everybody. */
   void seal(Path file) throws IOException {
-    DurableFiles.setPermissions(file, "r--r--r--");
+    FileModes.setPermissions(file, "r--r--r--");
     DurableFiles.syncFile(file);
   }
 

@@ -2,15 +2,15 @@ package dev.assetmanagerd.storage.cache;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.blob.Sha256;
-import dev.assetmanagerd.storage.file.DurableFiles;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.Writer;
+import java.nio.charset.CharacterCodingException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -29,11 +29,9 @@ final class CacheIndex {
   private static final String END = "end ";
 
   private final Path file;
-  private final Path temporary;
 
   CacheIndex(Path file) {
     this.file = file;
-    this.temporary = file.resolveSibling(file.getFileName() + ".new");
   }
 
   /** The record of one file. */
@@ -59,9 +57,7 @@ final class CacheIndex {
   Map<Sha256, Line> read() throws IOException {
     try (BufferedReader reader = Files.newBufferedReader(file, US_ASCII)) {
       return read(reader);
-    } catch (NoSuchFileException | java.nio.charset.CharacterCodingException e) {
-      return Map.of();
-    } catch (IllegalArgumentException e) {
+    } catch (NoSuchFileException | CharacterCodingException | IllegalArgumentException e) {
       return Map.of();
     }
   }
@@ -83,14 +79,16 @@ final class CacheIndex {
 
   /** Replaces the whole index. */
   void write(List<Line> lines) throws IOException {
-    try (Writer writer = Files.newBufferedWriter(temporary, US_ASCII)) {
+    DurableFiles.replace(file, temporary -> write(lines, temporary));
+  }
+
+  private static void write(List<Line> lines, Path to) throws IOException {
+    try (Writer writer = Files.newBufferedWriter(to, US_ASCII)) {
       writer.write(HEADER + "\n");
       for (Line line : lines) {
         writer.write(line.text() + "\n");
       }
       writer.write(END + lines.size() + "\n");
     }
-    DurableFiles.syncFile(temporary);
-    Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE);
   }
 }

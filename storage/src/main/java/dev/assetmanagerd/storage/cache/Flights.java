@@ -1,6 +1,7 @@
 package dev.assetmanagerd.storage.cache;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.blob.Sha256;
 import java.io.IOException;
@@ -57,8 +58,9 @@ final class Flights implements AutoCloseable {
     this.options = options;
     this.nanoClock = nanoClock;
     this.threads =
-        CacheThreads.pool(
-            "cache-fetch", options.concurrency(), new ArrayBlockingQueue<>(options.maxWaiting()));
+        Threads.pool(
+            "cache-fetch-%d",
+            options.concurrency(), new ArrayBlockingQueue<>(options.maxWaiting()));
   }
 
   /** The fetch that a caller has joined, and whether it was the first one. */

@@ -1,8 +1,8 @@
 package dev.assetmanagerd.storage.place;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.file.DiskFailure;
-import dev.assetmanagerd.storage.file.DurableFiles;
 import dev.assetmanagerd.storage.file.LockFile;
 import dev.assetmanagerd.storage.file.Reflink;
 import dev.assetmanagerd.storage.file.SparseFiles;

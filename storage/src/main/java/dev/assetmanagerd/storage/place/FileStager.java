@@ -2,7 +2,8 @@ package dev.assetmanagerd.storage.place;
 
 import static dev.assetmanagerd.storage.place.LinkedBlobs.READ_ONLY;
 
-import dev.assetmanagerd.storage.file.DurableFiles;
+import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.storage.file.FileModes;
 import dev.assetmanagerd.storage.file.Reflink;
 import dev.assetmanagerd.storage.place.Copier.Copy;
 import dev.assetmanagerd.storage.place.PlacementException.Reason;
@@ -250,7 +251,7 @@ final class FileStager {
   private static void handOver(
       Path temp, Set<PosixFilePermission> permissions, Optional<FileOwner> owner)
       throws IOException {
-    DurableFiles.setPermissions(temp, PosixFilePermissions.toString(permissions));
+    FileModes.setPermissions(temp, PosixFilePermissions.toString(permissions));
     if (owner.isPresent()) {
       give(temp, owner.get());
     }

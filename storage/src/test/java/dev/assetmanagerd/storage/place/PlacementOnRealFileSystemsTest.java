@@ -3,8 +3,8 @@ package dev.assetmanagerd.storage.place;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.s3server.ScratchFileSystem;
-import dev.assetmanagerd.storage.file.DurableFiles;
 import dev.assetmanagerd.storage.place.PlacementException.Reason;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -6,9 +6,9 @@ import static org.assertj.core.api.Assertions.assertThatIOException;
 import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.s3server.ScratchFileSystem;
 import dev.assetmanagerd.storage.blob.Hashing;
-import dev.assetmanagerd.storage.file.DurableFiles;
 import dev.assetmanagerd.storage.file.Reflink;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -7,8 +7,8 @@ import java.util.Arrays;
 import java.util.Comparator;
 
 /** What all threads of this process do at one moment. */
-public final class Threads {
-  private Threads() {}
+public final class ThreadDump {
+  private ThreadDump() {}
 
   /** One paragraph for each thread, in the order of their names. */
   public static String dump() {

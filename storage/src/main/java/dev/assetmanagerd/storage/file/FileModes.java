@@ -1,32 +1,17 @@
 package dev.assetmanagerd.storage.file;
 
+import dev.assetmanagerd.base.DurableFiles;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
-import java.nio.file.OpenOption;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFileAttributeView;
 import java.nio.file.attribute.PosixFilePermissions;
-import java.util.Set;
 
-/**
- * File operations that survive a power loss once they have returned. Thread-safe; blocks for I/O.
- */
-public final class DurableFiles {
-  private DurableFiles() {}
-
-  /** Flushes a file's content and attributes to the disk. Symbolic links are not followed. */
-  public static void syncFile(Path file) throws IOException {
-    force(file, StandardOpenOption.READ, LinkOption.NOFOLLOW_LINKS);
-  }
-
-  /** Flushes a directory, that is, the names in it. */
-  public static void syncDirectory(Path directory) throws IOException {
-    force(directory, StandardOpenOption.READ);
-  }
+/** Gives files exact permissions, regardless of the umask. */
+public final class FileModes {
+  private FileModes() {}
 
   /**
    * Copies a file without its holes, and flushes the copy. The target must not exist. It gets
@@ -40,10 +25,12 @@ public final class DurableFiles {
     try {
       long size = SparseFiles.copy(source, target);
       setPermissions(target, permissions);
-      syncFile(target);
+      DurableFiles.syncFile(target);
       return size;
     } catch (IOException | RuntimeException e) {
-      deleteAfter(e, target);
+      if (!(e instanceof FileAlreadyExistsException)) { // else another process created it
+        DurableFiles.deleteAfter(e, target);
+      }
       throw e;
     }
   }
@@ -55,22 +42,5 @@ public final class DurableFiles {
   public static void setPermissions(Path file, String permissions) throws IOException {
     Files.getFileAttributeView(file, PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS)
         .setPermissions(PosixFilePermissions.fromString(permissions));
-  }
-
-  private static void deleteAfter(Exception cause, Path target) {
-    if (cause instanceof FileAlreadyExistsException) {
-      return; // another process created it
-    }
-    try {
-      Files.deleteIfExists(target);
-    } catch (IOException e) {
-      cause.addSuppressed(e);
-    }
-  }
-
-  private static void force(Path path, OpenOption... options) throws IOException {
-    try (FileChannel channel = FileChannel.open(path, Set.of(options))) {
-      channel.force(true);
-    }
   }
 }

@@ -1,0 +1,91 @@
+package dev.assetmanagerd.base;
+
+import static java.util.concurrent.TimeUnit.NANOSECONDS;
+
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** Blocking waits. After an interrupt, each of them leaves the thread's flag set. */
+public final class Await {
+  /** The timeout for a future that has a deadline of its own. */
+  public static final Duration FOREVER = Duration.ofNanos(Long.MAX_VALUE);
+
+  private Await() {}
+
+  /**
+   * Returns the result of a future. The future is not cancelled at a timeout.
+   *
+   * @param failed receives what the future failed with, or the {@link InterruptedException}
+   */
+  @CanIgnoreReturnValue
+  public static <T extends @Nullable Object, X extends Exception> T result(
+      Future<T> future, Duration timeout, Function<Throwable, X> failed, Supplier<X> timedOut)
+      throws X {
+    try {
+      return future.get(timeout.toNanos(), NANOSECONDS);
+    } catch (ExecutionException e) {
+      throw failed.apply(cause(e));
+    } catch (TimeoutException e) {
+      throw timedOut.get();
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw failed.apply(e);
+    }
+  }
+
+  /** Returns the result of a future. {@code failed} also receives a {@link TimeoutException}. */
+  @CanIgnoreReturnValue
+  public static <T extends @Nullable Object, X extends Exception> T result(
+      Future<T> future, Duration timeout, Function<Throwable, X> failed) throws X {
+    return result(future, timeout, failed, () -> failed.apply(new TimeoutException()));
+  }
+
+  /** Waits for a future whose result is not needed. Returns why it has not succeeded, if so. */
+  @CanIgnoreReturnValue
+  public static Optional<Throwable> failure(Future<?> future, Duration timeout) {
+    try {
+      result(future, timeout, ExecutionException::new);
+      return Optional.empty();
+    } catch (ExecutionException e) {
+      return Optional.of(cause(e));
+    }
+  }
+
+  /** Returns whether the latch has opened in time. With a stop signal, this is a retry's pause. */
+  @CanIgnoreReturnValue
+  public static boolean opens(CountDownLatch latch, Duration timeout) {
+    try {
+      return latch.await(timeout.toNanos(), NANOSECONDS);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      return false;
+    }
+  }
+
+  /** Removes the wrappers that futures put around a failure. */
+  public static Throwable cause(Throwable failure) {
+    return (failure instanceof CompletionException || failure instanceof ExecutionException)
+            && failure.getCause() != null
+        ? cause(failure.getCause())
+        : failure;
+  }
+
+  /** Converts the failure of a future that does I/O. */
+  public static IOException asIo(Throwable failure) {
+    if (failure instanceof InterruptedException) {
+      return new InterruptedIOException("interrupted while waiting for I/O");
+    }
+    return failure instanceof IOException io ? io : new IOException(failure);
+  }
+}

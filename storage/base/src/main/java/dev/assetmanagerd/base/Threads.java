@@ -1,0 +1,107 @@
+package dev.assetmanagerd.base;
+
+import static java.util.concurrent.TimeUnit.NANOSECONDS;
+import static java.util.concurrent.TimeUnit.SECONDS;
+
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import java.time.Duration;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Future;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.SynchronousQueue;
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Creates all threads and executors. The threads are daemons, so that one that hangs in a disk or a
+ * server cannot keep the process alive. A {@code %d} in a name becomes the thread's number.
+ */
+public final class Threads {
+  private static final Logger log = LoggerFactory.getLogger(Threads.class);
+  private static final int IDLE_SECONDS = 30;
+  private static final Duration STOP_TIMEOUT = Duration.ofSeconds(10);
+
+  private Threads() {}
+
+  public static ThreadFactory named(String name) {
+    AtomicInteger number = new AtomicInteger();
+    return task -> {
+      Thread thread = new Thread(task, name.replace("%d", "" + number.getAndIncrement()));
+      thread.setDaemon(true);
+      return thread;
+    };
+  }
+
+  @CanIgnoreReturnValue
+  public static Thread start(String name, Runnable task) {
+    Thread thread = named(name).newThread(task);
+    thread.start();
+    return thread;
+  }
+
+  /** A pool whose queue has no limit: the caller limits its tasks. Idle threads end. */
+  public static ThreadPoolExecutor pool(String name, int threads) {
+    return pool(name, threads, new LinkedBlockingQueue<>());
+  }
+
+  /** A pool that rejects tasks while its queue is full. Idle threads end. */
+  public static ThreadPoolExecutor pool(String name, int threads, BlockingQueue<Runnable> queue) {
+    var pool = new ThreadPoolExecutor(threads, threads, IDLE_SECONDS, SECONDS, queue, named(name));
+    pool.allowCoreThreadTimeOut(true);
+    return pool;
+  }
+
+  /** A pool that starts each task at once, and rejects it if all threads are busy. */
+  public static ThreadPoolExecutor unqueued(String name, int threads) {
+    return new ThreadPoolExecutor(
+        0, threads, IDLE_SECONDS, SECONDS, new SynchronousQueue<>(), named(name));
+  }
+
+  /** One thread for scheduled tasks. Tasks that are not yet due are dropped at shutdown. */
+  public static ScheduledThreadPoolExecutor timer(String name) {
+    var timer = new ScheduledThreadPoolExecutor(1, named(name));
+    timer.setRemoveOnCancelPolicy(true);
+    timer.setExecuteExistingDelayedTasksAfterShutdownPolicy(false);
+    return timer;
+  }
+
+  /** Repeats a task, also after it fails. The executor alone would stop at the first exception. */
+  @CanIgnoreReturnValue
+  public static Future<?> repeat(
+      ScheduledExecutorService timer, Duration first, Duration pause, Runnable task) {
+    Runnable guarded =
+        () -> {
+          try {
+            task.run();
+          } catch (RuntimeException e) {
+            log.warn("a periodic task failed and will be repeated", e);
+          }
+        };
+    return timer.scheduleWithFixedDelay(guarded, first.toNanos(), pause.toNanos(), NANOSECONDS);
+  }
+
+  /** Gives running tasks ten seconds, because an interrupted write looks like a failing disk. */
+  public static void stop(ExecutorService executor) {
+    executor.shutdown();
+    if (!awaitEnd(executor, STOP_TIMEOUT)) {
+      executor.shutdownNow();
+    }
+  }
+
+  /** Returns whether an executor that was shut down has ended in time. Keeps an interrupt. */
+  @CanIgnoreReturnValue
+  public static boolean awaitEnd(ExecutorService executor, Duration timeout) {
+    try {
+      return executor.awaitTermination(timeout.toNanos(), NANOSECONDS);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      return false;
+    }
+  }
+}
