@@ -1,6 +1,21 @@
 package dev.assetmanagerd.cli;
 
 import com.google.common.collect.ImmutableMap;
+import dev.assetmanagerd.cli.asset.AssetCommands;
+import dev.assetmanagerd.cli.asset.BuildCommands;
+import dev.assetmanagerd.cli.asset.ChannelCommands;
+import dev.assetmanagerd.cli.asset.GarbageCommand;
+import dev.assetmanagerd.cli.asset.OpenUploadCommands;
+import dev.assetmanagerd.cli.asset.QuotaCommands;
+import dev.assetmanagerd.cli.backup.BackupCommands;
+import dev.assetmanagerd.cli.backup.BackupFiles;
+import dev.assetmanagerd.cli.base.ExitCodes;
+import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.cluster.AuditCommands;
+import dev.assetmanagerd.cli.cluster.ClusterCommands;
+import dev.assetmanagerd.cli.importer.ImportCommand;
+import dev.assetmanagerd.cli.lease.LeaseCommands;
+import dev.assetmanagerd.cli.lease.SessionCommands;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;

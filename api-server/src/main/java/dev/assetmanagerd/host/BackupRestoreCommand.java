@@ -4,7 +4,7 @@ import dev.assetmanagerd.backup.BackupManifest;
 import dev.assetmanagerd.backup.BackupRestore;
 import dev.assetmanagerd.backup.BadBackupException;
 import dev.assetmanagerd.backup.BlobCheck;
-import dev.assetmanagerd.cli.ExitCodes;
+import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.config.BackupLocation;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.NodeConfig;

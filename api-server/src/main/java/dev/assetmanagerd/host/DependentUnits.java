@@ -1,6 +1,6 @@
 package dev.assetmanagerd.host;
 
-import dev.assetmanagerd.cli.Finding;
+import dev.assetmanagerd.cli.base.Finding;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

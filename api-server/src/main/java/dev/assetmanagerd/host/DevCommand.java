@@ -2,7 +2,7 @@ package dev.assetmanagerd.host;
 
 import com.google.common.io.MoreFiles;
 import com.google.common.io.RecursiveDeleteOption;
-import dev.assetmanagerd.cli.Finding;
+import dev.assetmanagerd.cli.base.Finding;
 import dev.assetmanagerd.process.StopSignals;
 import dev.assetmanagerd.registry.FormatLevels;
 import java.io.IOException;

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.host;
 
 import com.google.common.util.concurrent.ThreadFactoryBuilder;
-import dev.assetmanagerd.cli.Finding;
+import dev.assetmanagerd.cli.base.Finding;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

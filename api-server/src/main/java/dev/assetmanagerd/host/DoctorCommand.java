@@ -1,8 +1,8 @@
 package dev.assetmanagerd.host;
 
-import dev.assetmanagerd.cli.ExitCodes;
-import dev.assetmanagerd.cli.Finding;
-import dev.assetmanagerd.cli.Findings;
+import dev.assetmanagerd.cli.base.ExitCodes;
+import dev.assetmanagerd.cli.base.Finding;
+import dev.assetmanagerd.cli.base.Findings;
 import dev.assetmanagerd.config.ConfigText;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.NodeConfig;

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.host;
 
 import com.google.common.collect.Iterables;
-import dev.assetmanagerd.cli.Finding;
+import dev.assetmanagerd.cli.base.Finding;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.process.KernelClock;
 import dev.assetmanagerd.storage.file.DiskStat;

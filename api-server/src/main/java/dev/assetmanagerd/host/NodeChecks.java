@@ -1,6 +1,6 @@
 package dev.assetmanagerd.host;
 
-import dev.assetmanagerd.cli.Finding;
+import dev.assetmanagerd.cli.base.Finding;
 import dev.assetmanagerd.config.ClusterMember;
 import dev.assetmanagerd.config.HostPort;
 import dev.assetmanagerd.config.NodeConfig;

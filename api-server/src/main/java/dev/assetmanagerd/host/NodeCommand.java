@@ -1,6 +1,6 @@
 package dev.assetmanagerd.host;
 
-import dev.assetmanagerd.cli.ExitCodes;
+import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.HostPort;
 import dev.assetmanagerd.config.JoinAs;

@@ -2,7 +2,7 @@ package dev.assetmanagerd.host;
 
 import dev.assetmanagerd.access.WatchedFile;
 import dev.assetmanagerd.asset.SignatureCheck;
-import dev.assetmanagerd.cli.Finding;
+import dev.assetmanagerd.cli.base.Finding;
 import dev.assetmanagerd.config.ConfigText;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.signature.SignaturePolicy;

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.host;
 
-import dev.assetmanagerd.cli.Finding;
-import dev.assetmanagerd.cli.Finding.Result;
+import dev.assetmanagerd.cli.base.Finding;
+import dev.assetmanagerd.cli.base.Finding.Result;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.StorageKind;
 import dev.assetmanagerd.storage.blob.StoreTrial;

@@ -9,6 +9,7 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.BuildOptions;
 import dev.assetmanagerd.api.v1.QueryAssetsRequest;
+import dev.assetmanagerd.cli.base.ExitCodes;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

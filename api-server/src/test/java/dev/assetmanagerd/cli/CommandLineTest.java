@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.google.gson.JsonObject;
+import dev.assetmanagerd.cli.base.ExitCodes;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;

@@ -2,6 +2,7 @@ package dev.assetmanagerd.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.assetmanagerd.cli.base.ExitCodes;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.QueryAssetsRequest;
+import dev.assetmanagerd.cli.base.ExitCodes;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;

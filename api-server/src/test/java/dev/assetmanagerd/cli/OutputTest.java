@@ -6,6 +6,8 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.sun.jna.Native;
 import com.sun.jna.NativeLong;
+import dev.assetmanagerd.cli.base.ExitCodes;
+import dev.assetmanagerd.cli.base.FilePermissions;
 import dev.assetmanagerd.server.Main;
 import java.io.IOException;
 import java.io.PrintWriter;

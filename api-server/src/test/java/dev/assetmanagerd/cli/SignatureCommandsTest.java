@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.google.common.hash.Hashing;
+import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.host.Closing;
 import dev.assetmanagerd.host.SignaturePolicies;

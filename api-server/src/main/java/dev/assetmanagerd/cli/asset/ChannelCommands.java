@@ -1,0 +1,307 @@
+package dev.assetmanagerd.cli.asset;
+
+import dev.assetmanagerd.channel.v1.Channel;
+import dev.assetmanagerd.channel.v1.ChannelServiceGrpc;
+import dev.assetmanagerd.channel.v1.DeleteChannelRequest;
+import dev.assetmanagerd.channel.v1.GetChannelRequest;
+import dev.assetmanagerd.channel.v1.GetChannelResponse;
+import dev.assetmanagerd.channel.v1.ListChannelsRequest;
+import dev.assetmanagerd.channel.v1.ListChannelsResponse;
+import dev.assetmanagerd.channel.v1.Move;
+import dev.assetmanagerd.channel.v1.MoveChannelRequest;
+import dev.assetmanagerd.channel.v1.MoveChannelResponse;
+import dev.assetmanagerd.channel.v1.Note;
+import dev.assetmanagerd.channel.v1.RollBackChannelRequest;
+import dev.assetmanagerd.channel.v1.RollBackChannelResponse;
+import dev.assetmanagerd.channel.v1.Warming;
+import dev.assetmanagerd.cli.base.ChangeCommand;
+import dev.assetmanagerd.cli.base.RemoteCommand;
+import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.client.CallFailedException;
+import dev.assetmanagerd.client.NodeClient;
+import io.grpc.Status;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.ArgGroup;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code channel}: moves channels, and moves them back. */
+@Command(
+    name = "channel",
+    mixinStandardHelpOptions = true,
+    description = "Points names such as ubuntu/stable to assets, and rolls them back.",
+    subcommands = {
+      ChannelCommands.MoveCommand.class,
+      ChannelCommands.RollbackCommand.class,
+      ChannelCommands.GetCommand.class,
+      ChannelCommands.HistoryCommand.class,
+      ChannelCommands.ListCommand.class,
+      ChannelCommands.DeleteCommand.class
+    })
+public final class ChannelCommands {
+  private static Table table(List<Channel> channels) {
+    Table table =
+        new Table("CHANNEL", "ASSET", "REVISION", "MOVED", "BY", "REASON", "KEEP", "NEXT")
+            .wideOnly("BY", "REASON", "KEEP")
+            .ids("ASSET");
+    for (Channel channel : channels) {
+      Move move = channel.getCurrent();
+      table.add(
+          channel.getName(),
+          move.getAssetId(),
+          Long.toString(move.getRevision()),
+          channel.hasCurrent() ? Table.time(move.getMovedAt()) : "",
+          who(move.getNote()),
+          move.getNote().getReason(),
+          Integer.toString(channel.getKeep()),
+          next(channel));
+    }
+    return table;
+  }
+
+  /** The move that a channel waits for; empty if there is none. */
+  static String next(Channel channel) {
+    Warming warming = channel.getWarming();
+    return channel.hasWarming()
+        ? warming.getAssetId()
+            + (warming.getError().isEmpty() ? ", warming" : ", given up: " + warming.getError())
+        : "";
+  }
+
+  private static String who(Note note) {
+    return note.getMovedBy().isEmpty()
+        ? note.getCaller()
+        : note.getMovedBy() + " (" + note.getCaller() + ")";
+  }
+
+  private static GetChannelResponse get(NodeClient client, String name) {
+    return client.read(
+        node -> channels(node).getChannel(GetChannelRequest.newBuilder().setName(name).build()));
+  }
+
+  /** Options of both kinds of moves. */
+  static final class MoveOptions {
+    @Option(
+        names = "--reason",
+        paramLabel = "TEXT",
+        description = "Why the channel moves, for its history.")
+    private String reason = "";
+
+    @Option(
+        names = "--by",
+        paramLabel = "WHO",
+        description = "Who moves it. Default: the name of the user.")
+    private String movedBy = System.getProperty("user.name", "");
+
+    @Option(
+        names = "--if-revision",
+        paramLabel = "N",
+        description =
+            "Fails with exit code 5 unless the channel has this revision; 0 for a new channel.")
+    private @Nullable Long expected;
+
+    Note note() {
+      return Note.newBuilder().setMovedBy(movedBy).setReason(reason).build();
+    }
+  }
+
+  /** Options for warming hosts before a move. */
+  static final class WarmOptions {
+    @Option(
+        names = "--warm",
+        required = true,
+        description =
+            "Moves only when the hosts have the asset. The cluster goes on if this command ends.")
+    private boolean warm;
+
+    @Option(names = "--hosts", paramLabel = "SELECTOR", description = PrefetchCommands.HOSTS)
+    private String hosts = "";
+
+    @Option(
+        names = "--warm-timeout",
+        paramLabel = "DURATION",
+        converter = Values.Durations.class,
+        description = "When the cluster gives up the move. Default: 1h.")
+    private Duration timeout = Duration.ofHours(1);
+
+    @Option(names = "--no-wait", description = "Does not wait for the move.")
+    private boolean noWait;
+  }
+
+  @Command(
+      name = "move",
+      description = "Points a channel to an asset. Creates the channel if it is new.")
+  static final class MoveCommand extends ChangeCommand {
+    @Parameters(
+        index = "0",
+        paramLabel = "CHANNEL",
+        description = "Name of the channel, with a slash.")
+    private String name = "";
+
+    @Parameters(
+        index = "1",
+        paramLabel = "ID|CHANNEL",
+        description = "The asset, or a channel that points to it.")
+    private String target = "";
+
+    @Mixin private MoveOptions move = new MoveOptions();
+
+    @Option(
+        names = "--keep",
+        paramLabel = "N",
+        description =
+            "How many earlier targets are not garbage, 0 to 50. Default: as before; 3 for a new channel.")
+    private @Nullable Integer keep;
+
+    @ArgGroup(exclusive = false)
+    private WarmOptions warming = new WarmOptions();
+
+    @Override
+    public Duration defaultTimeout() {
+      return warming.warm ? warming.timeout.plusMinutes(10) : super.defaultTimeout();
+    }
+
+    @Override
+    protected int run(NodeClient client) {
+      MoveChannelRequest.Builder request =
+          MoveChannelRequest.newBuilder().setName(name).setAssetId(target).setNote(move.note());
+      Optional.ofNullable(move.expected).ifPresent(request::setExpectedRevision);
+      Optional.ofNullable(keep).ifPresent(request::setKeep);
+      if (warming.warm) {
+        request
+            .getWarmBuilder()
+            .setHosts(warming.hosts)
+            .setTimeoutSeconds(positiveSeconds("--warm-timeout", warming.timeout));
+      }
+      Channel channel =
+          change(client, node -> channels(node).moveChannel(request.build())).getChannel();
+      if (channel.hasWarming() && !warming.noWait) {
+        channel = awaitMove(client, channel.getWarming());
+      }
+      return print(
+          MoveChannelResponse.newBuilder().setChannel(channel).build(), table(List.of(channel)));
+    }
+
+    private Channel awaitMove(NodeClient client, Warming wanted) {
+      HostProgress progress =
+          new HostProgress(client, wanted.getAssetId(), wanted.getHosts(), err());
+      Channel channel = progress.patiently(() -> get(client, name)).getChannel();
+      while (channel.getWarming().equals(wanted)) {
+        var unused = progress.next();
+        channel = progress.patiently(() -> get(client, name)).getChannel();
+      }
+      if (channel.getWarming().toBuilder().clearError().build().equals(wanted)) {
+        throw new CallFailedException(
+            Status.Code.FAILED_PRECONDITION,
+            name + " has not moved: " + channel.getWarming().getError());
+      }
+      if (!channel.getCurrent().getAssetId().equals(wanted.getAssetId())) {
+        throw new CallFailedException(
+            Status.Code.ABORTED, "another call has moved " + name + " meanwhile; see its history");
+      }
+      return channel;
+    }
+  }
+
+  @Command(
+      name = "rollback",
+      description = "Undoes the last move. Run again, it undoes the move before that one.")
+  static final class RollbackCommand extends ChangeCommand {
+    @Parameters(paramLabel = "CHANNEL", description = "Name of the channel.")
+    private String name = "";
+
+    @Option(
+        names = "--to",
+        paramLabel = "REVISION",
+        description = "Returns to the target of this revision.")
+    private long toRevision;
+
+    @Mixin private MoveOptions move = new MoveOptions();
+
+    @Override
+    protected int run(NodeClient client) {
+      RollBackChannelRequest.Builder request =
+          RollBackChannelRequest.newBuilder()
+              .setName(name)
+              .setToRevision(toRevision)
+              .setNote(move.note());
+      Optional.ofNullable(move.expected).ifPresent(request::setExpectedRevision);
+      RollBackChannelResponse response =
+          change(client, node -> channels(node).rollBackChannel(request.build()));
+      return print(response, table(List.of(response.getChannel())));
+    }
+  }
+
+  @Command(name = "get", description = "Shows one channel.")
+  static final class GetCommand extends RemoteCommand {
+    @Parameters(paramLabel = "CHANNEL", description = "Name of the channel.")
+    private String name = "";
+
+    @Override
+    protected int run(NodeClient client) {
+      GetChannelResponse response = get(client, name);
+      return print(response, table(List.of(response.getChannel())));
+    }
+  }
+
+  @Command(
+      name = "history",
+      description = "Lists the last 100 moves of a channel, the latest first.")
+  static final class HistoryCommand extends RemoteCommand {
+    @Parameters(paramLabel = "CHANNEL", description = "Name of the channel.")
+    private String name = "";
+
+    @Override
+    protected int run(NodeClient client) {
+      GetChannelResponse response = get(client, name);
+      Table table = new Table("REVISION", "ASSET", "MOVED", "BY", "REASON").ids("ASSET").cut("BY");
+      for (Move move : response.getHistoryList()) {
+        String back =
+            move.getRestoredRevision() == 0 ? "" : "(back to " + move.getRestoredRevision() + ") ";
+        table.add(
+            Long.toString(move.getRevision()),
+            move.getAssetId(),
+            Table.time(move.getMovedAt()),
+            who(move.getNote()),
+            (back + move.getNote().getReason()).strip());
+      }
+      return print(response, table);
+    }
+  }
+
+  @Command(name = "list", description = "Lists all channels.")
+  static final class ListCommand extends RemoteCommand {
+    @Override
+    protected int run(NodeClient client) {
+      ListChannelsResponse response =
+          client.read(
+              node -> channels(node).listChannels(ListChannelsRequest.getDefaultInstance()));
+      return print(response, table(response.getChannelsList()));
+    }
+  }
+
+  @Command(
+      name = "delete",
+      description = "Deletes a channel and its history. Its assets may then become garbage.")
+  static final class DeleteCommand extends ChangeCommand {
+    @Parameters(paramLabel = "CHANNEL", description = "Name of the channel.")
+    private String name = "";
+
+    @Override
+    protected int run(NodeClient client) {
+      DeleteChannelRequest request = DeleteChannelRequest.newBuilder().setName(name).build();
+      return print(
+          change(client, node -> channels(node).deleteChannel(request)), "deleted: " + name);
+    }
+  }
+
+  private static ChannelServiceGrpc.ChannelServiceBlockingStub channels(io.grpc.Channel node) {
+    return ChannelServiceGrpc.newBlockingStub(node);
+  }
+}

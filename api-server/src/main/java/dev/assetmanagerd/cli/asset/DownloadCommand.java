@@ -1,0 +1,245 @@
+package dev.assetmanagerd.cli.asset;
+
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.cli.base.ExitCodes;
+import dev.assetmanagerd.cli.base.OutputFile;
+import dev.assetmanagerd.cli.base.Progress;
+import dev.assetmanagerd.cli.base.RemoteCommand;
+import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.client.CallFailedException;
+import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.text.FileText;
+import dev.assetmanagerd.transfer.v1.DownloadAssetRequest;
+import dev.assetmanagerd.transfer.v1.DownloadAssetResponse;
+import dev.assetmanagerd.transfer.v1.DownloadHeader;
+import dev.assetmanagerd.transfer.v1.TransferServiceGrpc;
+import io.grpc.Channel;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Iterator;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code asset download}. */
+@Command(
+    name = "download",
+    description = {
+      "Writes the bytes of an asset to a file. The file appears when it is complete and its SHA-256"
+          + " is right. If the SHA-256 is wrong, the exit code is 8.",
+      "An interrupted download continues at the next node, or when the command is run again."
+    })
+final class DownloadCommand extends RemoteCommand {
+  private static final String STANDARD_OUTPUT = "-";
+
+  @Parameters(paramLabel = "ID|CHANNEL", description = "The asset.")
+  private String id = "";
+
+  @Option(
+      names = "--to",
+      paramLabel = "FILE|-",
+      description = {
+        "The file, which is replaced. Incomplete bytes are kept in FILE.part. A device or a FIFO is"
+            + " written to. -: standard output.",
+        "Default: a file in this directory, named like the id or the channel."
+      })
+  private String to = "";
+
+  @Option(
+      names = "--offset",
+      paramLabel = "BYTES",
+      converter = Values.Sizes.class,
+      description = "Offset of the first byte. Default: 0.")
+  private long offset;
+
+  @Option(
+      names = "--length",
+      paramLabel = "BYTES",
+      converter = Values.Sizes.class,
+      description =
+          "Number of bytes. Default: all up to the end. The SHA-256 is checked only for a whole"
+              + " asset.")
+  private long length;
+
+  @Option(
+      names = "--progress",
+      paramLabel = "auto|none|plain|tty",
+      defaultValue = "auto",
+      description = "How to show progress on standard error. Default: a bar, on a terminal only.")
+  private Progress.Style progress = Progress.Style.auto;
+
+  @Override
+  public Duration defaultTimeout() {
+    return Duration.ofHours(24);
+  }
+
+  @Override
+  protected int run(NodeClient client) throws IOException {
+    if (offset < 0) {
+      throw usage("--offset: must not be negative, not " + offset);
+    }
+    if (length < 0) {
+      throw usage("--length: must not be negative, not " + length);
+    }
+    OutputFile target = target();
+    try (DownloadSink sink = sink(target)) {
+      Asset asset = receive(client, sink, target);
+      boolean right = isRight(sink, asset);
+      if (!right && sink.earlierBytes() > 0) {
+        sink.restart(); // an earlier run left bytes of another asset
+        asset = receive(client, sink, target);
+        right = isRight(sink, asset);
+      }
+      if (!right) {
+        sink.discard();
+        err().println("error: data_loss: the bytes do not have checksum " + asset.getChecksum());
+        return ExitCodes.INTEGRITY;
+      }
+      sink.publish();
+      if (target.isStandardOutput()) {
+        return ExitCodes.OK;
+      }
+      return print(
+          DownloadHeader.newBuilder()
+              .setAsset(asset)
+              .setOffset(offset)
+              .setLength(sink.receivedBytes())
+              .build(),
+          AssetCommands.table(List.of(asset)));
+    } catch (CallFailedException e) {
+      if (target.isStandardOutput() && outputIsClosed()) {
+        return ExitCodes.OK;
+      }
+      throw e;
+    }
+  }
+
+  private boolean isRight(DownloadSink sink, Asset asset) {
+    return !isWhole()
+        || asset.getChecksum().isEmpty()
+        || sink.checksum().equals(asset.getChecksum());
+  }
+
+  private boolean isWhole() {
+    return offset == 0 && length == 0;
+  }
+
+  private OutputFile target() throws IOException {
+    if (to.equals(STANDARD_OUTPUT)) {
+      return OutputFile.STANDARD_OUTPUT;
+    }
+    Path target = Path.of(to.isEmpty() ? id.replace('/', '-') : to).toAbsolutePath();
+    if (Files.isDirectory(target)) {
+      throw usage("--to: " + target + " is a directory");
+    }
+    return OutputFile.of(target);
+  }
+
+  private DownloadSink sink(OutputFile target) throws IOException {
+    return target.isRegular()
+        ? DownloadSink.PartialFile.open(target, isWhole())
+        : new DownloadSink.InPlace(target.openInPlace());
+  }
+
+  private Asset receive(NodeClient client, DownloadSink sink, OutputFile target) {
+    return client.read(new Transfer(sink, target)::run);
+  }
+
+  /** Receives an asset, or a range of it, into a sink. The next node continues after a failure. */
+  private final class Transfer {
+    private final DownloadSink sink;
+    private final OutputFile target;
+    private @Nullable Asset asset;
+
+    Transfer(DownloadSink sink, OutputFile target) {
+      this.target = target;
+      this.sink = sink;
+    }
+
+    /**
+     * Makes one attempt, at one node. Blocks until all bytes are in the sink.
+     *
+     * @throws StatusRuntimeException when the call fails; the sink keeps the bytes that were
+     *     received
+     * @throws CallFailedException when the bytes cannot be written, or belong to another asset
+     */
+    Asset run(Channel channel) {
+      Asset known = asset;
+      if (known != null && length > 0 && sink.receivedBytes() == length) {
+        return known; // the connection was lost after the last byte
+      }
+      try {
+        return receive(channel);
+      } catch (StatusRuntimeException e) {
+        if (e.getStatus().getCode() != Status.Code.OUT_OF_RANGE || sink.earlierBytes() == 0) {
+          throw e;
+        }
+        // An earlier run left more bytes than the asset has now.
+        try {
+          sink.restart();
+        } catch (IOException failure) {
+          throw cannotWrite(failure);
+        }
+        return receive(channel);
+      }
+    }
+
+    private Asset receive(Channel channel) {
+      DownloadAssetRequest request =
+          DownloadAssetRequest.newBuilder()
+              .setId(asset == null ? id : asset.getId()) // a channel may have moved since
+              .setOffset(offset + sink.receivedBytes())
+              .setLength(length == 0 ? 0 : length - sink.receivedBytes())
+              .build();
+      Iterator<DownloadAssetResponse> messages =
+          TransferServiceGrpc.newBlockingStub(channel).downloadAsset(request);
+      DownloadHeader header = header(messages);
+      long done = sink.receivedBytes();
+      try (Progress shown =
+          Progress.of(progress, header.getAsset().getName(), done + header.getLength(), err())) {
+        shown.restart(done);
+        while (messages.hasNext()) {
+          ByteBuffer chunk = messages.next().getChunk().asReadOnlyByteBuffer();
+          shown.sent(chunk.remaining());
+          sink.write(chunk);
+        }
+      } catch (IOException e) {
+        throw cannotWrite(e);
+      }
+      if (sink.receivedBytes() != done + header.getLength()) {
+        throw new CallFailedException(
+            Status.Code.DATA_LOSS,
+            "the node sent %d of %d bytes"
+                .formatted(sink.receivedBytes() - done, header.getLength()));
+      }
+      return header.getAsset();
+    }
+
+    private DownloadHeader header(Iterator<DownloadAssetResponse> messages) {
+      DownloadHeader header =
+          messages.hasNext() ? messages.next().getHeader() : DownloadHeader.getDefaultInstance();
+      if (header.getAsset().getId().isEmpty()) {
+        throw new CallFailedException(Status.Code.INTERNAL, "the node sent no header");
+      }
+      Asset before = asset;
+      if (before != null && !before.getChecksum().equals(header.getAsset().getChecksum())) {
+        throw new CallFailedException(
+            Status.Code.ABORTED, "asset " + id + " was replaced during the download");
+      }
+      asset = header.getAsset();
+      return header;
+    }
+
+    private CallFailedException cannotWrite(IOException failure) {
+      return new CallFailedException(
+          Status.Code.INTERNAL, "cannot write " + target + ": " + FileText.describe(failure));
+    }
+  }
+}

@@ -1,0 +1,194 @@
+package dev.assetmanagerd.cli.asset;
+
+import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
+import dev.assetmanagerd.api.v1.GarbageCollectRequest;
+import dev.assetmanagerd.api.v1.GarbageCollectResponse;
+import dev.assetmanagerd.cli.base.ChangeCommand;
+import dev.assetmanagerd.cli.base.RemoteCommand;
+import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.garbage.v1.ExplainAssetRequest;
+import dev.assetmanagerd.garbage.v1.ExplainAssetResponse;
+import dev.assetmanagerd.garbage.v1.GarbageServiceGrpc;
+import dev.assetmanagerd.garbage.v1.SweepOrphansRequest;
+import dev.assetmanagerd.garbage.v1.SweepOrphansResponse;
+import io.grpc.Channel;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code gc}: collects garbage, explains what is garbage, and compares store and registry. */
+@Command(
+    name = "gc",
+    description = "Ends expired leases. With --delete-unreferenced, also deletes unused assets.",
+    subcommands = {GarbageCommand.ExplainCommand.class, GarbageCommand.SweepCommand.class})
+public final class GarbageCommand extends ChangeCommand {
+  @Option(
+      names = "--delete-unreferenced",
+      description = "Deletes assets that have no leases and were not used for --max-age.")
+  private boolean deleteUnreferenced;
+
+  @Option(
+      names = "--max-age",
+      paramLabel = "DURATION",
+      converter = Values.Durations.class,
+      description =
+          "Time without use, in whole seconds. Default: the time that the node configures.")
+  private @Nullable Duration maxAge;
+
+  @Option(
+      names = "--dry-run",
+      description = "Changes nothing, and only prints what would be deleted.")
+  private boolean dryRun;
+
+  @Option(
+      names = "--now",
+      description = "Deletes the assets for good, so that they cannot be undeleted.")
+  private boolean now;
+
+  @Override
+  protected int run(NodeClient client) {
+    GarbageCollectRequest request =
+        GarbageCollectRequest.newBuilder()
+            .setDeleteUnreferenced(deleteUnreferenced)
+            .setMaxAgeSeconds(maxAge == null ? 0 : seconds("--max-age", maxAge))
+            .setDryRun(dryRun)
+            .setNow(now)
+            .build();
+    Function<Channel, GarbageCollectResponse> call =
+        channel ->
+            AssetManagerServiceGrpc.newBlockingStub(withAge(channel, maxAge))
+                .garbageCollect(request);
+    GarbageCollectResponse response = dryRun ? client.read(call) : change(client, call);
+    Table deleted = AssetCommands.table(response.getDeletedAssetsList());
+    if (!forPeople()) {
+      return print(response, deleted);
+    }
+    if (response.getDeletedAssetsCount() > 0) {
+      print(deleted, true);
+    }
+    return print(
+        response,
+        "%s %d assets, %s"
+            .formatted(
+                dryRun ? "would delete" : "deleted",
+                response.getDeletedAssetsCount(),
+                Table.size(response.getBytesFreed())));
+  }
+
+  /** In a request, 0 stands for the configured age, so a header says that zero is meant. */
+  private static Channel withAge(Channel channel, @Nullable Duration age) {
+    return Duration.ZERO.equals(age)
+        ? NodeClient.withHeader(channel, "assetmanager-any-age", "true")
+        : channel;
+  }
+
+  @Command(
+      name = "explain",
+      description = "Tells whether a garbage collection would delete an asset now, and why.")
+  static final class ExplainCommand extends RemoteCommand {
+    @Parameters(paramLabel = "ID|CHANNEL", description = "The asset.")
+    private String id = "";
+
+    @Option(
+        names = "--max-age",
+        paramLabel = "DURATION",
+        converter = Values.Durations.class,
+        description =
+            "Time without use, in whole seconds. Default: the time that the node configures.")
+    private @Nullable Duration maxAge;
+
+    @Override
+    protected int run(NodeClient client) {
+      ExplainAssetRequest request =
+          ExplainAssetRequest.newBuilder()
+              .setAssetId(id)
+              .setMaxAgeSeconds(maxAge == null ? 0 : seconds("--max-age", maxAge))
+              .build();
+      ExplainAssetResponse response =
+          client.read(
+              channel ->
+                  GarbageServiceGrpc.newBlockingStub(withAge(channel, maxAge))
+                      .explainAsset(request));
+      StringBuilder text = new StringBuilder(response.getAsset().getId() + verdict(response));
+      response.getReasonsList().forEach(reason -> text.append("\n- ").append(reason.getMessage()));
+      return print(response, text.toString());
+    }
+
+    private static String verdict(ExplainAssetResponse response) {
+      if (response.getReasonsList().stream()
+          .anyMatch(reason -> reason.getKind() == ExplainAssetResponse.Kind.KIND_DELETED)) {
+        return " is deleted";
+      }
+      return response.getCollectable() ? " is garbage" : " is not garbage";
+    }
+  }
+
+  @Command(
+      name = "sweep",
+      description = {
+        "Compares the store with the registry. Deletes blobs that no asset refers to, and marks assets"
+            + " whose blob is missing."
+      })
+  static final class SweepCommand extends RemoteCommand {
+    @Option(
+        names = "--min-age",
+        paramLabel = "DURATION",
+        converter = Values.Durations.class,
+        description = {
+          "Keeps blobs that are younger, at least 1s. Default: the time that the node configures."
+        })
+    private @Nullable Duration minAge;
+
+    @Option(
+        names = "--dry-run",
+        description = "Changes nothing, and only prints what would be done.")
+    private boolean dryRun;
+
+    @Option(
+        names = "--allow-empty-registry",
+        description = {
+          "Deletes blobs even if no asset is registered at all. Use it only if the store belongs to"
+              + " this cluster: the blobs of a lost cluster are needed to restore it."
+        })
+    private boolean allowEmptyRegistry;
+
+    @Override
+    public Duration defaultTimeout() {
+      return Duration.ofMinutes(30);
+    }
+
+    @Override
+    protected int run(NodeClient client) {
+      SweepOrphansRequest request =
+          SweepOrphansRequest.newBuilder()
+              .setMinAgeSeconds(minAge == null ? 0 : positiveSeconds("--min-age", minAge))
+              .setDryRun(dryRun)
+              .setAllowEmptyRegistry(allowEmptyRegistry)
+              .build();
+      Function<Channel, SweepOrphansResponse> call =
+          channel -> GarbageServiceGrpc.newBlockingStub(channel).sweepOrphans(request);
+      SweepOrphansResponse response = dryRun ? client.read(call) : client.change(call);
+      List<String> lines = new ArrayList<>();
+      response
+          .getOrphanBlobsList()
+          .forEach(blob -> lines.add("blob without an asset: " + blob.getLocation()));
+      response.getAssetsWithoutBlobList().forEach(id -> lines.add("asset without a blob: " + id));
+      response.getAssetsFoundAgainList().forEach(id -> lines.add("blob found again: " + id));
+      lines.add(
+          "%s %d blobs, %s; %d assets without a blob"
+              .formatted(
+                  dryRun ? "would delete" : "deletes",
+                  response.getOrphanBlobCount(),
+                  Table.size(response.getOrphanBytes()),
+                  response.getAssetWithoutBlobCount()));
+      return print(response, String.join("\n", lines));
+    }
+  }
+}

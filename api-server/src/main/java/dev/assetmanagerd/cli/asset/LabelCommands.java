@@ -1,0 +1,134 @@
+package dev.assetmanagerd.cli.asset;
+
+import dev.assetmanagerd.cli.base.ChangeCommand;
+import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.label.v1.ChangeLabelsRequest;
+import dev.assetmanagerd.label.v1.ChangeLabelsResponse;
+import dev.assetmanagerd.label.v1.Edit;
+import dev.assetmanagerd.label.v1.GetLabelsRequest;
+import dev.assetmanagerd.label.v1.GetLabelsResponse;
+import dev.assetmanagerd.label.v1.LabelServiceGrpc;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code asset label} and {@code asset move-label}. */
+final class LabelCommands {
+  private LabelCommands() {}
+
+  /** A command that edits labels, and prints the revisions. */
+  abstract static class EditCommand extends ChangeCommand {
+    final int edit(NodeClient client, Edit... edits) {
+      ChangeLabelsRequest request =
+          ChangeLabelsRequest.newBuilder().addAllEdits(List.of(edits)).build();
+      ChangeLabelsResponse response =
+          change(
+              client, channel -> LabelServiceGrpc.newBlockingStub(channel).changeLabels(request));
+      Table table = new Table("ID", "REVISION").ids("ID");
+      for (int i = 0; i < edits.length; i++) {
+        table.add(edits[i].getAssetId(), Long.toString(response.getRevisions(i)));
+      }
+      return print(response, table);
+    }
+  }
+
+  @Command(
+      name = "label",
+      description =
+          "Sets and removes labels of an asset. Without any, shows the labels and their revision.")
+  static final class LabelCommand extends EditCommand {
+    @Parameters(index = "0", paramLabel = "ID", description = "Id of the asset.")
+    private String id = "";
+
+    @Parameters(
+        index = "1..*",
+        paramLabel = "KEY=VALUE",
+        converter = Values.Labels.class,
+        description = "Labels to set.")
+    private List<Values.Label> labels = new ArrayList<>();
+
+    @Option(
+        names = "--remove",
+        paramLabel = "KEY",
+        description = "Key of a label to remove. May be given several times.")
+    private List<String> removed = new ArrayList<>();
+
+    @Option(
+        names = "--if-revision",
+        paramLabel = "N",
+        description = "Fails with exit code 5 unless the labels have this revision.")
+    private @Nullable Long expected;
+
+    @Override
+    protected int run(NodeClient client) {
+      if (labels.isEmpty() && removed.isEmpty() && expected == null) {
+        return show(client);
+      }
+      for (String key : removed) {
+        if (key.contains("=")) {
+          throw usage("--remove: takes the key alone, not \"" + key + "\"");
+        }
+      }
+      Edit.Builder edit =
+          Edit.newBuilder()
+              .setAssetId(id)
+              .putAllSet(Values.Label.map(labels))
+              .addAllRemove(removed);
+      Optional.ofNullable(expected).ifPresent(edit::setExpectedRevision);
+      return edit(client, edit.build());
+    }
+
+    private int show(NodeClient client) {
+      GetLabelsRequest request = GetLabelsRequest.newBuilder().setAssetId(id).build();
+      GetLabelsResponse response =
+          client.read(channel -> LabelServiceGrpc.newBlockingStub(channel).getLabels(request));
+      Table table = new Table("ID", "REVISION", "LABELS").ids("ID");
+      table.add(id, Long.toString(response.getRevision()), Table.labels(response.getLabelsMap()));
+      return print(response, table);
+    }
+  }
+
+  @Command(
+      name = "move-label",
+      description =
+          "Moves a label from one asset to another. No call sees it on both, or on neither.")
+  static final class MoveCommand extends EditCommand {
+    @Parameters(
+        paramLabel = "KEY=VALUE",
+        converter = Values.Labels.class,
+        description = "The label.")
+    private Values.Label label = new Values.Label("", "");
+
+    @Option(
+        names = "--from",
+        required = true,
+        paramLabel = "ID",
+        description = "The asset that has the label. If it does not, the exit code is 5.")
+    private String from = "";
+
+    @Option(
+        names = "--to",
+        required = true,
+        paramLabel = "ID",
+        description = "The asset that gets the label.")
+    private String to = "";
+
+    @Override
+    protected int run(NodeClient client) {
+      return edit(
+          client,
+          Edit.newBuilder()
+              .setAssetId(from)
+              .putExpectedLabels(label.key(), label.value())
+              .addRemove(label.key())
+              .build(),
+          Edit.newBuilder().setAssetId(to).putSet(label.key(), label.value()).build());
+    }
+  }
+}

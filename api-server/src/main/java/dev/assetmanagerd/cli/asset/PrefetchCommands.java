@@ -1,0 +1,132 @@
+package dev.assetmanagerd.cli.asset;
+
+import dev.assetmanagerd.cli.base.ExitCodes;
+import dev.assetmanagerd.cli.base.RemoteCommand;
+import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.client.CallFailedException;
+import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.prefetch.v1.Host;
+import dev.assetmanagerd.prefetch.v1.LocateAssetRequest;
+import dev.assetmanagerd.prefetch.v1.LocateAssetResponse;
+import dev.assetmanagerd.prefetch.v1.PrefetchAssetRequest;
+import dev.assetmanagerd.prefetch.v1.PrefetchAssetResponse;
+import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
+import io.grpc.Status;
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code asset prefetch} and {@code asset where}. */
+final class PrefetchCommands {
+  static final String HOSTS =
+      "Ids of nodes (n1,n2) or labels from NODE_LABELS (zone=a). Default: all hosts.";
+
+  private PrefetchCommands() {}
+
+  private static Table table(List<Host> hosts) {
+    Table table =
+        new Table("NODE", "STATE", "BYTES", "READY COPIES", "LABELS", "ERROR").wideOnly("LABELS");
+    for (Host host : hosts) {
+      table.add(
+          host.getNodeId(),
+          HostProgress.state(host),
+          Table.size(host.getPresentBytes()),
+          Integer.toString(host.getReadyCopies()),
+          Table.labels(host.getLabelsMap()),
+          host.getError());
+    }
+    return table;
+  }
+
+  @Command(
+      name = "prefetch",
+      description = {
+        "Brings an asset to hosts, and has them make ready copies for VMs.",
+        "Prints progress on standard error. The exit code is 3 if a host does not have the asset in the end."
+      })
+  static final class PrefetchCommand extends RemoteCommand {
+    private static final Set<Host.State> BUSY =
+        Set.of(Host.State.STATE_QUEUED, Host.State.STATE_FETCHING, Host.State.STATE_COPYING);
+
+    /** A host that is busy fetching may miss an answer. */
+    private static final int SILENCES_MAX = 3;
+
+    @Parameters(paramLabel = "ID|CHANNEL", description = "The asset.")
+    private String id = "";
+
+    @Option(names = "--hosts", paramLabel = "SELECTOR", description = HOSTS)
+    private String selector = "";
+
+    @Option(
+        names = "--no-wait",
+        description = "Ends when the hosts have begun; \"asset where\" shows their progress.")
+    private boolean noWait;
+
+    @Override
+    public Duration defaultTimeout() {
+      return Duration.ofHours(1);
+    }
+
+    @Override
+    protected int run(NodeClient client) {
+      PrefetchAssetRequest request =
+          PrefetchAssetRequest.newBuilder().setAssetId(id).setHosts(selector).build();
+      PrefetchAssetResponse begun =
+          client.changeOnce(
+              channel -> PrefetchServiceGrpc.newBlockingStub(channel).prefetchAsset(request));
+      List<Host> hosts = noWait ? begun.getHostsList() : awaitEnd(client, begun);
+      print(begun.toBuilder().clearHosts().addAllHosts(hosts).build(), table(hosts));
+      List<String> without =
+          hosts.stream()
+              .filter(
+                  host ->
+                      host.getState() != Host.State.STATE_PRESENT
+                          && !BUSY.contains(host.getState()))
+              .map(Host::getNodeId)
+              .toList();
+      if (!without.isEmpty()) {
+        throw new CallFailedException(
+            Status.Code.UNAVAILABLE, "the asset is not on " + String.join(", ", without));
+      }
+      return ExitCodes.OK;
+    }
+
+    private List<Host> awaitEnd(NodeClient client, PrefetchAssetResponse begun) {
+      HostProgress progress = new HostProgress(client, begun.getAsset().getId(), selector, err());
+      List<Host> hosts = begun.getHostsList();
+      int silences = 0;
+      while (any(hosts, BUSY)
+          || (any(hosts, Set.of(Host.State.STATE_UNREACHABLE)) && silences++ < SILENCES_MAX)) {
+        hosts = progress.next().getHostsList();
+      }
+      return hosts;
+    }
+
+    private static boolean any(List<Host> hosts, Set<Host.State> states) {
+      return hosts.stream().map(Host::getState).anyMatch(states::contains);
+    }
+  }
+
+  @Command(
+      name = "where",
+      description = "Tells which hosts have the bytes of an asset, and ready copies of it.")
+  static final class WhereCommand extends RemoteCommand {
+    @Parameters(paramLabel = "ID|CHANNEL", description = "The asset.")
+    private String id = "";
+
+    @Option(names = "--hosts", paramLabel = "SELECTOR", description = HOSTS)
+    private String selector = "";
+
+    @Override
+    protected int run(NodeClient client) {
+      LocateAssetRequest request =
+          LocateAssetRequest.newBuilder().setAssetId(id).setHosts(selector).build();
+      LocateAssetResponse response =
+          client.read(channel -> PrefetchServiceGrpc.newBlockingStub(channel).locateAsset(request));
+      return print(response, table(response.getHostsList()));
+    }
+  }
+}

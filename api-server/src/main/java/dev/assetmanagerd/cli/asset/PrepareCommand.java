@@ -1,0 +1,142 @@
+package dev.assetmanagerd.cli.asset;
+
+import com.google.common.base.Splitter;
+import com.google.protobuf.Struct;
+import com.google.protobuf.Value;
+import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
+import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
+import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
+import dev.assetmanagerd.cli.base.ChangeCommand;
+import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.cli.lease.LeaseCommands;
+import dev.assetmanagerd.client.NodeClient;
+import io.grpc.Channel;
+import io.grpc.Metadata;
+import io.grpc.stub.MetadataUtils;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code asset prepare}. */
+@Command(
+    name = "prepare",
+    description =
+        "Puts assets into the directory of a VM, on the host of the node that answers the call.")
+final class PrepareCommand extends ChangeCommand {
+  private static final Metadata.Key<String> LEASES =
+      Metadata.Key.of("assetmanager-leases", Metadata.ASCII_STRING_MARSHALLER);
+
+  @Parameters(arity = "1..*", paramLabel = "ID|CHANNEL", description = "The assets.")
+  private List<String> ids = new ArrayList<>();
+
+  @Option(
+      names = "--target",
+      required = true,
+      paramLabel = "DIR",
+      description = "The directory. A relative path starts at this command's working directory.")
+  private Path target = Path.of("");
+
+  @Option(
+      names = "--for",
+      paramLabel = "WHO",
+      description = "Who will use the assets, such as the id of a VM.")
+  private String preparedFor = "";
+
+  @Option(
+      names = "--lease-ttl",
+      paramLabel = "DURATION",
+      converter = Values.Durations.class,
+      description = {
+        "Takes a lease of this length on each asset for the holder in --for, and prints the leases'"
+            + " ids. 0s: the TTL that the node configures. Default: no leases."
+      })
+  private @Nullable Duration leaseTtl;
+
+  @Option(
+      names = "--ahead",
+      paramLabel = "COUNT",
+      description =
+          "How many copies of each large image the node keeps ready for further VMs. Default:"
+              + " what the node configures.")
+  private @Nullable Integer ahead;
+
+  @Mixin private LeaseCommands.SessionOption session = new LeaseCommands.SessionOption();
+
+  /** Large assets may have to be copied. */
+  @Override
+  public Duration defaultTimeout() {
+    return Duration.ofMinutes(10);
+  }
+
+  @Override
+  protected int run(NodeClient client) {
+    PrepareAssetsRequest request =
+        PrepareAssetsRequest.newBuilder()
+            .addAllAssetIds(ids)
+            .setTargetPath(target.toAbsolutePath().toString())
+            .setPreparedFor(preparedFor)
+            .build();
+    AtomicReference<Metadata> headers = new AtomicReference<>();
+    PrepareAssetsResponse response =
+        change(
+            client,
+            channel ->
+                AssetManagerServiceGrpc.newBlockingStub(withHeaders(channel))
+                    .withInterceptors(
+                        MetadataUtils.newCaptureMetadataInterceptor(
+                            headers, new AtomicReference<>()))
+                    .prepareAssets(request));
+    Map<String, String> leases = leases(headers.get());
+    List<String> placed =
+        ids.stream().map(id -> response.getChannelAssetsOrDefault(id, id)).toList();
+    if (leases.isEmpty()) {
+      Table table = new Table("ID", "PATH").ids("ID");
+      placed.forEach(id -> table.add(id, response.getAssetPathsOrDefault(id, "-")));
+      return print(response, table);
+    }
+    Table table = new Table("ID", "PATH", "LEASE").ids("ID");
+    placed.forEach(
+        id -> table.add(id, response.getAssetPathsOrDefault(id, "-"), leases.getOrDefault(id, "")));
+    return print(
+        Struct.newBuilder()
+            .putFields("assetPaths", value(response.getAssetPathsMap()))
+            .putFields("channelAssets", value(response.getChannelAssetsMap()))
+            .putFields("leases", value(leases))
+            .build(),
+        table);
+  }
+
+  private Channel withHeaders(Channel channel) {
+    Channel with = session.in(channel);
+    if (leaseTtl != null) {
+      with =
+          NodeClient.withHeader(
+              with, "assetmanager-lease-ttl", seconds("--lease-ttl", leaseTtl) + "s");
+    }
+    return ahead == null ? with : NodeClient.withHeader(with, "assetmanager-ahead", ahead + "");
+  }
+
+  /** Reads a header such as {@code asset1=lease1, asset2=lease2}. */
+  private static Map<String, String> leases(@Nullable Metadata headers) {
+    String text = headers == null ? null : headers.get(LEASES);
+    return text == null
+        ? Map.of()
+        : Splitter.on(',').trimResults().withKeyValueSeparator('=').split(text);
+  }
+
+  private static Value value(Map<String, String> texts) {
+    Struct.Builder fields = Struct.newBuilder();
+    texts.forEach(
+        (key, text) -> fields.putFields(key, Value.newBuilder().setStringValue(text).build()));
+    return Value.newBuilder().setStructValue(fields).build();
+  }
+}

@@ -1,0 +1,183 @@
+package dev.assetmanagerd.cli.asset;
+
+import dev.assetmanagerd.cli.base.ChangeCommand;
+import dev.assetmanagerd.cli.base.Output;
+import dev.assetmanagerd.cli.base.RemoteCommand;
+import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.quota.v1.DeleteQuotaRequest;
+import dev.assetmanagerd.quota.v1.DeleteQuotaResponse;
+import dev.assetmanagerd.quota.v1.Label;
+import dev.assetmanagerd.quota.v1.ListQuotasRequest;
+import dev.assetmanagerd.quota.v1.ListQuotasResponse;
+import dev.assetmanagerd.quota.v1.Quota;
+import dev.assetmanagerd.quota.v1.QuotaServiceGrpc;
+import dev.assetmanagerd.quota.v1.QuotaServiceGrpc.QuotaServiceBlockingStub;
+import dev.assetmanagerd.quota.v1.SetQuotaRequest;
+import dev.assetmanagerd.quota.v1.SetQuotaResponse;
+import dev.assetmanagerd.quota.v1.Subject;
+import io.grpc.Channel;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.ArgGroup;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** {@code quota}: sets, lists and deletes quotas. */
+@Command(
+    name = "quota",
+    mixinStandardHelpOptions = true,
+    description = "Limits the assets of a caller, or the assets with a label.",
+    subcommands = {
+      QuotaCommands.SetCommand.class,
+      QuotaCommands.DeleteCommand.class,
+      QuotaCommands.ListCommand.class
+    })
+public final class QuotaCommands {
+  private static Table table(List<Quota> quotas) {
+    Table table =
+        new Table(
+                "FOR",
+                "MAX SIZE",
+                "USED",
+                "RESERVED",
+                "MAX ASSETS",
+                "ASSETS",
+                "RESERVED ASSETS",
+                "DELETED",
+                "DELETED ASSETS")
+            .cut("FOR");
+    // There is no room for all columns, and reservations matter only while there are some.
+    table =
+        hasReservations(quotas)
+            ? table.wideOnly("RESERVED ASSETS", "DELETED ASSETS")
+            : table.wideOnly("RESERVED", "RESERVED ASSETS", "DELETED ASSETS");
+    for (Quota quota : quotas) {
+      table.add(
+          text(quota.getSubject()),
+          quota.getMaxBytes() == 0 ? "" : Table.size(quota.getMaxBytes()),
+          Table.size(quota.getUsedBytes()),
+          Table.size(quota.getReservedBytes()),
+          quota.getMaxAssets() == 0 ? "" : Long.toString(quota.getMaxAssets()),
+          Long.toString(quota.getUsedAssets()),
+          Long.toString(quota.getReservedAssets()),
+          Table.size(quota.getDeletedBytes()),
+          Long.toString(quota.getDeletedAssets()));
+    }
+    return table;
+  }
+
+  private static boolean hasReservations(List<Quota> quotas) {
+    return quotas.stream().anyMatch(quota -> quota.getReservedAssets() > 0);
+  }
+
+  private static String text(Subject subject) {
+    return subject.hasLabel()
+        ? "label " + subject.getLabel().getKey() + "=" + subject.getLabel().getValue()
+        : "caller " + subject.getCaller();
+  }
+
+  /** The assets that a quota limits. One of the two options has to be given. */
+  static final class SubjectOption {
+    @Option(
+        names = "--caller",
+        required = true,
+        paramLabel = "NAME",
+        description = {
+          "Name of a caller, such as a SPIFFE ID: limits all assets that it uploads and registers.",
+          "With a * at the end: limits all callers whose names begin like this, together."
+        })
+    private String caller = "";
+
+    @Option(
+        names = "--label",
+        required = true,
+        paramLabel = "KEY=VALUE",
+        converter = Values.Labels.class,
+        description = "Limits all assets with this label, whoever made them.")
+    private Values.@Nullable Label label;
+
+    Subject message() {
+      if (label == null) {
+        return Subject.newBuilder().setCaller(caller).build();
+      }
+
+      return Subject.newBuilder()
+          .setLabel(Label.newBuilder().setKey(label.key()).setValue(label.value()))
+          .build();
+    }
+  }
+
+  @Command(
+      name = "set",
+      description = {
+        "Sets a quota, or changes the limits of an existing one. Existing assets count, and are kept.",
+        "A quota without limits only counts."
+      })
+  static final class SetCommand extends ChangeCommand {
+    @ArgGroup(exclusive = true, multiplicity = "1")
+    private SubjectOption subject = new SubjectOption();
+
+    @Option(
+        names = "--max-bytes",
+        paramLabel = "SIZE",
+        converter = Values.Sizes.class,
+        description = "Limit for the total size, such as 20GiB. Default: no limit.")
+    private Long maxBytes = 0L;
+
+    @Option(
+        names = "--max-assets",
+        paramLabel = "N",
+        description = "Limit for the number of assets. Default: no limit.")
+    private long maxAssets;
+
+    @Override
+    protected int run(NodeClient client) {
+      SetQuotaRequest request =
+          SetQuotaRequest.newBuilder()
+              .setSubject(subject.message())
+              .setMaxBytes(maxBytes)
+              .setMaxAssets(maxAssets)
+              .build();
+      SetQuotaResponse response = change(client, channel -> quotas(channel).setQuota(request));
+      return print(response, table(List.of(response.getQuota())));
+    }
+  }
+
+  @Command(name = "delete", description = "Deletes a quota, and with it its limits.")
+  static final class DeleteCommand extends ChangeCommand {
+    @ArgGroup(exclusive = true, multiplicity = "1")
+    private SubjectOption subject = new SubjectOption();
+
+    @Override
+    protected int run(NodeClient client) {
+      DeleteQuotaRequest request =
+          DeleteQuotaRequest.newBuilder().setSubject(subject.message()).build();
+      DeleteQuotaResponse response =
+          change(client, channel -> quotas(channel).deleteQuota(request));
+      return print(response, "deleted: " + text(request.getSubject()));
+    }
+  }
+
+  @Command(
+      name = "list",
+      description = "Lists all quotas, and how much of each is used and reserved.")
+  static final class ListCommand extends RemoteCommand {
+    @Override
+    protected int run(NodeClient client) {
+      ListQuotasResponse response =
+          client.read(
+              channel -> quotas(channel).listQuotas(ListQuotasRequest.getDefaultInstance()));
+      int exitCode = print(response, table(response.getQuotasList()));
+      if (output() == Output.table && hasReservations(response.getQuotasList())) {
+        err().println("unfinished uploads have reserved room; see \"upload list\"");
+      }
+      return exitCode;
+    }
+  }
+
+  private static QuotaServiceBlockingStub quotas(Channel channel) {
+    return QuotaServiceGrpc.newBlockingStub(channel);
+  }
+}

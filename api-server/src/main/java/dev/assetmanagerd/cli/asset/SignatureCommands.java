@@ -1,0 +1,178 @@
+package dev.assetmanagerd.cli.asset;
+
+import com.google.protobuf.ByteString;
+import dev.assetmanagerd.cli.base.ChangeCommand;
+import dev.assetmanagerd.cli.base.ExitCodes;
+import dev.assetmanagerd.cli.base.RemoteCommand;
+import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.client.CallFailedException;
+import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.signature.v1.AddSignatureRequest;
+import dev.assetmanagerd.signature.v1.AddSignatureResponse;
+import dev.assetmanagerd.signature.v1.GetSignaturesRequest;
+import dev.assetmanagerd.signature.v1.GetSignaturesResponse;
+import dev.assetmanagerd.signature.v1.RemoveSignaturesRequest;
+import dev.assetmanagerd.signature.v1.RemoveSignaturesResponse;
+import dev.assetmanagerd.signature.v1.SignatureDetails;
+import dev.assetmanagerd.signature.v1.SignatureServiceGrpc;
+import dev.assetmanagerd.text.FileText;
+import io.grpc.Status;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.ITypeConverter;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.TypeConversionException;
+
+/** The commands of {@code asset} that list, add, remove and verify signatures. */
+final class SignatureCommands {
+  static final String FORMS = "A Sigstore bundle, or an ECDSA or Ed25519 signature of the SHA-256.";
+
+  private SignatureCommands() {}
+
+  /** Reads a signature file. */
+  static final class Signatures implements ITypeConverter<ByteString> {
+    /** More than a node accepts. It keeps an image that was named by mistake out of memory. */
+    private static final int MAX_BYTES = 64 << 10;
+
+    @Override
+    public ByteString convert(String file) {
+      try (InputStream in = Files.newInputStream(Path.of(file))) {
+        byte[] bytes = in.readNBytes(MAX_BYTES + 1);
+        if (bytes.length == 0 || bytes.length > MAX_BYTES) {
+          throw new TypeConversionException(
+              file + " is " + (bytes.length == 0 ? "empty" : "too large for a signature"));
+        }
+        return ByteString.copyFrom(bytes);
+      } catch (IOException e) {
+        throw new TypeConversionException(FileText.describe(e));
+      }
+    }
+  }
+
+  @Command(
+      name = "add-signature",
+      description =
+          "Adds a detached signature to an asset, and tells whether the node now accepts the asset.")
+  static final class AddCommand extends ChangeCommand {
+    @Parameters(index = "0", paramLabel = "ID", description = "Id of the asset.")
+    private String id = "";
+
+    @Parameters(index = "1", paramLabel = "FILE", converter = Signatures.class, description = FORMS)
+    private ByteString signature = ByteString.EMPTY;
+
+    @Override
+    protected int run(NodeClient client) {
+      AddSignatureRequest request =
+          AddSignatureRequest.newBuilder().setAssetId(id).setSignature(signature).build();
+      AddSignatureResponse response =
+          change(
+              client,
+              channel -> SignatureServiceGrpc.newBlockingStub(channel).addSignature(request));
+      return print(
+          response,
+          Table.shown(
+              response.getRefusal().isEmpty() ? "added" : "added, but " + response.getRefusal()));
+    }
+  }
+
+  @Command(
+      name = "signatures",
+      description =
+          "Lists the signatures of an asset, and which signers of the node's policy made them.")
+  static final class ListCommand extends RemoteCommand {
+    @Parameters(paramLabel = "ID|CHANNEL", description = "The asset.")
+    private String id = "";
+
+    @Override
+    protected int run(NodeClient client) {
+      GetSignaturesRequest request =
+          GetSignaturesRequest.newBuilder().setAssetId(id).setWithDetails(true).build();
+      GetSignaturesResponse response =
+          client.read(
+              channel -> SignatureServiceGrpc.newBlockingStub(channel).getSignatures(request));
+      if (response.getDetailsCount() < response.getSignaturesCount()) {
+        throw new CallFailedException(
+            Status.Code.UNIMPLEMENTED,
+            "the node runs an older program, which cannot list signatures");
+      }
+      Table table = new Table("SIGNATURE", "FORM", "SIGNER");
+      for (SignatureDetails details : response.getDetailsList()) {
+        table.add(details.getId(), details.getForm(), String.join(", ", details.getSignersList()));
+      }
+      return print(response, table);
+    }
+  }
+
+  @Command(name = "remove-signature", description = "Removes signatures from an asset.")
+  static final class RemoveCommand extends ChangeCommand {
+    @Parameters(index = "0", paramLabel = "ID", description = "Id of the asset.")
+    private String id = "";
+
+    @Parameters(
+        index = "1..*",
+        arity = "1..*",
+        paramLabel = "SIGNATURE",
+        description = "From \"asset signatures\".")
+    private List<String> signatures = new ArrayList<>();
+
+    @Option(
+        names = "--force",
+        description = "Removes them even if the node then refuses to prepare the asset.")
+    private boolean force;
+
+    @Override
+    protected int run(NodeClient client) {
+      RemoveSignaturesRequest request =
+          RemoveSignaturesRequest.newBuilder()
+              .setAssetId(id)
+              .addAllSignatureIds(signatures)
+              .setForce(force)
+              .build();
+      RemoveSignaturesResponse response =
+          change(
+              client,
+              channel -> SignatureServiceGrpc.newBlockingStub(channel).removeSignatures(request));
+      return print(
+          response,
+          Table.shown(
+              response.getRefusal().isEmpty()
+                  ? "removed"
+                  : "removed, but " + response.getRefusal()));
+    }
+  }
+
+  @Command(
+      name = "verify",
+      description =
+          "Checks the signatures of an asset against the policy of the node. The exit code is 5 if it refuses them.")
+  static final class VerifyCommand extends RemoteCommand {
+    @Parameters(paramLabel = "ID|CHANNEL", description = "The asset.")
+    private String id = "";
+
+    @Override
+    protected int run(NodeClient client) {
+      GetSignaturesRequest request = GetSignaturesRequest.newBuilder().setAssetId(id).build();
+      GetSignaturesResponse response =
+          client.read(
+              channel -> SignatureServiceGrpc.newBlockingStub(channel).getSignatures(request));
+      boolean refused = !response.getRefusal().isEmpty();
+      if (structured() || !refused) {
+        String verdict =
+            response.getRule().isEmpty()
+                ? ": no rule applies, so nothing was checked"
+                : ": signed as all rules require";
+        print(response, response.getAssetId() + verdict);
+      }
+      if (refused) {
+        throw new CallFailedException(Status.Code.FAILED_PRECONDITION, response.getRefusal());
+      }
+      return ExitCodes.OK;
+    }
+  }
+}

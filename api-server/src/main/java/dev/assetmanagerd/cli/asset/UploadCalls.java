@@ -1,0 +1,116 @@
+package dev.assetmanagerd.cli.asset;
+
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.UploadAssetMetadata;
+import dev.assetmanagerd.client.CallFailedException;
+import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.transfer.v1.AbortUploadRequest;
+import dev.assetmanagerd.transfer.v1.AbortUploadResponse;
+import dev.assetmanagerd.transfer.v1.CompleteUploadRequest;
+import dev.assetmanagerd.transfer.v1.GetUploadRequest;
+import dev.assetmanagerd.transfer.v1.OpenUploadRequest;
+import dev.assetmanagerd.transfer.v1.OpenUploadResponse;
+import dev.assetmanagerd.transfer.v1.TransferServiceGrpc;
+import dev.assetmanagerd.transfer.v1.TransferServiceGrpc.TransferServiceBlockingStub;
+import dev.assetmanagerd.transfer.v1.Upload;
+import io.grpc.Channel;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import java.time.Duration;
+import java.util.concurrent.locks.LockSupport;
+
+/** The calls that resumable and direct uploads share. */
+final class UploadCalls {
+  private static final Duration PAUSE = Duration.ofMillis(250);
+
+  private final NodeClient client;
+
+  UploadCalls(NodeClient client) {
+    this.client = client;
+  }
+
+  /** Opens an upload, or finds the open one with the same id and checksum. */
+  OpenUploadResponse open(UploadAssetMetadata metadata, String checksum, boolean direct) {
+    OpenUploadRequest request =
+        OpenUploadRequest.newBuilder()
+            .setMetadata(metadata)
+            .setChecksum(checksum)
+            .setDirect(direct)
+            .setResume(true)
+            .build();
+    return client.change(channel -> stub(channel).openUpload(request));
+  }
+
+  /**
+   * Completes an upload, or aborts it if it cannot become the right asset.
+   *
+   * @param send brings the bytes to the cluster
+   */
+  Asset finish(String id, UploadedFile file, Runnable send) {
+    try {
+      send.run();
+    } catch (CallFailedException e) {
+      abortIfChanged(id, file); // That is the cause, if the file has changed.
+      throw e;
+    }
+    abortIfChanged(id, file);
+    try {
+      return client.changeOnce(channel -> complete(channel, id));
+    } catch (CallFailedException e) {
+      if (e.code() == Status.Code.INVALID_ARGUMENT) {
+        tryToAbort(id); // It has the wrong bytes, and no others will come.
+      }
+      throw e;
+    }
+  }
+
+  private void abortIfChanged(String id, UploadedFile file) {
+    if (file.wasWritten()) {
+      tryToAbort(id);
+      throw file.changed();
+    }
+  }
+
+  /** May be repeated: completing again returns the same asset. */
+  private static Asset complete(Channel channel, String id) {
+    CompleteUploadRequest request = CompleteUploadRequest.newBuilder().setUploadId(id).build();
+    while (true) {
+      try {
+        return stub(channel).completeUpload(request).getAsset();
+      } catch (StatusRuntimeException e) {
+        // Another run of the same command shares the upload. The client's deadline ends the wait.
+        if (!String.valueOf(e.getStatus().getDescription()).contains("another call completes")) {
+          throw e;
+        }
+      }
+      LockSupport.parkNanos(PAUSE.toNanos());
+      if (Thread.currentThread().isInterrupted()) {
+        throw CallFailedException.interrupted(true);
+      }
+    }
+  }
+
+  void abort(String id) {
+    AbortUploadRequest request = AbortUploadRequest.newBuilder().setUploadId(id).build();
+    AbortUploadResponse unused = client.changeOnce(channel -> stub(channel).abortUpload(request));
+  }
+
+  /** Deletes the upload now. If that fails, the upload expires later. */
+  void tryToAbort(String id) {
+    try {
+      abort(id);
+    } catch (CallFailedException e) {
+      // The caller reports the result of its own upload, which matters more.
+    }
+  }
+
+  static Upload get(Channel channel, String id) {
+    return stub(channel)
+        .getUpload(GetUploadRequest.newBuilder().setUploadId(id).build())
+        .getUpload();
+  }
+
+  static TransferServiceBlockingStub stub(Channel channel) {
+    return TransferServiceGrpc.newBlockingStub(channel);
+  }
+}

@@ -1,0 +1,5 @@
+/** The commands for backups. */
+@NullMarked
+package dev.assetmanagerd.cli.backup;
+
+import org.jspecify.annotations.NullMarked;

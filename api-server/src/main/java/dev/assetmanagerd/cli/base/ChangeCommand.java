@@ -1,0 +1,28 @@
+package dev.assetmanagerd.cli.base;
+
+import dev.assetmanagerd.client.NodeClient;
+import io.grpc.Channel;
+import java.util.function.Function;
+import picocli.CommandLine.Option;
+
+/** A command that changes something, and may be given an idempotency key. */
+public abstract class ChangeCommand extends RemoteCommand {
+  @Option(
+      names = "--idempotency-key",
+      paramLabel = "KEY",
+      description = {
+        "Makes it safe to repeat the command: within an hour, commands with the same key make the"
+            + " change once, and print the same result.",
+        "With a key, the next node is asked even if the outcome is unknown."
+      })
+  private String idempotencyKey = "";
+
+  protected final boolean hasIdempotencyKey() {
+    return !idempotencyKey.isEmpty();
+  }
+
+  /** Makes a call that changes something, with the idempotency key if there is one. */
+  protected final <T> T change(NodeClient client, Function<Channel, T> call) {
+    return hasIdempotencyKey() ? client.changeOnce(idempotencyKey, call) : client.change(call);
+  }
+}

@@ -1,0 +1,74 @@
+package dev.assetmanagerd.cli.base;
+
+import com.google.gson.GsonBuilder;
+import com.google.gson.JsonArray;
+import com.google.gson.JsonObject;
+import dev.assetmanagerd.cli.base.Finding.Result;
+import java.io.PrintWriter;
+import java.util.List;
+
+/**
+ * The results of several checks.
+ *
+ * @param all in the order in which they are printed
+ */
+public record Findings(List<Finding> all) {
+  /** Copies the list. */
+  public Findings {
+    all = List.copyOf(all);
+  }
+
+  /** Whether no check found a problem. Warnings do not count. */
+  public boolean good() {
+    return all.stream().noneMatch(finding -> finding.result() == Result.problem);
+  }
+
+  public Table table() {
+    Table table = new Table("CHECK", "RESULT", "FOUND");
+    for (Finding finding : all) {
+      table.add(finding.name(), finding.result().name(), oneLine(finding.found()));
+    }
+    return table;
+  }
+
+  /** Prints a table for people. */
+  public void print(PrintWriter out) {
+    table().print(out, Output.table, true);
+    for (Finding finding : all) {
+      if (!finding.advice().isEmpty()) {
+        out.println(
+            "%s: %s: %s".formatted(finding.result(), finding.name(), oneLine(finding.advice())));
+      }
+    }
+  }
+
+  /** Returns {@code ok} and {@code checks} for scripts. Callers may add fields. */
+  public JsonObject json() {
+    JsonArray checks = new JsonArray();
+    for (Finding finding : all) {
+      JsonObject check = new JsonObject();
+      check.addProperty("name", finding.name());
+      check.addProperty("result", finding.result().name());
+      check.addProperty("found", finding.found());
+      check.addProperty("advice", finding.advice());
+      checks.add(check);
+    }
+    JsonObject json = new JsonObject();
+    json.addProperty("ok", good());
+    json.add("checks", checks);
+    return json;
+  }
+
+  /** Prints JSON for scripts. */
+  public void printJson(PrintWriter out) {
+    out.println(text(json()));
+  }
+
+  public static String text(JsonObject json) {
+    return new GsonBuilder().disableHtmlEscaping().setPrettyPrinting().create().toJson(json);
+  }
+
+  private static String oneLine(String text) {
+    return text.replace('\n', ' ');
+  }
+}

@@ -1,0 +1,199 @@
+package dev.assetmanagerd.cli.base;
+
+import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
+import static java.nio.file.StandardOpenOption.APPEND;
+import static java.nio.file.StandardOpenOption.CREATE;
+import static java.nio.file.StandardOpenOption.READ;
+import static java.nio.file.StandardOpenOption.WRITE;
+
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.channels.FileChannel;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.FileSystemException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.nio.file.attribute.PosixFilePermission;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Set;
+import java.util.regex.Pattern;
+
+/**
+ * A file that the user named for a command to write. Only regular files are ever replaced. Symbolic
+ * links are followed; devices, FIFOs and open descriptors are written to.
+ */
+public final class OutputFile {
+  public static final OutputFile STANDARD_OUTPUT =
+      new OutputFile(Path.of("/dev/stdout"), Kind.STANDARD_OUTPUT, false);
+
+  private static final Set<PosixFilePermission> PRIVATE =
+      PosixFilePermissions.fromString("rw-------");
+  private static final Pattern DESCRIPTORS = Pattern.compile("/proc/\\d+(/task/\\d+)?/fd");
+  private static final int MAX_LINKS = 40;
+
+  private enum Kind {
+    /** A regular file, or none yet. */
+    REGULAR,
+    /** A device or a FIFO. */
+    SPECIAL,
+    /** Such as {@code /dev/fd/3}. */
+    DESCRIPTOR,
+    STANDARD_OUTPUT
+  }
+
+  private final Path path;
+  private final Kind kind;
+  private final boolean secret;
+
+  private OutputFile(Path path, Kind kind, boolean secret) {
+    this.path = path;
+    this.kind = kind;
+    this.secret = secret;
+  }
+
+  /** A new file gets the umask and the default ACL. A replaced one keeps its permissions. */
+  public static OutputFile of(Path named) throws IOException {
+    Path path = named.toAbsolutePath();
+    // The kernel follows the links first, because it may refuse to (fs.protected_symlinks).
+    Kind kind = isSpecial(path) ? Kind.SPECIAL : Kind.REGULAR;
+    for (int links = 0; Files.isSymbolicLink(path); links++) {
+      if (links == MAX_LINKS) {
+        throw new FileSystemException(named.toString(), null, "too many symbolic links");
+      }
+      Path directory = path.resolveSibling(".").toRealPath();
+      if (DESCRIPTORS.matcher(directory.toString()).matches()) {
+        return descriptor(named, path, directory);
+      }
+      path = directory.resolve(Files.readSymbolicLink(path));
+    }
+    return new OutputFile(path, kind, false);
+  }
+
+  private static boolean isSpecial(Path path) throws IOException {
+    try {
+      return !Files.readAttributes(path, BasicFileAttributes.class).isRegularFile();
+    } catch (NoSuchFileException e) {
+      return false;
+    }
+  }
+
+  private static OutputFile descriptor(Path named, Path link, Path directory) throws IOException {
+    if (link.endsWith("1") && directory.startsWith(Path.of("/proc/self").toRealPath())) {
+      return STANDARD_OUTPUT;
+    }
+    // A descriptor that the shell did not open may be one of the JVM's jars.
+    if (!Files.getPosixFilePermissions(link, NOFOLLOW_LINKS)
+        .contains(PosixFilePermission.OWNER_WRITE)) {
+      throw new FileSystemException(named.toString(), null, "is not open for writing");
+    }
+    return new OutputFile(link, Kind.DESCRIPTOR, false);
+  }
+
+  /** A file that only its owner may read. Nothing may have its name yet, not even a link. */
+  public static OutputFile newSecret(Path named) throws IOException {
+    if (Files.exists(named, NOFOLLOW_LINKS)) {
+      throw new FileAlreadyExistsException(named.toString(), null, "already exists");
+    }
+    return new OutputFile(named.toAbsolutePath(), Kind.REGULAR, true);
+  }
+
+  /** Guards a file that the command will overwrite, rename or delete. */
+  public static void requireRegularOrAbsent(Path file) throws IOException {
+    if (Files.exists(file, NOFOLLOW_LINKS) && !Files.isRegularFile(file, NOFOLLOW_LINKS)) {
+      throw new FileSystemException(file.toString(), null, "is not a regular file");
+    }
+  }
+
+  public boolean isStandardOutput() {
+    return kind == Kind.STANDARD_OUTPUT;
+  }
+
+  /** Whether the file can be written under another name, and then be published. */
+  public boolean isRegular() {
+    return kind == Kind.REGULAR;
+  }
+
+  /** Opens the file itself, of any kind. Waits for the reader of a FIFO. */
+  public OutputStream openInPlace() throws IOException {
+    return switch (kind) {
+      case REGULAR -> Files.newOutputStream(path);
+      case SPECIAL -> Files.newOutputStream(path, WRITE);
+      case DESCRIPTOR -> Files.newOutputStream(path, APPEND); // the shell truncates, or not (>>)
+      case STANDARD_OUTPUT -> new CheckedSystemOut();
+    };
+  }
+
+  /** Returns {@code FILE.part}, which an earlier run may have left. */
+  public Path resumablePart() {
+    return path.resolveSibling(path.getFileName() + ".part");
+  }
+
+  /** Opens or creates {@link #resumablePart}. */
+  public FileChannel openResumablePart() throws IOException {
+    Path part = resumablePart();
+    requireRegularOrAbsent(part);
+    if (Files.notExists(path)) {
+      return FileChannel.open(part, CREATE, READ, WRITE, NOFOLLOW_LINKS);
+    }
+    // The file to replace may be private.
+    return FileChannel.open(
+        part,
+        Set.of(CREATE, READ, WRITE, NOFOLLOW_LINKS),
+        PosixFilePermissions.asFileAttribute(PRIVATE));
+  }
+
+  /** Creates a private file beside this one. It is deleted when the process ends. */
+  public Path createPrivatePart() throws IOException {
+    Path part =
+        Files.createTempFile(
+            path.resolveSibling("."),
+            path.getFileName() + ".",
+            ".part",
+            PosixFilePermissions.asFileAttribute(PRIVATE));
+    part.toFile().deleteOnExit();
+    return part;
+  }
+
+  /** Gives a complete and flushed part the name of this file. */
+  public void publish(Path part) throws IOException {
+    if (secret) {
+      Files.move(part, path); // fails if the name was taken meanwhile
+    } else {
+      requireRegularOrAbsent(path);
+      if (Files.exists(path)) {
+        FilePermissions.copy(path, part);
+      }
+      Files.move(part, path, StandardCopyOption.ATOMIC_MOVE);
+    }
+    try (FileChannel directory = FileChannel.open(path.resolveSibling("."), READ)) {
+      directory.force(true);
+    } catch (AccessDeniedException e) {
+      // A directory that the user may write to but not read cannot be flushed.
+    }
+  }
+
+  @Override
+  public String toString() {
+    return path.toString();
+  }
+
+  /** Throws where {@link System#out} only sets a flag, and leaves it open. */
+  private static final class CheckedSystemOut extends OutputStream {
+    @Override
+    public void write(int value) throws IOException {
+      write(new byte[] {(byte) value}, 0, 1);
+    }
+
+    @Override
+    public void write(byte[] bytes, int offset, int length) throws IOException {
+      System.out.write(bytes, offset, length);
+      if (System.out.checkError()) {
+        throw new IOException("cannot be written");
+      }
+    }
+  }
+}

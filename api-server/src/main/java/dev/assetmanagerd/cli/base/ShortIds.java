@@ -1,0 +1,67 @@
+package dev.assetmanagerd.cli.base;
+
+import dev.assetmanagerd.client.CallFailedException;
+import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.lease.v1.FindIdsRequest;
+import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
+import io.grpc.Status;
+import java.util.List;
+import java.util.Set;
+import picocli.CommandLine.Model.ArgSpec;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
+
+/**
+ * Ids as narrow tables show them, such as {@code 01KD3F~9XQ2A}. No real id has the tilde, so a
+ * command never takes a mistyped id for a part of another.
+ */
+public final class ShortIds {
+  static final String GAP = "~";
+
+  private static final Set<String> LABELS =
+      Set.of("ID", "ID|CHANNEL", "ASSET-ID", "LEASE-ID", "SESSION-ID");
+
+  private ShortIds() {}
+
+  /** Replaces the short ids among the arguments of a command by whole ones. */
+  static void expand(CommandSpec command, NodeClient client) {
+    for (ArgSpec argument : command.args()) {
+      // Except as filters, these name something new, or something of another program.
+      boolean free =
+          argument instanceof OptionSpec option
+              && option.longestName().endsWith("-id")
+              && !command.name().equals("list");
+      if (!free && LABELS.contains(argument.paramLabel())) {
+        Object value = argument.getValue();
+        argument.setValue(
+            value instanceof List<?> ids
+                ? ids.stream().map(id -> whole(id.toString(), client)).toList()
+                : whole(value.toString(), client));
+      }
+    }
+  }
+
+  public static String whole(String id, NodeClient client) {
+    int gap = id.indexOf(GAP);
+    if (gap < 0) {
+      return id;
+    }
+    FindIdsRequest request =
+        FindIdsRequest.newBuilder()
+            .setPrefix(id.substring(0, gap))
+            .setSuffix(id.substring(gap + 1))
+            .build();
+    List<String> found =
+        client
+            .read(channel -> LeaseServiceGrpc.newBlockingStub(channel).findIds(request))
+            .getIdsList();
+    return switch (found.size()) {
+      case 0 -> throw new CallFailedException(Status.Code.NOT_FOUND, "no id matches " + id);
+      case 1 -> found.get(0);
+      default ->
+          throw new CallFailedException(
+              Status.Code.INVALID_ARGUMENT,
+              id + " matches several ids: " + String.join(", ", found));
+    };
+  }
+}

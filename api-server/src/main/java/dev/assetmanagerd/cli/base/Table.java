@@ -1,0 +1,186 @@
+package dev.assetmanagerd.cli.base;
+
+import com.google.common.base.Joiner;
+import com.google.common.base.Strings;
+import dev.assetmanagerd.text.DurationText;
+import java.io.PrintWriter;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
+import java.util.stream.IntStream;
+
+/**
+ * Rows to print. To fit 80 characters, a table leaves out some columns and shortens others. Long
+ * text in its last column goes below its row.
+ */
+public final class Table {
+  private static final String[] BINARY_UNITS = {"B", "KiB", "MiB", "GiB", "TiB"};
+
+  private static final int WIDTH = 80;
+  private static final int GAP = 2;
+  private static final int NARROWEST = 11;
+  private static final Pattern UNPRINTABLE =
+      Pattern.compile("[\\p{Cc}\\p{Cf}\\p{Cs}\\u2028\\u2029]");
+
+  /** Lines break between words only, so that paths can be copied. */
+  private static final Pattern LINE = Pattern.compile("\\S.{0,75}(?= |$)|\\S+");
+
+  private final List<String> header;
+  private final List<List<String>> rows = new ArrayList<>();
+  private List<String> wideOnly = List.of();
+  private List<String> ids = List.of();
+  private List<String> cut = List.of();
+
+  public Table(String... header) {
+    this.header = List.of(header);
+    rows.add(this.header);
+  }
+
+  /** Names the columns that the narrow table leaves out. */
+  public Table wideOnly(String... columns) {
+    wideOnly = List.of(columns);
+    return this;
+  }
+
+  /** Names the columns that may show {@link ShortIds}. */
+  public Table ids(String... columns) {
+    ids = List.of(columns);
+    return this;
+  }
+
+  /** Names the columns whose text may lose its middle. */
+  public Table cut(String... columns) {
+    cut = List.of(columns);
+    return this;
+  }
+
+  public void add(String... cells) {
+    rows.add(List.of(cells));
+  }
+
+  /**
+   * @param withHeader false to continue a table whose header was printed before
+   */
+  void print(PrintWriter out, Output output, boolean withHeader) {
+    List<List<String>> printed =
+        rows.subList(withHeader && output != Output.name ? 0 : 1, rows.size());
+    switch (output) {
+      case name -> printed.forEach(row -> out.println(shown(row.get(0))));
+      case csv ->
+          printed.forEach(
+              row -> out.println(String.join(",", row.stream().map(Table::csv).toList())));
+      default -> printAligned(out, printed, output != Output.wide);
+    }
+  }
+
+  private void printAligned(PrintWriter out, List<List<String>> printed, boolean narrow) {
+    List<Integer> columns =
+        IntStream.range(0, header.size())
+            .filter(i -> !narrow || !wideOnly.contains(header.get(i)))
+            .boxed()
+            .toList();
+    int last = columns.get(columns.size() - 1);
+    int[] widths = new int[header.size()];
+    for (int i : columns) {
+      rows.forEach(row -> widths[i] = Math.max(widths[i], shown(row.get(i)).length()));
+    }
+    if (narrow) {
+      if (!mayShorten(last)) {
+        widths[last] = Math.min(widths[last], NARROWEST);
+      }
+      fit(columns, widths);
+    }
+    for (List<String> row : printed) {
+      StringBuilder line = new StringBuilder();
+      String below = "";
+      for (int i : columns) {
+        String cell = shorten(shown(row.get(i)), i, widths[i]);
+        if (narrow && i == last && cell.length() > Math.max(widths[i], WIDTH - line.length())) {
+          below = cell;
+        } else {
+          line.append(Strings.padEnd(cell, widths[i] + GAP, ' '));
+        }
+      }
+      out.println(line.toString().stripTrailing());
+      LINE.matcher(below).results().forEach(part -> out.println("    " + part.group()));
+    }
+  }
+
+  private void fit(List<Integer> columns, int[] widths) {
+    for (int over = IntStream.of(widths).sum() + GAP * (columns.size() - 1) - WIDTH;
+        over > 0;
+        over--) {
+      columns.stream()
+          .filter(i -> mayShorten(i) && widths[i] > NARROWEST)
+          .max(Comparator.comparingInt(i -> widths[i]))
+          .ifPresent(widest -> widths[widest]--);
+    }
+  }
+
+  private boolean mayShorten(int column) {
+    return ids.contains(header.get(column)) || cut.contains(header.get(column));
+  }
+
+  private String shorten(String cell, int column, int width) {
+    if (cell.length() <= width || !mayShorten(column)) {
+      return cell;
+    }
+    int tail = (width - 1) / 2;
+    return shown(
+        cell.substring(0, width - 1 - tail)
+            + (ids.contains(header.get(column)) ? ShortIds.GAP : "…")
+            + cell.substring(cell.length() - tail));
+  }
+
+  /**
+   * Keeps text from steering the terminal. Empty text becomes a dash, so that a row has all
+   * columns.
+   */
+  public static String shown(String text) {
+    return text.isEmpty() ? "-" : UNPRINTABLE.matcher(text).replaceAll("\uFFFD");
+  }
+
+  /** An apostrophe keeps spreadsheets from running a cell as a formula. */
+  private static String csv(String cell) {
+    String text = cell.isEmpty() ? "" : shown(cell).replaceFirst("^(?=[=+@-])", "'");
+    return text.contains(",") || text.contains("\"")
+        ? '"' + text.replace("\"", "\"\"") + '"'
+        : text;
+  }
+
+  public static String span(Duration duration) {
+    return DurationText.rounded(duration.isNegative() ? Duration.ZERO : duration);
+  }
+
+  /** Formats a size with one decimal, in the largest binary unit of which there is at least one. */
+  public static String size(long bytes) {
+    double value = bytes;
+    int unit = 0;
+    while (value >= 1024 && unit < BINARY_UNITS.length - 1) {
+      value /= 1024;
+      unit++;
+    }
+    return unit == 0
+        ? bytes + " B"
+        : String.format(Locale.ROOT, "%.1f %s", value, BINARY_UNITS[unit]);
+  }
+
+  public static String labels(Map<String, String> labels) {
+    return Joiner.on(',').withKeyValueSeparator('=').join(new TreeMap<>(labels));
+  }
+
+  public static String time(long unixSeconds) {
+    return Instant.ofEpochSecond(unixSeconds).toString();
+  }
+
+  /** Cuts a digest to the part that people compare. */
+  public static String shortened(String digest) {
+    return digest.substring(0, Math.min(12, digest.length()));
+  }
+}

@@ -1,0 +1,93 @@
+package dev.assetmanagerd.cli.cluster;
+
+import dev.assetmanagerd.audit.v1.AuditServiceGrpc;
+import dev.assetmanagerd.audit.v1.Event;
+import dev.assetmanagerd.audit.v1.ListEventsRequest;
+import dev.assetmanagerd.audit.v1.ListEventsResponse;
+import dev.assetmanagerd.cli.base.PagedCommand;
+import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.client.NodeClient;
+import java.time.Instant;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** {@code audit}: shows the audit trail. */
+@Command(
+    name = "audit",
+    mixinStandardHelpOptions = true,
+    description = "Shows who changed what.",
+    subcommands = AuditCommands.ListCommand.class)
+public final class AuditCommands {
+  @Command(
+      name = "list",
+      description = {
+        "Lists changes that callers made or were refused, the latest first. Events have to match all"
+            + " options."
+      })
+  static final class ListCommand extends PagedCommand {
+    @Option(names = "--caller", paramLabel = "NAME", description = "Only calls of this caller.")
+    private String caller = "";
+
+    @Option(
+        names = "--method",
+        paramLabel = "METHOD",
+        description = "Only calls of this method, such as DeleteAsset.")
+    private String method = "";
+
+    @Option(
+        names = "--id",
+        paramLabel = "ID",
+        description = "Only calls that concern this asset, lease, session, upload or backup.")
+    private String id = "";
+
+    @Option(
+        names = "--since",
+        paramLabel = "WHEN",
+        converter = Values.Moments.class,
+        description = "Only from this time on: 2026-03-01T12:00:00Z, or 24h for a day ago.")
+    private Instant since = Instant.EPOCH;
+
+    @Option(
+        names = "--until",
+        paramLabel = "WHEN",
+        converter = Values.Moments.class,
+        description = "Only before this time, written like --since.")
+    private Instant until = Instant.EPOCH;
+
+    @Override
+    protected Page page(NodeClient client, int size, String token) {
+      ListEventsRequest request =
+          ListEventsRequest.newBuilder()
+              .setCaller(caller)
+              .setMethod(method)
+              .setId(id)
+              .setFromMillis(since.toEpochMilli())
+              .setUntilMillis(until.toEpochMilli())
+              .setPageSize(size)
+              .setPageToken(token)
+              .build();
+      ListEventsResponse page =
+          client.read(channel -> AuditServiceGrpc.newBlockingStub(channel).listEvents(request));
+      return new Page("events", page.getEventsList(), table(page), page.getNextPageToken());
+    }
+
+    private static Table table(ListEventsResponse page) {
+      Table table =
+          new Table("TIME", "CALLER", "METHOD", "ACTION", "OUTCOME", "INDEX", "IDS")
+              .wideOnly("METHOD", "INDEX")
+              .cut("CALLER", "ACTION", "OUTCOME");
+      for (Event event : page.getEventsList()) {
+        table.add(
+            Instant.ofEpochMilli(event.getTimeMillis()).toString(),
+            event.getCaller(),
+            event.getMethod(),
+            event.getAction(),
+            event.getRefusal().isEmpty() ? "done" : event.getRefusal(),
+            Long.toString(event.getLogIndex()),
+            String.join(" ", event.getIdsList()));
+      }
+      return table;
+    }
+  }
+}

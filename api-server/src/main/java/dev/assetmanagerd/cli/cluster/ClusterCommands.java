@@ -1,0 +1,209 @@
+package dev.assetmanagerd.cli.cluster;
+
+import dev.assetmanagerd.cli.base.ExitCodes;
+import dev.assetmanagerd.cli.base.RemoteCommand;
+import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.cluster.v1.CheckClusterRequest;
+import dev.assetmanagerd.cluster.v1.CheckClusterResponse;
+import dev.assetmanagerd.cluster.v1.CheckedReplica;
+import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc;
+import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc.ClusterServiceBlockingStub;
+import dev.assetmanagerd.cluster.v1.LogLevelChange;
+import dev.assetmanagerd.cluster.v1.SetLogLevelRequest;
+import dev.assetmanagerd.cluster.v1.SetLogLevelResponse;
+import dev.assetmanagerd.cluster.v1.TransferLeadershipRequest;
+import dev.assetmanagerd.cluster.v1.TransferLeadershipResponse;
+import dev.assetmanagerd.cluster.v1.UpgradeClusterRequest;
+import dev.assetmanagerd.cluster.v1.UpgradeClusterResponse;
+import io.grpc.Channel;
+import java.time.Duration;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code cluster}: shows the cluster and its nodes, and changes them. */
+@Command(
+    name = "cluster",
+    mixinStandardHelpOptions = true,
+    description =
+        "Shows the state of the cluster, changes its members, its leader and its format level, and"
+            + " sets log levels.",
+    subcommands = {
+      StatusCommand.class,
+      SysdumpCommand.class,
+      MemberCommands.ListCommand.class,
+      MemberCommands.AddCommand.class,
+      MemberCommands.PromoteCommand.class,
+      MemberCommands.RemoveCommand.class,
+      MemberCommands.ReplaceCommand.class,
+      ClusterCommands.TransferCommand.class,
+      ClusterCommands.UpgradeCommand.class,
+      UpgradeCheckCommand.class,
+      ClusterCommands.CheckCommand.class,
+      ClusterCommands.LogLevelCommand.class
+    })
+public final class ClusterCommands {
+  @Command(name = "transfer", description = "Hands leadership to another node.")
+  static final class TransferCommand extends RemoteCommand {
+    @Option(
+        names = "--to",
+        paramLabel = "NODE",
+        description = "Id of the node. Default: any other.")
+    private String nodeId = "";
+
+    @Override
+    protected int run(NodeClient client) {
+      TransferLeadershipRequest request =
+          TransferLeadershipRequest.newBuilder().setNodeId(nodeId).build();
+      TransferLeadershipResponse response =
+          client.change(channel -> cluster(channel).transferLeadership(request));
+      return print(
+          response, response.getLeaderId() + " leads, after " + response.getTookMillis() + " ms");
+    }
+  }
+
+  @Command(
+      name = "upgrade",
+      description = {
+        "Raises the format level of the cluster. All nodes have to run a newer program.",
+        "This cannot be undone: an older program cannot start with the cluster's data afterwards."
+      })
+  static final class UpgradeCommand extends RemoteCommand {
+    @Override
+    protected int run(NodeClient client) {
+      UpgradeClusterResponse response =
+          client.change(
+              channel ->
+                  cluster(channel).upgradeCluster(UpgradeClusterRequest.getDefaultInstance()));
+      int level = response.getFormatLevel();
+      int before = response.getFromFormatLevel();
+      return print(
+          response,
+          level == before
+              ? "the cluster is at format level " + level + " already"
+              : "the cluster is at format level %d, and was at %d".formatted(level, before));
+    }
+  }
+
+  @Command(
+      name = "check",
+      description = {
+        "Compares the replicas of all nodes at one log index, while the cluster is in use.",
+        "A node whose replica differs from the majority's stops, and has to be rebuilt.",
+        "Each node reads its whole registry. With many assets, raise --timeout."
+      })
+  static final class CheckCommand extends RemoteCommand {
+    @Override
+    protected int run(NodeClient client) {
+      CheckClusterResponse response =
+          client.change(
+              channel -> cluster(channel).checkCluster(CheckClusterRequest.getDefaultInstance()));
+      Table table = new Table("NODE", "API", "TOOK", "HASH", "RESULT").cut("HASH");
+      for (CheckedReplica replica : response.getReplicasList()) {
+        table.add(
+            replica.getNodeId(),
+            replica.getApiAddress(),
+            replica.getHash().isEmpty() ? "" : replica.getTookMillis() + " ms",
+            replica.getHash(),
+            result(response, replica));
+      }
+      print(response, table);
+      if (forPeople()) {
+        out().println(sentence(response));
+      }
+      return switch (response.getVerdict()) {
+        case VERDICT_EQUAL -> ExitCodes.OK;
+        case VERDICT_INCOMPLETE -> ExitCodes.UNAVAILABLE;
+        default -> ExitCodes.INTEGRITY;
+      };
+    }
+
+    private static String result(CheckClusterResponse response, CheckedReplica replica) {
+      if (!replica.getError().isEmpty()) {
+        return replica.getError();
+      }
+      if (replica.getDeviates()) {
+        return "DIFFERS; stopped, to be rebuilt";
+      }
+      return response.getVerdict() == CheckClusterResponse.Verdict.VERDICT_UNDECIDED
+          ? "not known"
+          : "ok";
+    }
+
+    private static String sentence(CheckClusterResponse response) {
+      String at = " at log index " + response.getIndex();
+      return switch (response.getVerdict()) {
+        case VERDICT_EQUAL -> "all replicas are equal" + at;
+        case VERDICT_INCOMPLETE -> "not all replicas could be compared" + at;
+        case VERDICT_DEVIATING -> "replicas differ from the majority's" + at;
+        default -> "replicas differ" + at + ", and none has a majority; no node was stopped";
+      };
+    }
+  }
+
+  @Command(
+      name = "log-level",
+      description = {
+        "Changes the log level of one node for a limited time. The node is the first that answers.",
+        "Afterwards, the configured level applies again."
+      })
+  static final class LogLevelCommand extends RemoteCommand {
+    private static final String CONFIGURED = "configured";
+
+    @Parameters(
+        paramLabel = "LEVEL",
+        description =
+            "trace, debug, info, warn, error or off; or configured, to end an earlier change now.")
+    private String level = "";
+
+    @Option(
+        names = "--logger",
+        paramLabel = "NAME",
+        description = {
+          "Such as requests, or dev.assetmanagerd.asset with all loggers below it.",
+          "Default: all loggers."
+        })
+    private String logger = "";
+
+    @Option(
+        names = "--for",
+        paramLabel = "DURATION",
+        converter = Values.Durations.class,
+        defaultValue = "15m",
+        description = "How long the change lasts, at most a day. Default: ${DEFAULT-VALUE}.")
+    private Duration time = Duration.ZERO;
+
+    @Override
+    protected int run(NodeClient client) {
+      SetLogLevelRequest request =
+          SetLogLevelRequest.newBuilder()
+              .setLevel(level.equals(CONFIGURED) ? "" : level)
+              .setLogger(logger)
+              .setSeconds(seconds("--for", time))
+              .build();
+      SetLogLevelResponse response =
+          client.changeOnce(channel -> cluster(channel).setLogLevel(request));
+      String node = "node " + response.getNodeId();
+      if (structured() || response.getChangesCount() == 0) {
+        return print(response, node + " logs as configured");
+      }
+      if (forPeople()) {
+        out().println(node);
+      }
+      Table table = new Table("LOGGER", "LEVEL", "ENDS IN").cut("LOGGER");
+      for (LogLevelChange change : response.getChangesList()) {
+        table.add(
+            change.getLogger().isEmpty() ? "(all)" : change.getLogger(),
+            change.getLevel(),
+            Table.span(Duration.ofSeconds(change.getSecondsLeft())));
+      }
+      return print(response, table);
+    }
+  }
+
+  private static ClusterServiceBlockingStub cluster(Channel channel) {
+    return ClusterServiceGrpc.newBlockingStub(channel);
+  }
+}

@@ -1,0 +1,244 @@
+package dev.assetmanagerd.cli.cluster;
+
+import dev.assetmanagerd.cli.base.RemoteCommand;
+import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.client.CallFailedException;
+import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.cluster.v1.AddMemberRequest;
+import dev.assetmanagerd.cluster.v1.AddMemberResponse;
+import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc;
+import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc.ClusterServiceBlockingStub;
+import dev.assetmanagerd.cluster.v1.ListMembersRequest;
+import dev.assetmanagerd.cluster.v1.ListMembersResponse;
+import dev.assetmanagerd.cluster.v1.Member;
+import dev.assetmanagerd.cluster.v1.PromoteMemberRequest;
+import dev.assetmanagerd.cluster.v1.PromoteMemberResponse;
+import dev.assetmanagerd.cluster.v1.RemoveMemberRequest;
+import dev.assetmanagerd.cluster.v1.RemoveMemberResponse;
+import dev.assetmanagerd.cluster.v1.ReplaceMemberRequest;
+import dev.assetmanagerd.cluster.v1.ReplaceMemberResponse;
+import io.grpc.Channel;
+import io.grpc.Status;
+import java.time.Duration;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The commands of {@code cluster} that show and change the members. */
+final class MemberCommands {
+  private MemberCommands() {}
+
+  @Command(
+      name = "members",
+      description = "Shows the members, their roles and their progress, as the leader sees them.")
+  static final class ListCommand extends RemoteCommand {
+    @Override
+    protected int run(NodeClient client) {
+      ListMembersRequest request = ListMembersRequest.newBuilder().setIncludeApplied(true).build();
+      ListMembersResponse members = client.read(channel -> cluster(channel).listMembers(request));
+      if (forPeople()) {
+        printCluster(members);
+      }
+      Table table =
+          new Table("NODE", "ROLE", "LEADS", "API", "RAFT", "MATCHED", "APPLIED", "CONTACT")
+              .wideOnly("RAFT", "MATCHED")
+              .cut("API");
+      for (Member member : members.getMembersList()) {
+        table.add(
+            member.getNodeId(),
+            member.getRole(),
+            member.getLeader() ? "yes" : "",
+            member.getApiAddress(),
+            member.getRaftAddress(),
+            index(member.getMatchIndex()),
+            index(member.getAppliedIndex()),
+            contact(member));
+      }
+      return print(members, table);
+    }
+
+    private void printCluster(ListMembersResponse members) {
+      out().println("cluster " + members.getClusterId());
+      if (!members.getLineage().isEmpty()) {
+        out().println("lineage " + members.getLineage());
+      }
+      out().println("level   " + members.getFormatLevel());
+      out().println("commit  " + members.getCommitIndex());
+      if (members.getChanging()) {
+        out().println("a change of the members is in progress");
+      }
+    }
+
+    private static String index(long index) {
+      return index < 0 ? "" : Long.toString(index);
+    }
+
+    private static String contact(Member member) {
+      if (member.getLeader()) {
+        return "";
+      }
+      return member.getLastContactMillis() < 0
+          ? "never"
+          : member.getLastContactMillis() + " ms ago";
+    }
+  }
+
+  /** A command that changes the members. A new member has to copy all data first. */
+  private abstract static class MemberCommand extends RemoteCommand {
+    @Override
+    public final Duration defaultTimeout() {
+      return Duration.ofMinutes(10);
+    }
+  }
+
+  @Command(
+      name = "add",
+      description =
+          "Adds a node that was started with CLUSTER_JOIN, and waits until it has caught up. May be"
+              + " repeated.")
+  static final class AddCommand extends MemberCommand {
+    @Parameters(
+        paramLabel = "HOST:PORT",
+        converter = Values.Addresses.class,
+        description = "API address of the new node.")
+    private String address = "";
+
+    @Option(
+        names = "--id",
+        paramLabel = "NODE",
+        description = "Fails if the node at this address has another id.")
+    private String nodeId = "";
+
+    @Option(
+        names = "--listener",
+        description =
+            "The node follows and serves, but does not vote. Default: it becomes a voter.")
+    private boolean listener;
+
+    @Override
+    protected int run(NodeClient client) {
+      AddMemberRequest request =
+          AddMemberRequest.newBuilder()
+              .setApiAddress(address)
+              .setNodeId(nodeId)
+              .setListener(listener)
+              .build();
+      AddMemberResponse added = client.changeOnce(channel -> cluster(channel).addMember(request));
+      Member member = added.getMember();
+      return print(
+          added,
+          "%s is a %s, and has caught up to %d, after %d ms"
+              .formatted(
+                  member.getNodeId(),
+                  member.getRole(),
+                  added.getCaughtUpIndex(),
+                  added.getTookMillis()));
+    }
+  }
+
+  @Command(name = "promote", description = "Makes a listener a voter. May be repeated.")
+  static final class PromoteCommand extends MemberCommand {
+    @Parameters(paramLabel = "NODE", description = "Id of the listener.")
+    private String nodeId = "";
+
+    @Override
+    protected int run(NodeClient client) {
+      PromoteMemberRequest request = PromoteMemberRequest.newBuilder().setNodeId(nodeId).build();
+      PromoteMemberResponse promoted =
+          client.changeOnce(channel -> cluster(channel).promoteMember(request));
+      Member member = promoted.getMember();
+      return print(
+          promoted,
+          "%s is a %s, after %d ms"
+              .formatted(member.getNodeId(), member.getRole(), promoted.getTookMillis()));
+    }
+  }
+
+  @Command(
+      name = "remove",
+      description =
+          "Removes a member for good, and its node stops. A leader hands over leadership first. The"
+              + " exit code is 4 if there is no such member.")
+  static final class RemoveCommand extends MemberCommand {
+    @Parameters(paramLabel = "NODE", description = "Id of the member. Its node may be down.")
+    private String nodeId = "";
+
+    @Option(
+        names = "--force",
+        description = "Removes the member even if the others could not lose one more voter then.")
+    private boolean force;
+
+    @Option(names = "--if-member", description = "Succeeds if there is no such member.")
+    private boolean ifMember;
+
+    @Override
+    protected int run(NodeClient client) {
+      RemoveMemberRequest request =
+          RemoveMemberRequest.newBuilder().setNodeId(nodeId).setForce(force).build();
+
+      RemoveMemberResponse removed =
+          client.changeOnce(channel -> cluster(channel).removeMember(request));
+      // An earlier attempt whose answer was lost may have removed it.
+      if (!removed.getRemoved() && !ifMember && !client.hasLostAnAnswer()) {
+        if (structured()) {
+          print(removed, "");
+        }
+        throw new CallFailedException(
+            Status.Code.NOT_FOUND, nodeId + " is not a member; \"cluster members\" lists them");
+      }
+      return print(
+          removed,
+          removed.getRemoved()
+              ? "%s was removed, after %d ms".formatted(nodeId, removed.getTookMillis())
+              : nodeId + " is not a member");
+    }
+  }
+
+  @Command(
+      name = "replace",
+      description =
+          "Adds a node that was started with CLUSTER_JOIN, waits until it has caught up, and removes"
+              + " the member that it replaces. May be repeated.")
+  static final class ReplaceCommand extends MemberCommand {
+    @Parameters(
+        index = "0",
+        paramLabel = "NODE",
+        description = "Id of the member to remove. Its node may be down.")
+    private String nodeId = "";
+
+    @Parameters(
+        index = "1",
+        paramLabel = "HOST:PORT",
+        converter = Values.Addresses.class,
+        description = "API address of the new node.")
+    private String address = "";
+
+    @Option(
+        names = "--id",
+        paramLabel = "NODE",
+        description = "Fails if the new node has another id.")
+    private String newNodeId = "";
+
+    @Override
+    protected int run(NodeClient client) {
+      ReplaceMemberRequest request =
+          ReplaceMemberRequest.newBuilder()
+              .setNodeId(nodeId)
+              .setApiAddress(address)
+              .setNewNodeId(newNodeId)
+              .build();
+      ReplaceMemberResponse replaced =
+          client.changeOnce(channel -> cluster(channel).replaceMember(request));
+      Member member = replaced.getMember();
+      return print(
+          replaced,
+          "%s has replaced %s as a %s, after %d ms"
+              .formatted(member.getNodeId(), nodeId, member.getRole(), replaced.getTookMillis()));
+    }
+  }
+
+  private static ClusterServiceBlockingStub cluster(Channel channel) {
+    return ClusterServiceGrpc.newBlockingStub(channel);
+  }
+}

@@ -1,0 +1,211 @@
+package dev.assetmanagerd.cli.cluster;
+
+import com.google.common.util.concurrent.Uninterruptibles;
+import com.google.gson.Gson;
+import com.google.gson.GsonBuilder;
+import com.google.gson.JsonArray;
+import com.google.gson.JsonObject;
+import dev.assetmanagerd.cli.asset.WatchCommand;
+import dev.assetmanagerd.cli.base.ExitCodes;
+import dev.assetmanagerd.cli.base.Output;
+import dev.assetmanagerd.cli.base.RemoteCommand;
+import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.client.CallFailedException;
+import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc;
+import dev.assetmanagerd.cluster.v1.GetClusterStatusRequest;
+import dev.assetmanagerd.cluster.v1.GetClusterStatusResponse;
+import dev.assetmanagerd.node.v1.NodeStatus;
+import io.grpc.Status;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** {@code cluster status}. */
+@Command(
+    name = "status",
+    description = "Shows all nodes, the leader, and the progress of each node.")
+final class StatusCommand extends RemoteCommand {
+  private static final Gson GSON = new GsonBuilder().setPrettyPrinting().create();
+
+  @Option(
+      names = "--no-hash",
+      description = "Omits the hash of each node's state, which takes long on a large registry.")
+  private boolean noHash;
+
+  @Option(
+      names = "--check",
+      description = "Makes the exit code 3 unless there is a leader and all members are ready.")
+  private boolean check;
+
+  @Option(
+      names = "--watch",
+      description =
+          "Prints the status again whenever members, roles, terms or readiness change, until it is interrupted or --timeout has passed.")
+  private boolean watch;
+
+  @Override
+  public Duration defaultTimeout() {
+    return watch ? WatchCommand.ENDLESS : super.defaultTimeout();
+  }
+
+  /** Asks every second, because no log entry tells of a member that is down. */
+  private int watch(NodeClient client) {
+    Object shown = null;
+    do {
+      try {
+        GetClusterStatusResponse status =
+            client.read(
+                channel ->
+                    ClusterServiceGrpc.newBlockingStub(channel)
+                        .withDeadlineAfter(10, TimeUnit.SECONDS)
+                        .getClusterStatus(GetClusterStatusRequest.getDefaultInstance()));
+        List<?> state =
+            status.getNodesList().stream()
+                .map(
+                    node ->
+                        List.of(
+                            node.getNodeId(),
+                            node.getRole(),
+                            node.getTerm(),
+                            node.getReady(),
+                            level(node)))
+                .toList();
+        if (!state.equals(shown)) {
+          if (structured()) {
+            printOneOfMany(toJson(status).toString());
+          } else {
+            printTable(status);
+          }
+        }
+        shown = state;
+      } catch (CallFailedException e) {
+        if (shown == null) {
+          throw e;
+        }
+        if (!e.code().equals(shown) && !client.deadline().isExpired()) {
+          err().println(e.line());
+        }
+        shown = e.code();
+        client.preferAnother();
+      }
+      Uninterruptibles.sleepUninterruptibly(Duration.ofSeconds(1));
+    } while (!outputIsClosed() && !client.deadline().isExpired());
+    return ExitCodes.OK;
+  }
+
+  @Override
+  protected int run(NodeClient client) {
+    if (watch && check) {
+      throw usage("--check cannot be used with --watch");
+    }
+    if (watch) {
+      return watch(client);
+    }
+    GetClusterStatusRequest request =
+        GetClusterStatusRequest.newBuilder()
+            .setIncludeStateHash(!noHash && output() != Output.table)
+            .build();
+    GetClusterStatusResponse status =
+        client.read(
+            channel -> ClusterServiceGrpc.newBlockingStub(channel).getClusterStatus(request));
+    if (structured()) {
+      printJson(GSON.toJson(toJson(status)));
+    } else {
+      printTable(status);
+    }
+    List<String> down =
+        status.getNodesList().stream()
+            .filter(node -> !node.getReady())
+            .map(NodeStatus::getNodeId)
+            .toList();
+    if (check && (status.getLeader().isEmpty() || !down.isEmpty())) {
+      throw new CallFailedException(
+          Status.Code.UNAVAILABLE,
+          down.isEmpty() ? "there is no leader" : "not ready: " + String.join(", ", down));
+    }
+    return ExitCodes.OK;
+  }
+
+  private void printTable(GetClusterStatusResponse status) {
+    if (forPeople()) {
+      out().println("cluster " + status.getClusterId());
+      out().println("leader  " + (status.getLeader().isEmpty() ? "none" : status.getLeader()));
+    }
+    Table table =
+        new Table(
+                "NODE", "ROLE", "API", "TERM", "COMMIT", "APPLIED", "READY", "LEVEL", "STATE",
+                "ERROR")
+            .wideOnly("COMMIT", "STATE")
+            .cut("API");
+    for (NodeStatus node : status.getNodesList()) {
+      table.add(
+          node.getNodeId(),
+          node.getRole(),
+          node.getApiAddress(),
+          Long.toString(node.getTerm()),
+          Long.toString(node.getCommitIndex()),
+          Long.toString(node.getAppliedIndex()),
+          node.getReady() ? "yes" : "no",
+          level(node),
+          Table.shortened(node.getStateHash()),
+          node.getError());
+    }
+    print(table, true);
+    for (NodeStatus node : status.getNodesList()) {
+      if (!node.getNotice().isEmpty()) {
+        err().println("warning: " + node.getNodeId() + ": " + node.getNotice());
+      }
+    }
+  }
+
+  /** Adds the highest level that the node's program knows, if the level can still be raised. */
+  private static String level(NodeStatus node) {
+    if (node.getFormatLevel() == 0) {
+      return "";
+    }
+    String level = Integer.toString(node.getFormatLevel());
+    return node.getFormatLevelMax() > node.getFormatLevel()
+        ? level + " of " + node.getFormatLevelMax()
+        : level;
+  }
+
+  private static JsonObject toJson(GetClusterStatusResponse status) {
+    JsonArray nodes = new JsonArray();
+    status.getNodesList().forEach(node -> nodes.add(toJson(node)));
+    JsonObject json = new JsonObject();
+    json.addProperty("clusterId", status.getClusterId());
+    json.addProperty("leader", status.getLeader());
+    json.add("nodes", nodes);
+    return json;
+  }
+
+  private static JsonObject toJson(NodeStatus node) {
+    JsonObject counters = new JsonObject();
+    counters.addProperty("commands", node.getWriteCounters().getCommands());
+    counters.addProperty("entries", node.getWriteCounters().getEntries());
+    counters.addProperty("transactions", node.getWriteCounters().getTransactions());
+    JsonObject json = new JsonObject();
+    json.addProperty("id", node.getNodeId());
+    json.addProperty("role", node.getRole());
+    json.addProperty("apiAddress", node.getApiAddress());
+    json.addProperty("raftAddress", node.getRaftAddress());
+    json.addProperty("term", node.getTerm());
+    json.addProperty("commitIndex", node.getCommitIndex());
+    json.addProperty("appliedIndex", node.getAppliedIndex());
+    json.addProperty("snapshotIndex", node.getSnapshotIndex());
+    json.addProperty("stateHash", node.getStateHash());
+    json.addProperty("stateHashIndex", node.getStateHashIndex());
+    json.addProperty("leaderId", node.getLeaderId());
+    json.addProperty("ready", node.getReady());
+    json.addProperty("version", node.getVersion());
+    json.addProperty("formatLevel", node.getFormatLevel());
+    json.addProperty("formatLevelMax", node.getFormatLevelMax());
+    json.addProperty("error", node.getError());
+    json.addProperty("notice", node.getNotice());
+    json.add("writeCounters", counters);
+    return json;
+  }
+}

@@ -1,0 +1,194 @@
+package dev.assetmanagerd.cli.importer;
+
+import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.client.CallFailedException;
+import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.importer.olddaemon.OldDatabaseException;
+import dev.assetmanagerd.importer.v1.ImportAssetsRequest;
+import dev.assetmanagerd.importer.v1.ImportLeasesRequest;
+import dev.assetmanagerd.importer.v1.ImportResult;
+import dev.assetmanagerd.importer.v1.ImportResult.Reason;
+import dev.assetmanagerd.importer.v1.ImportResult.Verdict;
+import dev.assetmanagerd.importer.v1.ImportServiceGrpc;
+import dev.assetmanagerd.importer.v1.ImportServiceGrpc.ImportServiceBlockingStub;
+import dev.assetmanagerd.importer.v1.OldAsset;
+import dev.assetmanagerd.importer.v1.OldLease;
+import io.grpc.Channel;
+import io.grpc.Deadline;
+import io.grpc.Status;
+import java.time.Duration;
+import java.util.List;
+import java.util.UUID;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Function;
+
+/**
+ * Sends rows to the cluster in batches, one after the other, and reports the result of each row.
+ *
+ * <p>Each batch has its own idempotency key. So it may be sent again, to any node, until a node
+ * answers. If the node has to read the bytes of an asset, its row is sent alone, since that may
+ * take long.
+ */
+final class ImportBatches {
+  private static final int ASSETS = 250;
+  private static final int LEASES = 1000;
+  private static final int BYTES = 256 << 10;
+
+  /** Largest row that fits into a call, with room for the rest of the message. */
+  private static final int ROW_BYTES = 500 << 10;
+
+  private static final Duration CALL = Duration.ofSeconds(60);
+
+  /** Longer than an election, or the restart of a node. */
+  private static final Duration PATIENCE = Duration.ofMinutes(3);
+
+  private static final Duration PAUSE = Duration.ofMillis(500);
+
+  private final NodeClient client;
+  private final ImportReport report;
+  private final boolean dryRun;
+  private final Planned planned;
+  private final String run = UUID.randomUUID().toString();
+  private final ImportAssetsRequest.Builder assets = ImportAssetsRequest.newBuilder();
+  private final ImportLeasesRequest.Builder leases = ImportLeasesRequest.newBuilder();
+  private int bytes;
+  private int sent;
+
+  /** Is told during a dry run which assets an import would leave in the cluster. */
+  interface Planned {
+    void plan(String assetId) throws OldDatabaseException;
+  }
+
+  ImportBatches(
+      NodeClient client,
+      ImportReport report,
+      boolean allowMissingBlobs,
+      boolean dryRun,
+      Planned planned) {
+    this.client = client;
+    this.report = report;
+    this.dryRun = dryRun;
+    this.planned = planned;
+    assets.setAllowMissingBlobs(allowMissingBlobs).setDryRun(dryRun);
+    leases.setDryRun(dryRun);
+  }
+
+  void add(OldAsset asset) throws OldDatabaseException {
+    int size = asset.getSerializedSize();
+    if (size > ROW_BYTES) {
+      report.add("asset", asset.getAsset().getId(), tooLarge(size));
+      return;
+    }
+    if (isReadWhole(asset)) {
+      send(assets.clone().clearAssets().addAssets(asset).build(), true);
+      return;
+    }
+    if (assets.getAssetsCount() == ASSETS || bytes + size > BYTES) {
+      flush();
+    }
+    assets.addAssets(asset);
+    bytes += size;
+  }
+
+  private static boolean isReadWhole(OldAsset asset) {
+    return asset.getAsset().getChecksum().isEmpty()
+        || asset.getAsset().getStatus() == AssetStatus.ASSET_STATUS_ERROR;
+  }
+
+  private static ImportResult tooLarge(int size) {
+    return ImportResult.newBuilder()
+        .setVerdict(Verdict.VERDICT_SKIPPED)
+        .setReason(Reason.REASON_MALFORMED)
+        .setMessage("the row has " + size + " bytes, more than any asset may have")
+        .build();
+  }
+
+  void add(OldLease lease) throws OldDatabaseException {
+    int size = lease.getSerializedSize();
+    if (leases.getLeasesCount() == LEASES || bytes + size > BYTES) {
+      flush();
+    }
+    leases.addLeases(lease);
+    bytes += size;
+  }
+
+  /** Sends the rows that were added since the last batch. */
+  void flush() throws OldDatabaseException {
+    if (assets.getAssetsCount() > 0) {
+      send(assets.build(), false);
+      assets.clearAssets();
+    }
+    if (leases.getLeasesCount() > 0) {
+      send(leases.build());
+      leases.clearLeases();
+    }
+    bytes = 0;
+  }
+
+  private void send(ImportAssetsRequest request, boolean readWhole) throws OldDatabaseException {
+    List<ImportResult> results =
+        once(channel -> stub(channel, readWhole).importAssets(request)).getResultsList();
+    require(results, request.getAssetsCount());
+    for (int i = 0; i < results.size(); i++) {
+      ImportResult result = results.get(i);
+      String id = request.getAssets(i).getAsset().getId();
+      report.add("asset", id, result);
+      boolean there =
+          result.getVerdict() == Verdict.VERDICT_IMPORTED
+              || result.getVerdict() == Verdict.VERDICT_UNCHANGED;
+      if (dryRun && there) {
+        planned.plan(id);
+      }
+    }
+  }
+
+  private void send(ImportLeasesRequest request) {
+    List<ImportResult> results =
+        once(channel -> stub(channel, false).importLeases(request)).getResultsList();
+    require(results, request.getLeasesCount());
+    for (int i = 0; i < results.size(); i++) {
+      report.add("lease", request.getLeases(i).getId(), results.get(i));
+    }
+  }
+
+  private static void require(List<ImportResult> results, int rows) {
+    if (results.size() != rows) {
+      throw new CallFailedException(
+          Status.Code.INTERNAL,
+          "the node sent %d results for %d rows".formatted(results.size(), rows));
+    }
+  }
+
+  /**
+   * @param readWhole whether the node reads bytes: then only the client's deadline limits the call
+   */
+  private static ImportServiceBlockingStub stub(Channel channel, boolean readWhole) {
+    ImportServiceBlockingStub stub = ImportServiceGrpc.newBlockingStub(channel);
+    return readWhole ? stub : stub.withDeadlineAfter(CALL.toSeconds(), TimeUnit.SECONDS);
+  }
+
+  /** Repeats a call until a node answers, or until no node has answered for too long. */
+  private <T> T once(Function<Channel, T> call) {
+    String key = "import-" + run + "-" + sent++;
+    Deadline patience = Deadline.after(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+    while (true) {
+      try {
+        return client.changeOnce(key, call);
+      } catch (CallFailedException e) {
+        if (!mayPass(e) || patience.isExpired() || client.deadline().isExpired()) {
+          throw e;
+        }
+        client.preferAnother();
+        LockSupport.parkNanos(PAUSE.toNanos());
+      }
+    }
+  }
+
+  private static boolean mayPass(CallFailedException failure) {
+    return switch (failure.code()) {
+      case UNAVAILABLE, DEADLINE_EXCEEDED, RESOURCE_EXHAUSTED -> true;
+      default -> false;
+    };
+  }
+}

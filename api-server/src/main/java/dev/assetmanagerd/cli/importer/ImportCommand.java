@@ -1,0 +1,168 @@
+package dev.assetmanagerd.cli.importer;
+
+import dev.assetmanagerd.cli.base.ExitCodes;
+import dev.assetmanagerd.cli.base.RemoteCommand;
+import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.importer.olddaemon.OldDatabase;
+import dev.assetmanagerd.importer.olddaemon.OldDatabaseException;
+import dev.assetmanagerd.importer.v1.ImportCounts;
+import dev.assetmanagerd.importer.v1.ImportGroup;
+import dev.assetmanagerd.importer.v1.ImportRecord;
+import dev.assetmanagerd.importer.v1.ImportSummary;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Clock;
+import java.time.Duration;
+import java.util.Locale;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code import}. */
+@Command(
+    name = "import",
+    description = {
+      "Imports the database of a single-node daemon: assets, labels, leases. The file is only read."
+          + " First stop the old daemon, and copy its files to the store of the cluster.",
+      "Existing assets and leases stay as they are, so the command may be repeated to continue, or to"
+          + " add new rows. Rows that the cluster has deleted or released since do not come back.",
+      "The exit code is 5 if rows were skipped."
+    })
+public final class ImportCommand extends RemoteCommand {
+  @Parameters(paramLabel = "FILE", description = "The database, such as assets.db.")
+  private Path file = Path.of("");
+
+  @Option(
+      names = "--dry-run",
+      description = "Checks all rows, and the blobs in the store, and changes nothing.")
+  private boolean dryRun;
+
+  @Option(
+      names = "--skip-missing-blobs",
+      description = "Skips assets whose blob is not in the store. The default.")
+  private boolean skipMissingBlobs;
+
+  @Option(
+      names = "--allow-missing-blobs",
+      description = {
+        "Imports these assets as ERROR. A sweep makes them available once the blob is in the store.",
+        "Their leases are skipped until then."
+      })
+  private boolean allowMissingBlobs;
+
+  @Option(
+      names = "--old-storage-path",
+      paramLabel = "DIRECTORY",
+      defaultValue = "/opt/vm-assets",
+      description = {
+        "LOCAL_STORAGE_PATH of the old daemon. Paths below it become paths below the root of the"
+            + " cluster's store. Default: ${DEFAULT-VALUE}."
+      })
+  private Path oldStoragePath = Path.of("/opt/vm-assets");
+
+  @Option(
+      names = "--report",
+      paramLabel = "FILE",
+      description = "Writes a line of JSON for each row: its result, and the reason.")
+  private @Nullable Path report;
+
+  @Option(
+      names = "--accept-skipped",
+      description = "Makes the exit code 0 even if rows were skipped.")
+  private boolean acceptSkipped;
+
+  @Override
+  public Duration defaultTimeout() {
+    return Duration.ofHours(24);
+  }
+
+  @Override
+  protected int run(NodeClient client) throws IOException {
+    if (skipMissingBlobs && allowMissingBlobs) {
+      throw usage("--skip-missing-blobs and --allow-missing-blobs exclude each other");
+    }
+    if (!oldStoragePath.isAbsolute()) {
+      throw usage("--old-storage-path: " + oldStoragePath + " is not an absolute path");
+    }
+    if (report != null
+        && Files.exists(report)
+        && Files.exists(file)
+        && Files.isSameFile(report, file)) {
+      throw usage("--report: " + report + " is the database");
+    }
+    try (OldDatabase database = OldDatabase.open(file);
+        ImportReport rows = ImportReport.to(report)) {
+      ImportBatches batches =
+          new ImportBatches(client, rows, allowMissingBlobs, dryRun, database::plan);
+      new ImportRun(database, batches, rows, oldStoragePath)
+          .run(Clock.systemUTC().instant().getEpochSecond());
+      print(rows.summary(file, dryRun));
+      return rows.skipped() > 0 && !acceptSkipped ? ExitCodes.CONFLICT : ExitCodes.OK;
+    } catch (OldDatabaseException e) {
+      err().println("error: " + e.getMessage());
+      return ExitCodes.USAGE;
+    } catch (ImportReport.FailedException e) {
+      return withoutReport(e);
+    }
+  }
+
+  private int withoutReport(ImportReport.FailedException e) {
+    err().println("error: --report: " + e.getMessage());
+    if (!e.wasOpened()) {
+      return ExitCodes.USAGE;
+    }
+    if (!dryRun) {
+      err().println("the import stopped there; run it again to continue");
+    }
+    return ExitCodes.INTERNAL;
+  }
+
+  private void print(ImportSummary summary) {
+    if (structured()) {
+      printJson(toJson(summary));
+      return;
+    }
+    Table table =
+        new Table(
+            "", "READ", dryRun ? "WOULD IMPORT" : "IMPORTED", "UNCHANGED", "LEFT OUT", "SKIPPED");
+    row(table, "assets", summary.getAssets());
+    row(table, "leases", summary.getLeases());
+    print(table, true);
+    if (!forPeople()) {
+      return;
+    }
+    for (ImportGroup group : summary.getGroupsList()) {
+      out()
+          .println(
+              "%s %s: %s, %d; the first of them:"
+                  .formatted(
+                      group.getKind(), group.getResult(), group.getReason(), group.getCount()));
+      for (ImportRecord example : group.getExamplesList()) {
+        out()
+            .println(
+                "  " + Table.shown(example.getId()) + ": " + Table.shown(example.getMessage()));
+      }
+    }
+    out()
+        .println(
+            String.format(
+                Locale.ROOT,
+                "%d labels; %.1f s%s",
+                summary.getLabels(),
+                summary.getSeconds(),
+                dryRun ? "; nothing was changed" : ""));
+  }
+
+  private static void row(Table table, String name, ImportCounts counts) {
+    table.add(
+        name,
+        Long.toString(counts.getRead()),
+        Long.toString(counts.getImported()),
+        Long.toString(counts.getUnchanged()),
+        Long.toString(counts.getLeftOut()),
+        Long.toString(counts.getSkipped()));
+  }
+}

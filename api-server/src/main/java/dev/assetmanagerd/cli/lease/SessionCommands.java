@@ -1,0 +1,248 @@
+package dev.assetmanagerd.cli.lease;
+
+import com.google.common.base.Splitter;
+import dev.assetmanagerd.cli.base.ChangeCommand;
+import dev.assetmanagerd.cli.base.PagedCommand;
+import dev.assetmanagerd.cli.base.RemoteCommand;
+import dev.assetmanagerd.cli.base.ShortIds;
+import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.lease.v1.AttachLeasesRequest;
+import dev.assetmanagerd.lease.v1.AttachLeasesResponse;
+import dev.assetmanagerd.lease.v1.CloseSessionRequest;
+import dev.assetmanagerd.lease.v1.CloseSessionResponse;
+import dev.assetmanagerd.lease.v1.KeepSessionRequest;
+import dev.assetmanagerd.lease.v1.KeepSessionResponse;
+import dev.assetmanagerd.lease.v1.Lease;
+import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
+import dev.assetmanagerd.lease.v1.LeaseServiceGrpc.LeaseServiceBlockingStub;
+import dev.assetmanagerd.lease.v1.ListSessionsRequest;
+import dev.assetmanagerd.lease.v1.ListSessionsResponse;
+import dev.assetmanagerd.lease.v1.OpenSessionRequest;
+import dev.assetmanagerd.lease.v1.OpenSessionResponse;
+import dev.assetmanagerd.lease.v1.ReconcileSessionRequest;
+import dev.assetmanagerd.lease.v1.ReconcileSessionRequest.RunningVm;
+import dev.assetmanagerd.lease.v1.ReconcileSessionResponse;
+import dev.assetmanagerd.lease.v1.ReconcileSessionResponse.Missing;
+import dev.assetmanagerd.lease.v1.Session;
+import io.grpc.Channel;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code session}: opens, keeps, lists and closes sessions of hosts. */
+@Command(
+    name = "session",
+    mixinStandardHelpOptions = true,
+    description = {
+      "Opens, keeps, lists and closes sessions of hosts. Leases in a session live as long as it does."
+    },
+    subcommands = {
+      SessionCommands.OpenCommand.class,
+      SessionCommands.KeepCommand.class,
+      SessionCommands.AttachCommand.class,
+      SessionCommands.ReconcileCommand.class,
+      SessionCommands.ListCommand.class,
+      SessionCommands.CloseCommand.class
+    })
+public final class SessionCommands {
+  private static Table table(List<Session> sessions) {
+    Table table =
+        new Table("ID", "HOST", "OPENED", "TTL", "GRACE", "ENDS IN", "LEASES")
+            .wideOnly("OPENED")
+            .ids("ID")
+            .cut("HOST");
+    for (Session session : sessions) {
+      table.add(
+          session.getId(),
+          session.getHost(),
+          Table.time(session.getOpenedAt()),
+          Table.span(Duration.ofMillis(session.getTtlMillis())),
+          Table.span(Duration.ofMillis(session.getGraceMillis())),
+          Table.span(Duration.ofMillis(session.getExpiresInMillis())),
+          Integer.toString(session.getLeaseCount()));
+    }
+    return table;
+  }
+
+  @Command(
+      name = "open",
+      description = "Opens a session of a host. If a session has the given id, keeps it alive.")
+  static final class OpenCommand extends ChangeCommand {
+    @Parameters(paramLabel = "HOST", description = "Name of the host.")
+    private String host = "";
+
+    @Option(
+        names = "--id",
+        paramLabel = "SESSION-ID",
+        description = "Id of the session. Default: a new id.")
+    private String id = "";
+
+    @Option(
+        names = "--ttl",
+        paramLabel = "DURATION",
+        converter = Values.Durations.class,
+        description = {
+          "How long the session lives unless it is kept, in whole seconds.",
+          "Default: the TTL that the node configures."
+        })
+    private Duration ttl = Duration.ZERO;
+
+    @Option(
+        names = "--grace",
+        paramLabel = "DURATION",
+        converter = Values.Durations.class,
+        description = {
+          "How long its leases outlive the session, in whole seconds.",
+          "Default: the time that the node configures."
+        })
+    private @Nullable Duration grace;
+
+    @Override
+    protected int run(NodeClient client) {
+      OpenSessionRequest.Builder request =
+          OpenSessionRequest.newBuilder()
+              .setHost(host)
+              .setSessionId(id)
+              .setTtlSeconds(seconds("--ttl", ttl));
+      if (grace != null) {
+        request.setGraceSeconds(seconds("--grace", grace));
+      }
+      OpenSessionResponse response =
+          change(client, channel -> leases(channel).openSession(request.build()));
+      return print(response, table(List.of(response.getSession())));
+    }
+  }
+
+  @Command(name = "keep", description = "Keeps a session and all of its leases alive.")
+  static final class KeepCommand extends ChangeCommand {
+    @Parameters(paramLabel = "SESSION-ID", description = "Id of the session.")
+    private String id = "";
+
+    @Override
+    protected int run(NodeClient client) {
+      KeepSessionRequest request = KeepSessionRequest.newBuilder().setSessionId(id).build();
+      KeepSessionResponse response =
+          change(client, channel -> leases(channel).keepSession(request));
+      return print(response, table(List.of(response.getSession())));
+    }
+  }
+
+  @Command(
+      name = "attach",
+      description = {
+        "Moves leases into a session. If some of them do not exist, the others are attached and the"
+            + " exit code is 4."
+      })
+  static final class AttachCommand extends ChangeCommand {
+    @Parameters(index = "0", paramLabel = "SESSION-ID", description = "Id of the session.")
+    private String sessionId = "";
+
+    @Parameters(
+        index = "1..*",
+        arity = "1..*",
+        paramLabel = "LEASE-ID",
+        description = "Ids of the leases.")
+    private List<String> leaseIds = new ArrayList<>();
+
+    @Override
+    protected int run(NodeClient client) {
+      AttachLeasesRequest request =
+          AttachLeasesRequest.newBuilder().setSessionId(sessionId).addAllLeaseIds(leaseIds).build();
+      AttachLeasesResponse response =
+          change(client, channel -> leases(channel).attachLeases(request));
+      print(response, LeaseCommands.table(response.getAttachedList()));
+      return LeaseCommands.notFound(response.getNotFoundIdsList(), err());
+    }
+  }
+
+  @Command(
+      name = "reconcile",
+      description = {
+        "Compares the VMs that run on a host with the leases of its session. Changes nothing.",
+        "Many options fit into a file: reconcile SESSION-ID @FILE."
+      })
+  static final class ReconcileCommand extends RemoteCommand {
+    @Parameters(paramLabel = "SESSION-ID", description = "Id of the session.")
+    private String sessionId = "";
+
+    @Option(
+        names = "--running",
+        paramLabel = "VM=ASSET-ID[,ASSET-ID...]",
+        description = "A VM that runs, and the assets that it uses. May be given several times.")
+    private List<String> running = new ArrayList<>();
+
+    @Override
+    protected int run(NodeClient client) {
+      ReconcileSessionRequest request =
+          ReconcileSessionRequest.newBuilder()
+              .setSessionId(sessionId)
+              .addAllRunning(running.stream().map(text -> vm(text, client)).toList())
+              .build();
+      ReconcileSessionResponse response =
+          client.read(channel -> leases(channel).reconcileSession(request));
+      Table table = new Table("DIFFERENCE", "VM", "ASSET", "LEASE").ids("ASSET", "LEASE").cut("VM");
+      for (Missing missing : response.getMissingList()) {
+        table.add("missing", missing.getAcquiredBy(), missing.getAssetId(), "");
+      }
+      for (Lease lease : response.getSurplusList()) {
+        table.add("surplus", lease.getAcquiredBy(), lease.getAssetId(), lease.getId());
+      }
+      int exitCode = print(response, table);
+      if (response.getMore() && !structured()) {
+        err().println("there are more: resolve these differences, then run the command again");
+      }
+      return exitCode;
+    }
+
+    private RunningVm vm(String text, NodeClient client) {
+      int end = text.lastIndexOf('=');
+      if (end < 1 || end == text.length() - 1) {
+        throw usage("--running: \"" + text + "\" is not VM=ASSET-ID[,ASSET-ID...]");
+      }
+      return RunningVm.newBuilder()
+          .setAcquiredBy(text.substring(0, end))
+          .addAllAssetIds(
+              Splitter.on(',')
+                  .splitToStream(text.substring(end + 1))
+                  .map(id -> ShortIds.whole(id, client))
+                  .toList())
+          .build();
+    }
+  }
+
+  @Command(name = "list", description = "Lists sessions, ordered by id.")
+  static final class ListCommand extends PagedCommand {
+    @Override
+    protected Page page(NodeClient client, int size, String token) {
+      ListSessionsRequest request =
+          ListSessionsRequest.newBuilder().setPageSize(size).setPageToken(token).build();
+      ListSessionsResponse page = client.read(channel -> leases(channel).listSessions(request));
+      List<Session> sessions = page.getSessionsList();
+      return new Page("sessions", sessions, table(sessions), page.getNextPageToken());
+    }
+  }
+
+  @Command(name = "close", description = "Ends a session and all of its leases.")
+  static final class CloseCommand extends ChangeCommand {
+    @Parameters(paramLabel = "SESSION-ID", description = "Id of the session.")
+    private String id = "";
+
+    @Override
+    protected int run(NodeClient client) {
+      CloseSessionRequest request = CloseSessionRequest.newBuilder().setSessionId(id).build();
+      CloseSessionResponse response =
+          change(client, channel -> leases(channel).closeSession(request));
+      return print(response, "closed; " + response.getLeasesEnded() + " leases ended");
+    }
+  }
+
+  private static LeaseServiceBlockingStub leases(Channel channel) {
+    return LeaseServiceGrpc.newBlockingStub(channel);
+  }
+}

@@ -1,0 +1,94 @@
+package dev.assetmanagerd.client;
+
+import com.google.rpc.RetryInfo;
+import io.grpc.Metadata;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import io.grpc.protobuf.StatusProto;
+import java.util.Locale;
+
+/** A call that failed on every node that was asked. */
+public final class CallFailedException extends RuntimeException {
+  private static final long serialVersionUID = 1L;
+  private static final Metadata.Key<String> OUTCOME =
+      Metadata.Key.of("assetmanager-outcome", Metadata.ASCII_STRING_MARSHALLER);
+
+  private final Status.Code code;
+  private final boolean outcomeUnknown;
+
+  CallFailedException(Status.Code code, boolean outcomeUnknown, String message) {
+    super(message);
+    this.code = code;
+    this.outcomeUnknown = outcomeUnknown;
+  }
+
+  /** A failure that changed nothing. */
+  public CallFailedException(Status.Code code, String message) {
+    this(code, false, message);
+  }
+
+  /**
+   * @param changes whether the call changes something: then a node that became unavailable or ran
+   *     out of time may have made the change, unless it says otherwise
+   */
+  static CallFailedException of(StatusRuntimeException failure, boolean changes) {
+    Status status = failure.getStatus();
+    String description = status.getDescription();
+    if (description != null && description.contains("this port speaks TLS")) {
+      description =
+          "this port speaks TLS; use --tls-ca with --tls-cert and --tls-key or with --token-file,"
+              + " or use --spiffe-socket";
+    }
+    // That node goes on with the work, and the time is up: no other node is asked.
+    boolean late =
+        status.getCode() == Status.Code.UNAVAILABLE
+            && StatusProto.fromStatusAndTrailers(status, failure.getTrailers())
+                .getDetailsList()
+                .stream()
+                .anyMatch(detail -> detail.is(RetryInfo.class));
+    return new CallFailedException(
+        late ? Status.Code.DEADLINE_EXCEEDED : status.getCode(),
+        changes && mayHaveBeenDone(failure),
+        description == null ? "the node gave no reason" : description);
+  }
+
+  /** Interrupts the current thread again, and returns the exception to throw. */
+  public static CallFailedException interrupted(boolean outcomeUnknown) {
+    Thread.currentThread().interrupt();
+    return new CallFailedException(Status.Code.CANCELLED, outcomeUnknown, "interrupted");
+  }
+
+  private static boolean mayHaveBeenDone(StatusRuntimeException failure) {
+    Metadata trailers = failure.getTrailers();
+    String outcome = trailers == null ? null : trailers.get(OUTCOME);
+    return switch (failure.getStatus().getCode()) {
+      case UNAVAILABLE, DEADLINE_EXCEEDED, CANCELLED -> !"unchanged".equals(outcome);
+      default -> "unknown".equals(outcome);
+    };
+  }
+
+  /**
+   * Whether to ask another node.
+   *
+   * @param repeatable whether the call may be made again even if it was done
+   */
+  boolean worthAnotherNode(boolean repeatable) {
+    return code == Status.Code.UNAVAILABLE && (repeatable || !outcomeUnknown);
+  }
+
+  public Status.Code code() {
+    return code;
+  }
+
+  public boolean outcomeUnknown() {
+    return outcomeUnknown;
+  }
+
+  /** The failure as one line for standard error. */
+  public String line() {
+    return "error: "
+        + code.name().toLowerCase(Locale.ROOT)
+        + ": "
+        + String.valueOf(getMessage()).replace('\n', ' ');
+  }
+}

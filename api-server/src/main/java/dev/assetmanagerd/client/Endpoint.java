@@ -1,0 +1,61 @@
+package dev.assetmanagerd.client;
+
+import com.google.common.base.Splitter;
+import com.google.common.net.HostAndPort;
+import com.google.common.net.InetAddresses;
+import java.net.URI;
+import java.net.URISyntaxException;
+import java.util.List;
+import java.util.Locale;
+
+/** The address of a node's API. */
+public record Endpoint(String host, int port) {
+  static final int DEFAULT_PORT = 8083;
+  public static final Endpoint DEFAULT = new Endpoint("127.0.0.1", DEFAULT_PORT);
+
+  /**
+   * Parses addresses or URLs, separated by commas or spaces. The default port is {@value
+   * #DEFAULT_PORT}.
+   *
+   * @throws IllegalArgumentException when an address is malformed
+   */
+  public static List<Endpoint> parseList(String text) {
+    return Splitter.onPattern("[,\\s]")
+        .omitEmptyStrings()
+        .splitToStream(text)
+        .map(Endpoint::parse)
+        .toList();
+  }
+
+  /** Whether a list of addresses has a URL with {@code https}. */
+  public static boolean wantsTls(String text) {
+    return text.toLowerCase(Locale.ROOT).contains("https://");
+  }
+
+  public static Endpoint parse(String text) {
+    HostAndPort parsed;
+    try {
+      parsed =
+          HostAndPort.fromString(text.replaceFirst("(?i)^https?://(.*?)/?$", "$1"))
+              .withDefaultPort(DEFAULT_PORT);
+      var unused = new URI(null, null, parsed.getHost(), parsed.getPort(), null, null, null);
+    } catch (IllegalArgumentException | URISyntaxException e) {
+      throw new IllegalArgumentException("\"" + text + "\" is not HOST:PORT", e);
+    }
+    if (parsed.getHost().matches(".*[/@?#].*") || parsed.getPort() == 0) {
+      throw new IllegalArgumentException("\"" + text + "\" is not HOST:PORT");
+    }
+    return new Endpoint(parsed.getHost(), parsed.getPort());
+  }
+
+  /** Whether the node is on this host, so that calls do not leave it. */
+  public boolean isLocal() {
+    return host.equals("localhost")
+        || (InetAddresses.isInetAddress(host) && InetAddresses.forString(host).isLoopbackAddress());
+  }
+
+  @Override
+  public String toString() {
+    return HostAndPort.fromParts(host, port).toString();
+  }
+}

@@ -1,0 +1,243 @@
+package dev.assetmanagerd.client;
+
+import com.google.common.base.Throwables;
+import dev.assetmanagerd.tls.ChannelSecurity;
+import io.grpc.CallOptions;
+import io.grpc.Channel;
+import io.grpc.ClientCall;
+import io.grpc.ClientInterceptor;
+import io.grpc.ClientInterceptors;
+import io.grpc.ConnectivityState;
+import io.grpc.Deadline;
+import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import io.grpc.health.v1.HealthCheckRequest;
+import io.grpc.health.v1.HealthGrpc;
+import io.grpc.netty.NettyChannelBuilder;
+import io.grpc.stub.MetadataUtils;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Function;
+
+/**
+ * Makes calls to the first node that answers.
+ *
+ * <p>The next node is asked if one cannot be reached, or is unavailable and changed nothing. If it
+ * is unknown whether a change was made, the next node is asked only if the change may be repeated.
+ */
+public final class NodeClient implements AutoCloseable {
+  private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(5);
+  private static final Duration REASON_TIMEOUT = Duration.ofSeconds(1);
+  private static final Duration KEEP_ALIVE = Duration.ofSeconds(30);
+  private static final int MAX_RESPONSE_BYTES = 16 << 20;
+
+  private final List<Endpoint> endpoints;
+  private final Deadline deadline;
+  private final ChannelSecurity security;
+  private final Map<Endpoint, ManagedChannel> channels = new HashMap<>();
+
+  /** The endpoint to ask first: the one that answered last. */
+  private int first;
+
+  private boolean lostAnswer;
+
+  /**
+   * @param endpoints at least one
+   * @param deadline of all calls together
+   */
+  public NodeClient(List<Endpoint> endpoints, Deadline deadline, ChannelSecurity security) {
+    this.endpoints = List.copyOf(endpoints);
+    this.deadline = deadline;
+    this.security = security;
+  }
+
+  public List<Endpoint> endpoints() {
+    return endpoints;
+  }
+
+  /** The endpoint that was asked last. */
+  public Endpoint asked() {
+    return endpoints.get(first);
+  }
+
+  public Deadline deadline() {
+    return deadline;
+  }
+
+  /** Returns a client for other nodes, whose deadline is not later than this client's. */
+  public NodeClient of(List<Endpoint> others, Duration timeout) {
+    Deadline own = Deadline.after(timeout.toNanos(), TimeUnit.NANOSECONDS);
+    return new NodeClient(others, own.minimum(deadline), security);
+  }
+
+  /** Makes the next call start with another endpoint, if there is one. */
+  public void preferAnother() {
+    first = (first + 1) % endpoints.size();
+  }
+
+  /** Whether a change was repeated that may have been made already. */
+  public boolean hasLostAnAnswer() {
+    return lostAnswer;
+  }
+
+  /** Makes a call that changes nothing. */
+  public <T> T read(Function<Channel, T> call) {
+    return call(call, false, true, true);
+  }
+
+  /** Reads a stream whose caller notices a frozen node by itself. */
+  public <T> T follow(Function<Channel, T> call) {
+    return call(call, false, true, false);
+  }
+
+  /** Makes a call that changes something, and must not be repeated if the outcome is unknown. */
+  public <T> T change(Function<Channel, T> call) {
+    return call(call, true, false, false);
+  }
+
+  /** Makes a call that changes something, and has the same effect if it is repeated. */
+  public <T> T changeOnce(Function<Channel, T> call) {
+    return call(call, true, true, true);
+  }
+
+  /** Makes a call that changes something once, because it carries an idempotency key. */
+  public <T> T changeOnce(String idempotencyKey, Function<Channel, T> call) {
+    return changeOnce(
+        channel -> call.apply(withHeader(channel, "idempotency-key", idempotencyKey)));
+  }
+
+  /** Returns a channel that adds a header to each call. */
+  public static Channel withHeader(Channel channel, String name, String value) {
+    Metadata headers = new Metadata();
+    headers.put(Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER), value);
+    return ClientInterceptors.intercept(
+        channel, MetadataUtils.newAttachHeadersInterceptor(headers));
+  }
+
+  /**
+   * @param probes whether to leave a frozen node, if there is another one to ask
+   */
+  private <T> T call(
+      Function<Channel, T> call, boolean changes, boolean repeatable, boolean probes) {
+    List<String> reasons = new ArrayList<>();
+    boolean unknown = false;
+    int begin = first;
+    for (int i = 0; i < endpoints.size(); i++) {
+      first = (begin + i) % endpoints.size();
+      Endpoint endpoint = endpoints.get(first);
+      CallFailedException failure;
+      try {
+        ManagedChannel channel = connected(endpoint);
+        return probes && i < endpoints.size() - 1
+            ? new Watchdog()
+                .guardWithProbes(() -> call.apply(channel), () -> builder(endpoint).build())
+            : call.apply(channel);
+      } catch (StatusRuntimeException e) {
+        failure = CallFailedException.of(e, changes);
+      } catch (CallFailedException e) {
+        failure = e;
+      }
+      if (!failure.worthAnotherNode(repeatable)) {
+        throw failure;
+      }
+      // The connection may be dead although it looks ready.
+      Optional.ofNullable(channels.remove(endpoint)).ifPresent(ManagedChannel::shutdownNow);
+      unknown |= failure.outcomeUnknown();
+      lostAnswer |= unknown;
+      reasons.add(endpoint + ": " + failure.getMessage());
+    }
+    throw new CallFailedException(Status.Code.UNAVAILABLE, unknown, String.join("; ", reasons));
+  }
+
+  private NettyChannelBuilder builder(Endpoint endpoint) {
+    return security.secure(NettyChannelBuilder.forAddress(endpoint.host(), endpoint.port()));
+  }
+
+  /** Connects first: a call that fails without a connection was certainly not made. */
+  private ManagedChannel connected(Endpoint endpoint) {
+    ManagedChannel before = channels.get(endpoint);
+    if (before != null && before.getState(false) == ConnectivityState.READY) {
+      return before;
+    }
+    if (before != null) {
+      before.shutdownNow();
+    }
+    ManagedChannel channel =
+        builder(endpoint)
+            .keepAliveTime(KEEP_ALIVE.toMillis(), TimeUnit.MILLISECONDS)
+            .maxInboundMessageSize(MAX_RESPONSE_BYTES)
+            .intercept(new Limit(deadline))
+            .build();
+    channels.put(endpoint, channel);
+    CompletableFuture<ConnectivityState> settled = new CompletableFuture<>();
+    watch(channel, settled);
+    long leftMillis = Math.max(0, deadline.timeRemaining(TimeUnit.MILLISECONDS));
+    long waitMillis = Math.min(CONNECT_TIMEOUT.toMillis(), leftMillis);
+    ConnectivityState state;
+    try {
+      state = settled.get(waitMillis, TimeUnit.MILLISECONDS);
+    } catch (TimeoutException e) {
+      throw new CallFailedException(
+          Status.Code.UNAVAILABLE, "no connection within " + waitMillis + " ms");
+    } catch (InterruptedException e) {
+      throw CallFailedException.interrupted(false);
+    } catch (ExecutionException e) {
+      throw new IllegalStateException(e);
+    }
+    if (state != ConnectivityState.READY) {
+      throw new CallFailedException(Status.Code.UNAVAILABLE, "cannot be reached" + reason(channel));
+    }
+    return channel;
+  }
+
+  /**
+   * Finds out why a channel has no connection: the channel does not say, but a failed call does.
+   */
+  private static String reason(ManagedChannel channel) {
+    try {
+      var unused =
+          HealthGrpc.newBlockingStub(channel)
+              .withDeadlineAfter(REASON_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+              .check(HealthCheckRequest.getDefaultInstance());
+      return "";
+    } catch (StatusRuntimeException e) {
+      Throwable root = Throwables.getRootCause(e);
+      return root.getMessage() == null || root == e ? "" : ": " + root.getMessage();
+    }
+  }
+
+  private static void watch(ManagedChannel channel, CompletableFuture<ConnectivityState> settled) {
+    ConnectivityState state = channel.getState(true);
+    switch (state) {
+      case READY, TRANSIENT_FAILURE, SHUTDOWN -> settled.complete(state);
+      case IDLE, CONNECTING -> channel.notifyWhenStateChanged(state, () -> watch(channel, settled));
+    }
+  }
+
+  @Override
+  public void close() {
+    channels.values().forEach(ManagedChannel::shutdownNow);
+  }
+
+  /** Ends each call at the client's deadline, or earlier if the call has a deadline of its own. */
+  private record Limit(Deadline deadline) implements ClientInterceptor {
+    @Override
+    public <Q, S> ClientCall<Q, S> interceptCall(
+        MethodDescriptor<Q, S> method, CallOptions options, Channel next) {
+      Deadline own = options.getDeadline();
+      return next.newCall(
+          method, options.withDeadline(own == null ? deadline : own.minimum(deadline)));
+    }
+  }
+}
