@@ -1,6 +1,13 @@
 package dev.assetmanagerd.cluster;
 
 import com.google.common.collect.Sets;
+import dev.assetmanagerd.cluster.member.ClusterTrail;
+import dev.assetmanagerd.cluster.member.FormatUpgrade;
+import dev.assetmanagerd.cluster.member.LeadershipTransfer;
+import dev.assetmanagerd.cluster.member.MemberCalls;
+import dev.assetmanagerd.cluster.member.MemberStatuses;
+import dev.assetmanagerd.cluster.peer.Replies;
+import dev.assetmanagerd.cluster.replica.ReplicaCheck;
 import dev.assetmanagerd.cluster.v1.AddMemberRequest;
 import dev.assetmanagerd.cluster.v1.AddMemberResponse;
 import dev.assetmanagerd.cluster.v1.CheckClusterRequest;

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.host;
 
-import dev.assetmanagerd.cluster.ClusterLeave;
-import dev.assetmanagerd.cluster.ClusterLeave.Standing;
+import dev.assetmanagerd.cluster.member.ClusterLeave;
+import dev.assetmanagerd.cluster.member.ClusterLeave.Standing;
 import dev.assetmanagerd.config.HostPort;
 import dev.assetmanagerd.config.JoinAs;
 import dev.assetmanagerd.config.NodeConfig;

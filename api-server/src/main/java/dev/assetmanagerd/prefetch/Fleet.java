@@ -3,7 +3,7 @@ package dev.assetmanagerd.prefetch;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.cluster.NodeLinks;
+import dev.assetmanagerd.cluster.peer.NodeLinks;
 import dev.assetmanagerd.node.v1.BeginPrefetchRequest;
 import dev.assetmanagerd.node.v1.GetHoldingRequest;
 import dev.assetmanagerd.node.v1.HostServiceGrpc;

@@ -6,7 +6,7 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.asset.AssetFiles;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.cluster.PeerBlobs;
+import dev.assetmanagerd.cluster.blob.PeerBlobs;
 import dev.assetmanagerd.prefetch.v1.Host;
 import dev.assetmanagerd.prepare.CopiesAhead;
 import dev.assetmanagerd.storage.blob.Sha256;

@@ -10,7 +10,7 @@ import dev.assetmanagerd.build.ArtifactRegistrar;
 import dev.assetmanagerd.build.BuildModule;
 import dev.assetmanagerd.build.DefaultKernel;
 import dev.assetmanagerd.call.RegistryAccess;
-import dev.assetmanagerd.cluster.PeerBlobs;
+import dev.assetmanagerd.cluster.blob.PeerBlobs;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.host.Backups;
 import dev.assetmanagerd.host.Closing;

@@ -2,8 +2,8 @@ package dev.assetmanagerd.server;
 
 import dev.assetmanagerd.access.ClientCalls;
 import dev.assetmanagerd.call.CallInterceptor;
-import dev.assetmanagerd.cluster.CallGate;
-import dev.assetmanagerd.cluster.LeaderForwarding;
+import dev.assetmanagerd.cluster.peer.CallGate;
+import dev.assetmanagerd.cluster.peer.LeaderForwarding;
 import dev.assetmanagerd.connect.RpcServer;
 import dev.assetmanagerd.raft.IndexOffset;
 import io.grpc.ServerInterceptor;

@@ -2,8 +2,8 @@ package dev.assetmanagerd.server;
 
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.LocalCopies;
-import dev.assetmanagerd.cluster.CachedBlobStreams;
-import dev.assetmanagerd.cluster.PeerBlobs;
+import dev.assetmanagerd.cluster.blob.CachedBlobStreams;
+import dev.assetmanagerd.cluster.blob.PeerBlobs;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.StorageKind;
 import dev.assetmanagerd.garbage.Scrub;

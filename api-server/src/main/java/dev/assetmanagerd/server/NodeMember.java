@@ -1,7 +1,7 @@
 package dev.assetmanagerd.server;
 
-import dev.assetmanagerd.cluster.LocalNode;
-import dev.assetmanagerd.cluster.NodeLinks;
+import dev.assetmanagerd.cluster.peer.LocalNode;
+import dev.assetmanagerd.cluster.peer.NodeLinks;
 import dev.assetmanagerd.host.Closing;
 import dev.assetmanagerd.host.OldData;
 import dev.assetmanagerd.host.StartException;

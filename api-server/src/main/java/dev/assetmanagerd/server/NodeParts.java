@@ -4,7 +4,7 @@ import com.google.common.base.Ticker;
 import dev.assetmanagerd.access.ClientCalls;
 import dev.assetmanagerd.access.Limit;
 import dev.assetmanagerd.access.Refusals;
-import dev.assetmanagerd.cluster.ClusterJoin;
+import dev.assetmanagerd.cluster.member.ClusterJoin;
 import dev.assetmanagerd.config.ClusterMember;
 import dev.assetmanagerd.config.HostPort;
 import dev.assetmanagerd.config.JoinAs;

@@ -1,6 +1,6 @@
 package dev.assetmanagerd.server;
 
-import dev.assetmanagerd.cluster.LocalNode;
+import dev.assetmanagerd.cluster.peer.LocalNode;
 import dev.assetmanagerd.node.v1.Foundation;
 import dev.assetmanagerd.node.v1.NodeStatus;
 import dev.assetmanagerd.node.v1.ProposeRequest;

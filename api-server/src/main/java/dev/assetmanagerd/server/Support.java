@@ -1,13 +1,13 @@
 package dev.assetmanagerd.server;
 
 import com.google.protobuf.util.JsonFormat;
-import dev.assetmanagerd.cluster.LocalNode;
-import dev.assetmanagerd.cluster.NodeReport;
-import dev.assetmanagerd.cluster.ThreadDump;
+import dev.assetmanagerd.cluster.peer.LocalNode;
 import dev.assetmanagerd.config.ConfigText;
 import dev.assetmanagerd.config.ProcessEnvironment;
 import dev.assetmanagerd.process.RecentLog;
 import dev.assetmanagerd.raft.RaftNode;
+import dev.assetmanagerd.support.NodeReport;
+import dev.assetmanagerd.support.ThreadDump;
 import io.grpc.ServerServiceDefinition;
 import java.util.LinkedHashMap;
 import java.util.Map;

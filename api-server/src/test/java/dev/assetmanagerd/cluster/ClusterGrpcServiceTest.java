@@ -6,6 +6,12 @@ import static org.awaitility.Awaitility.await;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.call.LocalRegistry;
+import dev.assetmanagerd.cluster.blob.CachedBlobStreams;
+import dev.assetmanagerd.cluster.member.ClusterTrail;
+import dev.assetmanagerd.cluster.member.FormatUpgrade;
+import dev.assetmanagerd.cluster.member.LeadershipTransfer;
+import dev.assetmanagerd.cluster.member.MemberStatuses;
+import dev.assetmanagerd.cluster.peer.NodeLinks;
 import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc;
 import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc.ClusterServiceBlockingStub;
 import dev.assetmanagerd.cluster.v1.GetClusterStatusRequest;

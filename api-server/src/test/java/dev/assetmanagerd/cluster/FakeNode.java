@@ -1,5 +1,8 @@
 package dev.assetmanagerd.cluster;
 
+import dev.assetmanagerd.cluster.peer.LocalNode;
+import dev.assetmanagerd.cluster.peer.NodeLinks;
+import dev.assetmanagerd.cluster.replica.ReplicaCheck;
 import dev.assetmanagerd.node.v1.Foundation;
 import dev.assetmanagerd.node.v1.NodeStatus;
 import dev.assetmanagerd.node.v1.ProposeRequest;
@@ -16,19 +19,19 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicReference;
 
 /** A node with scripted answers. */
-final class FakeNode implements LocalNode {
-  final AtomicReference<String> leader = new AtomicReference<>();
-  volatile CompletableFuture<ProposeResponse> proposed = new CompletableFuture<>();
-  final Queue<ProposeRequest> proposals = new ConcurrentLinkedQueue<>();
-  volatile CompletableFuture<Long> index = new CompletableFuture<>();
+public final class FakeNode implements LocalNode {
+  public final AtomicReference<String> leader = new AtomicReference<>();
+  public volatile CompletableFuture<ProposeResponse> proposed = new CompletableFuture<>();
+  public final Queue<ProposeRequest> proposals = new ConcurrentLinkedQueue<>();
+  public volatile CompletableFuture<Long> index = new CompletableFuture<>();
   volatile CompletableFuture<NodeStatus> status = new CompletableFuture<>();
-  volatile CompletableFuture<Void> handedOver = new CompletableFuture<>();
-  volatile ReplicaHash replicaHash =
+  public volatile CompletableFuture<Void> handedOver = new CompletableFuture<>();
+  public volatile ReplicaHash replicaHash =
       ReplicaHash.newBuilder().setState(ReplicaHash.State.STATE_UNKNOWN).build();
-  volatile String lastCheckId = "";
-  volatile Optional<String> quarantined = Optional.empty();
-  volatile Optional<String> handedOverTo = Optional.empty();
-  volatile Deadline lastDeadline = Deadline.after(0, java.util.concurrent.TimeUnit.SECONDS);
+  public volatile String lastCheckId = "";
+  public volatile Optional<String> quarantined = Optional.empty();
+  public volatile Optional<String> handedOverTo = Optional.empty();
+  public volatile Deadline lastDeadline = Deadline.after(0, java.util.concurrent.TimeUnit.SECONDS);
 
   @Override
   public CompletableFuture<ProposeResponse> propose(ProposeRequest request, Deadline deadline) {
@@ -55,7 +58,7 @@ final class FakeNode implements LocalNode {
   }
 
   /** Creates a check of the replicas in which this node is the only member. */
-  ReplicaCheck aloneChecked() {
+  public ReplicaCheck aloneChecked() {
     return new ReplicaCheck(
         "alone",
         List::of,

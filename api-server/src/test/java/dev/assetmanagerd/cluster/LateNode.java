@@ -1,5 +1,8 @@
 package dev.assetmanagerd.cluster;
 
+import dev.assetmanagerd.cluster.blob.CachedBlobStreams;
+import dev.assetmanagerd.cluster.peer.LocalNode;
+import dev.assetmanagerd.cluster.replica.ReplicaCheck;
 import dev.assetmanagerd.node.v1.GetReplicaHashRequest;
 import dev.assetmanagerd.node.v1.LeaveIfDeviatingRequest;
 import dev.assetmanagerd.node.v1.LeaveIfDeviatingResponse;
@@ -10,11 +13,11 @@ import java.util.Optional;
 import java.util.function.Supplier;
 
 /** The service of a node whose check of the replicas is created later. */
-final class LateNode extends NodeServiceGrpc.NodeServiceImplBase {
+public final class LateNode extends NodeServiceGrpc.NodeServiceImplBase {
   private final LocalNode node;
   private final Supplier<ReplicaCheck> check;
 
-  LateNode(LocalNode node, Supplier<ReplicaCheck> check) {
+  public LateNode(LocalNode node, Supplier<ReplicaCheck> check) {
     this.node = node;
     this.check = check;
   }

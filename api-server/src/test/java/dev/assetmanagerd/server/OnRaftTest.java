@@ -23,7 +23,7 @@ import dev.assetmanagerd.asset.LocalCopies;
 import dev.assetmanagerd.asset.SignatureCheck;
 import dev.assetmanagerd.build.TestBuilds;
 import dev.assetmanagerd.call.CallInterceptor;
-import dev.assetmanagerd.cluster.NodeLinks;
+import dev.assetmanagerd.cluster.peer.NodeLinks;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.RaiseFormatLevel;
 import dev.assetmanagerd.node.v1.ProposeRequest;

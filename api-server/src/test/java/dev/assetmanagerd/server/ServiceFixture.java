@@ -21,7 +21,7 @@ import dev.assetmanagerd.build.Builds;
 import dev.assetmanagerd.build.TestBuilds;
 import dev.assetmanagerd.call.CallInterceptor;
 import dev.assetmanagerd.call.LocalRegistry;
-import dev.assetmanagerd.cluster.NodeLinks;
+import dev.assetmanagerd.cluster.peer.NodeLinks;
 import dev.assetmanagerd.config.ConfigText;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.NodeConfig;

@@ -1,0 +1,94 @@
+package dev.assetmanagerd.audit;
+
+import dev.assetmanagerd.audit.v1.AuditServiceGrpc;
+import dev.assetmanagerd.audit.v1.ListEventsRequest;
+import dev.assetmanagerd.audit.v1.ListEventsResponse;
+import dev.assetmanagerd.call.Answers;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.IdPageToken;
+import dev.assetmanagerd.call.PageToken;
+import dev.assetmanagerd.call.Pages;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.registry.AuditPage;
+import dev.assetmanagerd.registry.AuditQuery;
+import io.grpc.stub.StreamObserver;
+import java.util.concurrent.CompletableFuture;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/** What operators may ask about who changed what. */
+public final class AuditListing implements AuditServiceGrpc.AsyncService {
+  private static final Pattern METHOD = Pattern.compile("[A-Za-z]*(/?[A-Za-z]+)?");
+
+  private final RegistryAccess registry;
+
+  public AuditListing(RegistryAccess registry) {
+    this.registry = registry;
+  }
+
+  @Override
+  public void listEvents(ListEventsRequest request, StreamObserver<ListEventsResponse> response) {
+    Answers.answer(request, response, this::list);
+  }
+
+  private CompletableFuture<ListEventsResponse> list(CallScope scope, ListEventsRequest request) {
+    ListEventsRequest filters = request.toBuilder().clearPageSize().clearPageToken().build();
+    AuditQuery query = query(request, filters);
+    return registry
+        .read(scope, registry.deadline(), view -> view.auditEvents(query))
+        .thenApply(page -> response(page, filters));
+  }
+
+  private static AuditQuery query(ListEventsRequest request, ListEventsRequest filters) {
+    if (!METHOD.matcher(request.getMethod()).matches()) {
+      throw ApiErrors.invalid(
+          "method",
+          request.getMethod(),
+          "must be the name of a method, such as AcquireAsset or AssetManagerService/AcquireAsset");
+    }
+    String token = request.getPageToken();
+    return new AuditQuery(
+        Fields.orNull(Fields.text("caller", request.getCaller(), Fields.MAX_LOCATION_CHARS)),
+        Fields.orNull(request.getMethod()),
+        Fields.orNull(Fields.optionalId("id", request.getId())),
+        time("from_millis", request.getFromMillis()),
+        time("until_millis", request.getUntilMillis()),
+        token.isEmpty() ? null : before(IdPageToken.decode("page_token", token, filters), token),
+        Pages.size(request.getPageSize()));
+  }
+
+  private static @Nullable Long time(String field, long millis) {
+    if (millis < 0) {
+      throw ApiErrors.invalid(field, "is " + millis + "; must not be negative");
+    }
+    return millis == 0 ? null : millis;
+  }
+
+  private static Long before(String number, String token) {
+    try {
+      return Long.valueOf(number);
+    } catch (NumberFormatException e) {
+      throw PageToken.refused("page_token", token);
+    }
+  }
+
+  /** Cut where the message would become too large; the next page goes on from there. */
+  private static ListEventsResponse response(AuditPage page, ListEventsRequest filters) {
+    ListEventsResponse.Builder response = ListEventsResponse.newBuilder();
+    Long next = page.next();
+    long bytes = 0;
+    for (AuditPage.Entry entry : page.events()) {
+      bytes += entry.event().getSerializedSize();
+      if (bytes > Pages.MAX_BYTES && response.getEventsCount() > 0) {
+        next = entry.number() + 1;
+        break;
+      }
+      response.addEvents(entry.event());
+    }
+    return next == null
+        ? response.build()
+        : response.setNextPageToken(IdPageToken.encode(next.toString(), filters)).build();
+  }
+}

@@ -1,0 +1,73 @@
+package dev.assetmanagerd.cluster.member;
+
+import dev.assetmanagerd.cluster.peer.LocalNode;
+import dev.assetmanagerd.cluster.peer.NodeErrors;
+import dev.assetmanagerd.cluster.peer.NodeLinks;
+import dev.assetmanagerd.node.v1.GetNodeStatusRequest;
+import dev.assetmanagerd.node.v1.NodeStatus;
+import dev.assetmanagerd.raft.PeerSpec;
+import io.grpc.Deadline;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+
+/** Asks all members for their status. Thread-safe. */
+public final class MemberStatuses {
+  /** Role of a member that did not answer. */
+  static final String UNREACHABLE = "unreachable";
+
+  /** Time limit for a status. After it, a member counts as unreachable. */
+  private static final Duration TIMEOUT = Duration.ofSeconds(2);
+
+  /** Time limit for a status with a state hash, which needs the whole registry. */
+  private static final Duration STATE_HASH_TIMEOUT = Duration.ofSeconds(30);
+
+  private final String selfId;
+  private final Supplier<List<PeerSpec>> members;
+  private final LocalNode node;
+  private final NodeLinks links;
+
+  /**
+   * @param members returns all current members, this node included
+   */
+  public MemberStatuses(
+      String selfId, Supplier<List<PeerSpec>> members, LocalNode node, NodeLinks links) {
+    this.selfId = selfId;
+    this.members = members;
+    this.node = node;
+    this.links = links;
+  }
+
+  /** Returns the status of each member, in the order of the members. Never fails. */
+  public CompletableFuture<List<NodeStatus>> ask(boolean includeStateHash) {
+    List<CompletableFuture<NodeStatus>> statuses =
+        members.get().stream().map(member -> ask(member, includeStateHash)).toList();
+    return CompletableFuture.allOf(statuses.toArray(CompletableFuture[]::new))
+        .thenApply(done -> statuses.stream().map(CompletableFuture::join).toList());
+  }
+
+  private CompletableFuture<NodeStatus> ask(PeerSpec member, boolean includeStateHash) {
+    Duration timeout = includeStateHash ? STATE_HASH_TIMEOUT : TIMEOUT;
+    CompletableFuture<NodeStatus> status =
+        member.id().equals(selfId)
+            ? node.status(includeStateHash).orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS)
+            : links.status(
+                member.id(),
+                GetNodeStatusRequest.newBuilder().setIncludeStateHash(includeStateHash).build(),
+                Deadline.after(timeout.toMillis(), TimeUnit.MILLISECONDS));
+    return status.exceptionally(failure -> unreachable(member, NodeErrors.unwrap(failure)));
+  }
+
+  private static NodeStatus unreachable(PeerSpec member, Throwable failure) {
+    String message = failure.getMessage();
+    return NodeStatus.newBuilder()
+        .setNodeId(member.id())
+        .setRole(UNREACHABLE)
+        .setApiAddress(member.apiAddress())
+        .setRaftAddress(member.raftAddress())
+        .setError(message == null ? failure.toString() : message)
+        .build();
+  }
+}

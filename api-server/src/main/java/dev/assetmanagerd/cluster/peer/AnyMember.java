@@ -1,0 +1,89 @@
+package dev.assetmanagerd.cluster.peer;
+
+import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc;
+import dev.assetmanagerd.cluster.v1.ListMembersRequest;
+import dev.assetmanagerd.cluster.v1.ListMembersResponse;
+import dev.assetmanagerd.tls.ChannelSecurity;
+import io.grpc.Deadline;
+import io.grpc.Status;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Asks a cluster from a host without a running node. Any member may answer.
+ *
+ * @param addresses API addresses of members
+ * @param security of the connections to them
+ */
+public record AnyMember(List<String> addresses, ChannelSecurity security) {
+  private static final Logger log = LoggerFactory.getLogger(AnyMember.class);
+  private static final Duration ASK_TIMEOUT = Duration.ofSeconds(5);
+  private static final Duration PAUSE = Duration.ofSeconds(1);
+
+  /** Errors that repeating the call cannot change. */
+  private static final Set<Status.Code> REFUSALS =
+      Set.of(Status.Code.UNAUTHENTICATED, Status.Code.PERMISSION_DENIED, Status.Code.UNIMPLEMENTED);
+
+  public AnyMember {
+    addresses = List.copyOf(addresses);
+  }
+
+  /**
+   * Returns the members as the leader knows them. Repeats the question, because the cluster may be
+   * electing a leader, until a member answers or all refuse.
+   *
+   * @param limit no new round of questions begins after this time
+   * @throws IOException if no member answered; has the last error of each
+   */
+  public ListMembersResponse members(Duration limit) throws IOException {
+    Deadline end = Deadline.after(limit.toMillis(), TimeUnit.MILLISECONDS);
+    if (addresses.isEmpty()) {
+      throw new IOException("the cluster did not answer: no other member is known");
+    }
+    while (true) {
+      List<String> failures = new ArrayList<>();
+      boolean allRefuse = true;
+      for (String address : addresses) {
+        try {
+          return NodeLinks.callAt(
+                  security,
+                  address,
+                  ClusterServiceGrpc.getListMembersMethod(),
+                  ListMembersRequest.getDefaultInstance(),
+                  Deadline.after(ASK_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS))
+              .get();
+        } catch (ExecutionException e) {
+          failures.add(address + ": " + NodeErrors.message(e));
+          allRefuse &= REFUSALS.contains(Status.fromThrowable(e).getCode());
+          log.info("{} cannot list the members yet: {}", address, NodeErrors.message(e));
+        } catch (InterruptedException e) {
+          throw interrupted(e);
+        }
+      }
+      if (allRefuse || end.isExpired()) {
+        throw new IOException("the cluster did not answer: " + String.join("; ", failures));
+      }
+      pause();
+    }
+  }
+
+  private static void pause() throws IOException {
+    try {
+      TimeUnit.MILLISECONDS.sleep(PAUSE.toMillis());
+    } catch (InterruptedException e) {
+      throw interrupted(e);
+    }
+  }
+
+  private static IOException interrupted(InterruptedException e) {
+    Thread.currentThread().interrupt();
+    return new IOException("interrupted", e);
+  }
+}

@@ -1,0 +1,99 @@
+package dev.assetmanagerd.cluster.peer;
+
+import com.google.common.net.UrlEscapers;
+import dev.assetmanagerd.raft.PeerSpec;
+import dev.assetmanagerd.tls.ChannelSecurity;
+import io.grpc.ConnectivityState;
+import io.grpc.ManagedChannel;
+import io.grpc.netty.NettyChannelBuilder;
+import io.netty.channel.ChannelOption;
+import java.time.Duration;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/** The connection to one other node, opened at the first use. */
+final class PeerChannel implements AutoCloseable {
+  /** Limits the memory for a message; batches of commands are much smaller. */
+  private static final int MAX_MESSAGE_BYTES = 16 << 20;
+
+  private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(3);
+  private static final Duration KEEP_ALIVE = Duration.ofSeconds(10);
+  private static final Duration KEEP_ALIVE_TIMEOUT = Duration.ofSeconds(5);
+
+  private final PeerSpec peer;
+  private final ChannelSecurity security;
+  private @Nullable ManagedChannel channel;
+  private boolean closed;
+
+  PeerChannel(PeerSpec peer, ChannelSecurity security) {
+    this.peer = peer;
+    this.security = security;
+  }
+
+  PeerSpec peer() {
+    return peer;
+  }
+
+  /** Refuses new calls, and lets current ones finish. */
+  synchronized void retire() {
+    closed = true;
+    if (channel != null) {
+      channel.shutdown();
+    }
+  }
+
+  /**
+   * Returns the channel, which connects if it is not connected.
+   *
+   * <p>After failures, gRPC would wait up to two minutes before it connects again. Callers that
+   * wait for the leader cannot afford that, so each call triggers a new attempt. Until one
+   * succeeds, calls fail at once.
+   */
+  synchronized ManagedChannel connected() {
+    ManagedChannel current = channel;
+    if (current == null) {
+      current = open();
+      channel = current;
+    }
+    if (current.getState(true) == ConnectivityState.TRANSIENT_FAILURE) {
+      current.resetConnectBackoff();
+    }
+    return current;
+  }
+
+  /** Like {@link #connected}, but calls wait for the new attempt. For calls that nobody repeats. */
+  synchronized ManagedChannel reconnected() {
+    if (channel != null && channel.getState(false) == ConnectivityState.TRANSIENT_FAILURE) {
+      channel.enterIdle();
+    }
+    return connected();
+  }
+
+  private ManagedChannel open() {
+    // The target is a URI, whose path cannot have the brackets of an IPv6 address.
+    String target = "dns:///" + UrlEscapers.urlPathSegmentEscaper().escape(peer.apiAddress());
+    ManagedChannel opened =
+        security
+            .secure(NettyChannelBuilder.forTarget(target))
+            .directExecutor()
+            .disableRetry()
+            .maxInboundMessageSize(MAX_MESSAGE_BYTES)
+            .keepAliveTime(KEEP_ALIVE.toMillis(), TimeUnit.MILLISECONDS)
+            .keepAliveTimeout(KEEP_ALIVE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+            .withOption(
+                ChannelOption.CONNECT_TIMEOUT_MILLIS, Math.toIntExact(CONNECT_TIMEOUT.toMillis()))
+            .build();
+    if (closed) {
+      opened.shutdownNow();
+    }
+    return opened;
+  }
+
+  @Override
+  public synchronized void close() {
+    closed = true;
+    if (channel != null) {
+      channel.shutdownNow();
+    }
+  }
+}

@@ -1,0 +1,140 @@
+package dev.assetmanagerd.cluster.replica;
+
+import dev.assetmanagerd.cluster.peer.LocalNode;
+import dev.assetmanagerd.cluster.peer.NodeErrors;
+import dev.assetmanagerd.cluster.peer.NodeLinks;
+import dev.assetmanagerd.node.v1.GetReplicaHashRequest;
+import dev.assetmanagerd.node.v1.ReplicaHash;
+import dev.assetmanagerd.raft.Member;
+import io.grpc.Deadline;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** Collects the hashes of all members for one comparison. Thread-safe, non-blocking. */
+final class ReplicaHashCollector {
+  private static final Duration CALL_TIMEOUT = Duration.ofSeconds(5);
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
+
+  /**
+   * A member is left out if it does not answer, or does not reach the log position, for this long.
+   */
+  private static final Duration SILENCE_MAX = Duration.ofSeconds(20);
+
+  /** A member is left out if hashing takes longer than this. */
+  private static final Duration HASHING_MAX = Duration.ofMinutes(15);
+
+  private final String selfId;
+  private final Supplier<List<Member>> members;
+  private final LocalNode node;
+  private final NodeLinks links;
+  private final Executor executor;
+  private final LongSupplier nanoClock;
+
+  /**
+   * The answer of one member.
+   *
+   * @param hash has the state DONE, or an error
+   */
+  record Collected(Member member, ReplicaHash hash) {
+    Optional<String> value() {
+      return hash.getState() == ReplicaHash.State.STATE_DONE
+          ? Optional.of(hash.getHash())
+          : Optional.empty();
+    }
+  }
+
+  ReplicaHashCollector(
+      String selfId,
+      Supplier<List<Member>> members,
+      LocalNode node,
+      NodeLinks links,
+      Executor executor,
+      LongSupplier nanoClock) {
+    this.selfId = selfId;
+    this.members = members;
+    this.node = node;
+    this.links = links;
+    this.executor = executor;
+    this.nanoClock = nanoClock;
+  }
+
+  /**
+   * Returns one answer for each member; never fails.
+   *
+   * @param patient waits for members that are still hashing
+   */
+  CompletableFuture<List<Collected>> collect(String checkId, boolean patient) {
+    long start = nanoClock.getAsLong();
+    List<CompletableFuture<Collected>> all =
+        members.get().stream()
+            .map(
+                member -> {
+                  CompletableFuture<ReplicaHash> hash = new CompletableFuture<>();
+                  ask(member, checkId, patient ? start : start - HASHING_MAX.toNanos(), hash);
+                  return hash.thenApply(value -> new Collected(member, value));
+                })
+            .toList();
+    return CompletableFuture.allOf(all.toArray(CompletableFuture[]::new))
+        .thenApply(done -> all.stream().map(CompletableFuture::join).toList());
+  }
+
+  private void ask(
+      Member member, String checkId, long startNanos, CompletableFuture<ReplicaHash> result) {
+    var unused =
+        askOnce(member, checkId)
+            .exceptionally(failure -> unknown(NodeErrors.unwrap(failure).getMessage()))
+            .thenAccept(
+                hash -> {
+                  if (isPending(hash, startNanos)) {
+                    CompletableFuture.delayedExecutor(
+                            POLL_INTERVAL.toMillis(), TimeUnit.MILLISECONDS, executor)
+                        .execute(() -> ask(member, checkId, startNanos, result));
+                  } else {
+                    result.complete(hash);
+                  }
+                });
+  }
+
+  private boolean isPending(ReplicaHash hash, long startNanos) {
+    long waited = nanoClock.getAsLong() - startNanos;
+    return switch (hash.getState()) {
+      case STATE_RUNNING -> waited < HASHING_MAX.toNanos();
+      case STATE_UNKNOWN -> waited < SILENCE_MAX.toNanos();
+      case STATE_DONE, STATE_FAILED, STATE_UNSPECIFIED, UNRECOGNIZED -> false;
+    };
+  }
+
+  private CompletableFuture<ReplicaHash> askOnce(Member member, String checkId) {
+    return member.id().equals(selfId)
+        ? CompletableFuture.completedFuture(explained(node.replicaHash(checkId)))
+        : links
+            .replicaHash(
+                member.id(),
+                GetReplicaHashRequest.newBuilder().setCheckId(checkId).build(),
+                Deadline.after(CALL_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS))
+            .thenApply(ReplicaHashCollector::explained);
+  }
+
+  private static ReplicaHash explained(ReplicaHash hash) {
+    return switch (hash.getState()) {
+      case STATE_UNKNOWN ->
+          unknown("it has not reached the log position, or is in another comparison");
+      case STATE_RUNNING -> hash.toBuilder().setError("it is still hashing").build();
+      default -> hash;
+    };
+  }
+
+  private static ReplicaHash unknown(@Nullable String why) {
+    return ReplicaHash.newBuilder()
+        .setState(ReplicaHash.State.STATE_UNKNOWN)
+        .setError(why == null ? "it does not answer" : why)
+        .build();
+  }
+}

@@ -1,0 +1,5 @@
+/** Compares the registries of the members. */
+@NullMarked
+package dev.assetmanagerd.cluster.replica;
+
+import org.jspecify.annotations.NullMarked;
