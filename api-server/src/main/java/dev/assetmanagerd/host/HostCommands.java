@@ -1,6 +1,8 @@
 package dev.assetmanagerd.host;
 
 import dev.assetmanagerd.cli.CliCommands;
+import dev.assetmanagerd.doctor.DoctorCommand;
+import dev.assetmanagerd.setup.Backups;
 import picocli.CommandLine;
 
 /** The commands that work on this host. */

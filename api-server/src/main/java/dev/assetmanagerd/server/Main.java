@@ -2,7 +2,7 @@ package dev.assetmanagerd.server;
 
 import dev.assetmanagerd.cli.CliCommands;
 import dev.assetmanagerd.cli.base.StandardOutput;
-import dev.assetmanagerd.host.DevCommand;
+import dev.assetmanagerd.dev.DevCommand;
 import dev.assetmanagerd.host.HostCommands;
 import dev.assetmanagerd.process.ProgramVersion;
 import java.util.concurrent.Callable;

@@ -1,14 +1,14 @@
 package dev.assetmanagerd.server;
 
 import dev.assetmanagerd.config.NodeConfig;
-import dev.assetmanagerd.host.BlobStores;
-import dev.assetmanagerd.host.Closing;
-import dev.assetmanagerd.host.DataDirectoryLock;
-import dev.assetmanagerd.host.NodeSecurity;
-import dev.assetmanagerd.host.OpenedStore;
-import dev.assetmanagerd.host.PrepareRoots;
-import dev.assetmanagerd.host.StartException;
 import dev.assetmanagerd.process.RecentLog;
+import dev.assetmanagerd.setup.BlobStores;
+import dev.assetmanagerd.setup.Closing;
+import dev.assetmanagerd.setup.DataDirectoryLock;
+import dev.assetmanagerd.setup.NodeSecurity;
+import dev.assetmanagerd.setup.OpenedStore;
+import dev.assetmanagerd.setup.PrepareRoots;
+import dev.assetmanagerd.setup.StartException;
 import dev.assetmanagerd.storage.place.Placement;
 import dev.assetmanagerd.storage.place.ReadyCopies;
 import dev.assetmanagerd.telemetry.Metrics;

@@ -2,13 +2,13 @@ package dev.assetmanagerd.server;
 
 import dev.assetmanagerd.cluster.peer.LocalNode;
 import dev.assetmanagerd.cluster.peer.NodeLinks;
-import dev.assetmanagerd.host.Closing;
-import dev.assetmanagerd.host.OldData;
-import dev.assetmanagerd.host.StartException;
 import dev.assetmanagerd.raft.PeerSpec;
 import dev.assetmanagerd.raft.RaftNode;
 import dev.assetmanagerd.raft.RaftNodeOptions;
 import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.setup.Closing;
+import dev.assetmanagerd.setup.OldData;
+import dev.assetmanagerd.setup.StartException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

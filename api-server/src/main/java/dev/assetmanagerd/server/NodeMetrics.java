@@ -1,8 +1,8 @@
 package dev.assetmanagerd.server;
 
 import dev.assetmanagerd.config.NodeConfig;
-import dev.assetmanagerd.host.OpenedStore;
 import dev.assetmanagerd.raft.RaftNode;
+import dev.assetmanagerd.setup.OpenedStore;
 import dev.assetmanagerd.telemetry.BlobTimers;
 import dev.assetmanagerd.telemetry.Metrics;
 import java.nio.file.Files;

@@ -1,8 +1,8 @@
 package dev.assetmanagerd.server;
 
 import dev.assetmanagerd.connect.HandlerThreads;
-import dev.assetmanagerd.host.Closing;
 import dev.assetmanagerd.node.v1.NodeServiceGrpc;
+import dev.assetmanagerd.setup.Closing;
 import java.util.concurrent.Executor;
 
 /** The threads of a node for work that may block. */

@@ -12,7 +12,7 @@ import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.api.v1.UploadAssetRequest;
 import dev.assetmanagerd.api.v1.UploadAssetResponse;
 import dev.assetmanagerd.config.NodeConfig;
-import dev.assetmanagerd.host.StartException;
+import dev.assetmanagerd.setup.StartException;
 import io.grpc.ManagedChannel;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;

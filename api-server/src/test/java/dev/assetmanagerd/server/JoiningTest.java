@@ -7,7 +7,7 @@ import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import dev.assetmanagerd.config.NodeConfig;
-import dev.assetmanagerd.host.StartException;
+import dev.assetmanagerd.setup.StartException;
 import java.net.http.HttpResponse;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.common.base.Splitter;
 import dev.assetmanagerd.config.NodeConfig;
-import dev.assetmanagerd.host.StartException;
 import dev.assetmanagerd.node.v1.GetNodeStatusRequest;
 import dev.assetmanagerd.node.v1.NodeServiceGrpc;
+import dev.assetmanagerd.setup.StartException;
 import dev.assetmanagerd.tls.ChannelSecurity;
 import dev.assetmanagerd.tls.ClientTls;
 import dev.assetmanagerd.tls.TestAgent;

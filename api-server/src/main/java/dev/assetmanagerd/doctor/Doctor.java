@@ -1,0 +1,83 @@
+package dev.assetmanagerd.doctor;
+
+import com.google.common.util.concurrent.ThreadFactoryBuilder;
+import dev.assetmanagerd.cli.base.Finding;
+import dev.assetmanagerd.setup.StartException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+
+/**
+ * Runs checks that may fail or hang without affecting each other. A check that hangs stays behind
+ * on a daemon thread.
+ */
+final class Doctor implements AutoCloseable {
+  private final Duration patience;
+  private final ExecutorService threads =
+      Executors.newCachedThreadPool(
+          new ThreadFactoryBuilder().setNameFormat("doctor-%d").setDaemon(true).build());
+
+  /**
+   * One check.
+   *
+   * @param name names the finding if the check fails or hangs
+   */
+  record Check(String name, Callable<Finding> work) {}
+
+  /**
+   * @param patience how long one call may take, however many checks it runs
+   */
+  Doctor(Duration patience) {
+    this.patience = patience;
+  }
+
+  /** Runs one check alone, so that others do not disturb it. */
+  Finding examine(Check check) {
+    return examine(List.of(check)).get(0);
+  }
+
+  /** Runs checks in parallel, and returns their findings in the same order. */
+  List<Finding> examine(List<Check> checks) {
+    long end = System.nanoTime() + patience.toNanos();
+    List<Future<Finding>> begun =
+        checks.stream().map(check -> threads.submit(check.work())).toList();
+    List<Finding> findings = new ArrayList<>();
+    for (int i = 0; i < checks.size(); i++) {
+      findings.add(await(checks.get(i).name(), begun.get(i), end));
+    }
+    return findings;
+  }
+
+  private Finding await(String name, Future<Finding> work, long end) {
+    try {
+      return work.get(Math.max(0, end - System.nanoTime()), TimeUnit.NANOSECONDS);
+    } catch (TimeoutException e) {
+      work.cancel(true);
+      return Finding.problem(
+          name,
+          "nothing was found out within %d s".formatted(patience.toSeconds()),
+          "see what hangs: a disk, a mount, or a server that does not answer");
+    } catch (ExecutionException e) {
+      Throwable cause = e.getCause() == null ? e : e.getCause();
+      return Finding.problem(
+          name,
+          cause instanceof StartException ? String.valueOf(cause.getMessage()) : cause.toString(),
+          "this could not be examined; put right what it says");
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      return Finding.problem(name, "interrupted", "run it again");
+    }
+  }
+
+  @Override
+  public void close() {
+    threads.shutdownNow();
+  }
+}

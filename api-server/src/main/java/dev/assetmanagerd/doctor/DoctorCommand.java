@@ -1,0 +1,156 @@
+package dev.assetmanagerd.doctor;
+
+import dev.assetmanagerd.cli.base.ExitCodes;
+import dev.assetmanagerd.cli.base.Finding;
+import dev.assetmanagerd.cli.base.Findings;
+import dev.assetmanagerd.config.ConfigText;
+import dev.assetmanagerd.config.ConfigurationException;
+import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.doctor.Doctor.Check;
+import dev.assetmanagerd.setup.EnvironmentOption;
+import dev.assetmanagerd.setup.NodeSecurity;
+import dev.assetmanagerd.setup.OldData;
+import dev.assetmanagerd.setup.SignaturePolicies;
+import dev.assetmanagerd.setup.StartException;
+import java.io.PrintWriter;
+import java.time.Clock;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
+
+/**
+ * Exit codes of {@code doctor}: 0 if there is no problem, 5 if there is one, 2 if the configuration
+ * is invalid.
+ */
+@Command(
+    name = "doctor",
+    mixinStandardHelpOptions = true,
+    usageHelpAutoWidth = true,
+    description = {
+      "Examines this host as its node needs it: disks, clock, TLS, blob store, ports, other nodes.",
+      "Configured like \"serve\". The node may run or not; nothing that stays is changed."
+    })
+public final class DoctorCommand implements Callable<Integer> {
+  private static final int PROBLEM = 5;
+  private static final Duration PATIENCE = Duration.ofSeconds(20);
+
+  /** The system property in which the launcher passes the JVM flags of nodes. */
+  private static final String NODE_JVM = "assetmanagerd.node.jvm";
+
+  private static final String JAVA_OPTIONS = "ASSETMANAGERD_JAVA_OPTS";
+
+  enum Output {
+    table,
+    json
+  }
+
+  private final Clock clock = Clock.systemUTC();
+
+  @Spec private CommandSpec spec = CommandSpec.create();
+
+  @Mixin private EnvironmentOption variables = new EnvironmentOption();
+
+  @Option(
+      names = {"-o", "--output"},
+      paramLabel = "table|json",
+      defaultValue = "table",
+      description = "How to print the result. Default: ${DEFAULT-VALUE}. Only json is stable.")
+  private Output output = Output.table;
+
+  @Override
+  public Integer call() {
+    Findings findings;
+    try {
+      Map<String, String> environment = variables.read();
+      findings = examine(NodeConfig.read(environment), environment);
+    } catch (ConfigurationException e) {
+      e.problems()
+          .forEach(problem -> spec.commandLine().getErr().println("assetmanagerd: " + problem));
+      return ExitCodes.USAGE;
+    }
+    PrintWriter out = spec.commandLine().getOut();
+    if (output == Output.json) {
+      findings.printJson(out);
+    } else {
+      findings.print(out);
+    }
+    out.flush();
+    return findings.good() ? 0 : PROBLEM;
+  }
+
+  private static String jvmArguments(Map<String, String> environment) {
+    return System.getProperty(NODE_JVM, "") + " " + environment.getOrDefault(JAVA_OPTIONS, "");
+  }
+
+  private Findings examine(NodeConfig config, Map<String, String> environment) {
+    AtomicReference<@Nullable NodeSecurity> opened = new AtomicReference<>();
+    try (Doctor doctor = new Doctor(PATIENCE)) {
+      List<Finding> all = new ArrayList<>();
+      List<String> ignored = ConfigText.withoutEffect(environment);
+      if (!ignored.isEmpty()) {
+        all.add(Finding.warning("variables", String.join("; ", ignored), "correct or remove them"));
+      }
+      OldData.notice(config)
+          .ifPresent(
+              notice ->
+                  all.add(
+                      Finding.warning(
+                          "old-data",
+                          "a single-node daemon's database is here; rename it after its import",
+                          notice)));
+      all.add(doctor.examine(new Check("disk-sync", () -> HostChecks.syncLatency(config))));
+      all.add(doctor.examine(new Check("tls", () -> tls(config, opened))));
+      if (config.rollouts().signaturePolicy().isPresent()) {
+        all.add(doctor.examine(new Check("signatures", () -> SignaturePolicies.check(config))));
+      }
+      NodeChecks nodes = new NodeChecks(config, Optional.ofNullable(opened.get()), clock);
+      all.addAll(doctor.examine(checks(config, jvmArguments(environment), nodes)));
+      return new Findings(all);
+    } finally {
+      NodeSecurity security = opened.get();
+      if (security != null) {
+        security.close();
+      }
+    }
+  }
+
+  /** The checks that can run in parallel. */
+  private static List<Check> checks(NodeConfig config, String jvmArguments, NodeChecks nodes) {
+    return Stream.concat(
+            Stream.of(
+                new Check("user", () -> HostChecks.user(config)),
+                new Check("disk-space", () -> HostChecks.space(config)),
+                new Check("clock", HostChecks::clock),
+                new Check("java", HostChecks::java),
+                new Check("memory", () -> HostChecks.memory(jvmArguments)),
+                new Check(DependentUnits.CHECK, DependentUnits::check),
+                new Check("blob-store", () -> StoreChecks.store(config)),
+                new Check("placement", () -> StoreChecks.placement(config)),
+                new Check("format-level", nodes::formatLevel),
+                new Check("ports", nodes::ports)),
+            nodes.others().stream())
+        .toList();
+  }
+
+  private Finding tls(NodeConfig config, AtomicReference<@Nullable NodeSecurity> opened)
+      throws StartException {
+    Optional<String> noAgent = NodeSecurity.missingAgent(config.security());
+    if (noAgent.isPresent()) {
+      return Finding.problem("tls", "the SPIFFE socket does not exist", noAgent.get());
+    }
+    NodeSecurity security = NodeSecurity.open(config, PATIENCE.dividedBy(2));
+    opened.set(security);
+    return NodeChecks.tls(config, security, clock.instant());
+  }
+}

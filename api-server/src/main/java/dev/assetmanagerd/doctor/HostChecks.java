@@ -1,0 +1,241 @@
+package dev.assetmanagerd.doctor;
+
+import com.google.common.collect.Iterables;
+import dev.assetmanagerd.cli.base.Finding;
+import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.process.KernelClock;
+import dev.assetmanagerd.storage.file.DiskStat;
+import java.io.IOException;
+import java.lang.management.ManagementFactory;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.FileStore;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/** The checks of the host itself that {@code doctor} makes: disks, clock, Java, memory. */
+final class HostChecks {
+  private static final int WRITES = 300;
+  private static final int WRITE_BYTES = 4096;
+  private static final long WRITING_NANOS_MAX = TimeUnit.SECONDS.toNanos(5);
+  private static final double MEDIAN_MILLIS_MAX = 10;
+  private static final double P99_MILLIS_MAX = 50;
+
+  /** From here on, slow disks alone are enough to cause elections. */
+  private static final double P99_MILLIS_BAD = 500;
+
+  private static final double FREE_LOW = 0.2;
+  private static final double FREE_BAD = 0.05;
+  private static final int JAVA_MIN = 17;
+  private static final long MIB = 1 << 20;
+
+  /** The memory that a node needs beside its heap and its buffers: classes, code, threads. */
+  private static final long BESIDE_HEAP = 200 * MIB;
+
+  private static final Path SERVICE_LIMIT =
+      Path.of("/sys/fs/cgroup/system.slice/assetmanagerd.service/memory.max");
+
+  private static final Pattern HEAP = Pattern.compile("-Xmx(\\d{1,12})([kKmMgG]?)");
+  private static final Pattern BUFFERS =
+      Pattern.compile("-XX:MaxDirectMemorySize=(\\d{1,12})([kKmMgG]?)");
+
+  private HostChecks() {}
+
+  /** Warns if another user owns the node's data: the permissions of that user matter. */
+  static Finding user(NodeConfig config) throws IOException {
+    Path directory = config.cluster().dataDirectory();
+    String self = String.valueOf(System.getProperty("user.name"));
+    if (!Files.isDirectory(directory)) {
+      return Finding.warning(
+          "user",
+          "DATA_DIR (%s) does not exist; this is %s".formatted(directory, self),
+          "the node makes it at its start, if it may");
+    }
+    String owner = Files.getOwner(directory).getName();
+    return owner.equals(self)
+        ? Finding.ok("user", self)
+        : Finding.warning(
+            "user",
+            "this is %s, and DATA_DIR (%s) belongs to %s".formatted(self, directory, owner),
+            "run this as " + owner + ", or it may do what the node may not");
+  }
+
+  /**
+   * Writes like the Raft log, since every change waits for such a write on a majority of the nodes.
+   */
+  static Finding syncLatency(NodeConfig config) throws IOException {
+    Path directory = existing(config.cluster().dataDirectory());
+    double[] millis = syncedWrites(directory);
+    double median = millis[millis.length / 2];
+    double p99 = millis[(int) (millis.length * 0.99)];
+    String found =
+        String.format(
+            Locale.ROOT,
+            "p50 %.1f ms, p99 %.1f ms, of %d writes in %s",
+            median,
+            p99,
+            millis.length,
+            directory);
+    if (median <= MEDIAN_MILLIS_MAX && p99 <= P99_MILLIS_MAX) {
+      return Finding.ok("disk-sync", found);
+    }
+    String advice =
+        "above 10 and 50 ms all writes of the cluster suffer; give DATA_DIR a local SSD";
+    return p99 <= P99_MILLIS_BAD
+        ? Finding.warning("disk-sync", found, advice)
+        : Finding.problem("disk-sync", found, advice);
+  }
+
+  /** Deletes the file before it writes to it, so that the file cannot stay behind. */
+  private static double[] syncedWrites(Path directory) throws IOException {
+    Path file = Files.createTempFile(directory, ".doctor-", ".tmp");
+    try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
+      Files.delete(file);
+      double[] millis = new double[WRITES];
+      int done = 0;
+      long start = System.nanoTime();
+      while (done < WRITES && (done == 0 || System.nanoTime() - start < WRITING_NANOS_MAX)) {
+        long before = System.nanoTime();
+        channel.write(ByteBuffer.allocate(WRITE_BYTES));
+        channel.force(false);
+        millis[done++] = (System.nanoTime() - before) / 1e6;
+      }
+      return Arrays.stream(millis).limit(done).sorted().toArray();
+    } finally {
+      Files.deleteIfExists(file);
+    }
+  }
+
+  static Finding space(NodeConfig config) throws IOException {
+    List<String> found = new ArrayList<>();
+    double least = 1;
+    for (Path directory : directories(config)) {
+      FileStore disk = Files.getFileStore(existing(directory));
+      double free = (double) disk.getUsableSpace() / Math.max(1, disk.getTotalSpace());
+      least = Math.min(least, free);
+      found.add(
+          String.format(
+              Locale.ROOT,
+              "%s: %.1f GiB free (%.0f %%)",
+              directory,
+              disk.getUsableSpace() / (double) (MIB << 10),
+              free * 100));
+    }
+    for (Path directory : Iterables.concat(directories(config), config.prepareRoots())) {
+      Optional<DiskStat> disk = DiskStat.of(existing(directory)).filter(stat -> stat.inodes() > 0);
+      if (disk.isPresent() && disk.get().freeInodes() < FREE_LOW * disk.get().inodes()) {
+        least = Math.min(least, (double) disk.get().freeInodes() / disk.get().inodes());
+        found.add(
+            "%s: %d of %d inodes free"
+                .formatted(directory, disk.get().freeInodes(), disk.get().inodes()));
+      }
+    }
+    String text = String.join(", ", found);
+    String advice = "make room, or move the directory to a larger disk";
+    if (least >= FREE_LOW) {
+      return Finding.ok("disk-space", text);
+    }
+    return least >= FREE_BAD
+        ? Finding.warning("disk-space", text, advice)
+        : Finding.problem("disk-space", text, advice);
+  }
+
+  private static List<Path> directories(NodeConfig config) {
+    return Stream.concat(
+            Stream.of(config.cluster().dataDirectory(), config.storage().cache().directory()),
+            config.storage().root().stream())
+        .distinct()
+        .toList();
+  }
+
+  static Finding clock() {
+    Optional<KernelClock> clock = KernelClock.ask();
+    if (clock.isEmpty()) {
+      return Finding.warning(
+          "clock", "the kernel does not say whether it is kept right", "see timedatectl");
+    }
+    return clock.get().synchronised()
+        ? Finding.ok(
+            "clock", "synchronised, within %d ms".formatted(clock.get().error().toMillis()))
+        : Finding.warning(
+            "clock",
+            "nothing keeps it right",
+            "run chrony or systemd-timesyncd; certificates and S3 need the right time");
+  }
+
+  static Finding java() {
+    Runtime.Version version = Runtime.version();
+    return version.feature() >= JAVA_MIN
+        ? Finding.ok("java", version.toString())
+        : Finding.problem("java", version.toString(), "install version 17 or newer");
+  }
+
+  /**
+   * @param arguments the JVM arguments of the node
+   */
+  static Finding memory(String arguments) throws IOException {
+    Optional<Long> heap = last(HEAP, arguments);
+    if (heap.isEmpty()) {
+      return Finding.warning(
+          "memory", "the node's -Xmx is not known", "run this with the launcher, assetmanagerd");
+    }
+    long needed = heap.get() + last(BUFFERS, arguments).orElse(heap.get()) + BESIDE_HEAP;
+    long limit = memoryLimit();
+    String found =
+        "a node may take %d MiB (-Xmx %d MiB), and there are %d MiB"
+            .formatted(needed / MIB, heap.get() / MIB, limit / MIB);
+    return needed <= limit
+        ? Finding.ok("memory", found)
+        : Finding.problem(
+            "memory",
+            found,
+            "the kernel would kill it: raise the limit, or lower -Xmx in ASSETMANAGERD_JAVA_OPTS");
+  }
+
+  private static long memoryLimit() throws IOException {
+    long all =
+        ManagementFactory.getPlatformMXBean(com.sun.management.OperatingSystemMXBean.class)
+            .getTotalMemorySize();
+    if (!Files.isReadable(SERVICE_LIMIT)) {
+      return all;
+    }
+    String limit = Files.readString(SERVICE_LIMIT).strip();
+    return limit.equals("max") ? all : Math.min(all, Long.parseLong(limit));
+  }
+
+  /** Java obeys the last of several equal options. */
+  private static Optional<Long> last(Pattern option, String arguments) {
+    Optional<Long> last = Optional.empty();
+    Matcher matcher = option.matcher(arguments);
+    while (matcher.find()) {
+      long unit =
+          switch (matcher.group(2).toLowerCase(Locale.ROOT)) {
+            case "k" -> 1 << 10;
+            case "m" -> MIB;
+            case "g" -> MIB << 10;
+            default -> 1;
+          };
+      last = Optional.of(Long.parseLong(matcher.group(1)) * unit);
+    }
+    return last;
+  }
+
+  /** Returns the directory or, if it is missing, the nearest existing one above it. */
+  private static Path existing(Path directory) {
+    Path current = directory.toAbsolutePath().normalize();
+    while (!Files.isDirectory(current) && current.getParent() != null) {
+      current = current.getParent();
+    }
+    return current;
+  }
+}

@@ -1,0 +1,99 @@
+package dev.assetmanagerd.doctor;
+
+import dev.assetmanagerd.config.HostPort;
+import dev.assetmanagerd.node.v1.Foundation;
+import dev.assetmanagerd.node.v1.GetFoundationRequest;
+import dev.assetmanagerd.node.v1.GetNodeStatusRequest;
+import dev.assetmanagerd.node.v1.NodeServiceGrpc;
+import dev.assetmanagerd.node.v1.NodeStatus;
+import dev.assetmanagerd.tls.ChannelSecurity;
+import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
+import io.grpc.StatusRuntimeException;
+import io.grpc.netty.NettyChannelBuilder;
+import io.grpc.stub.MetadataUtils;
+import java.time.Clock;
+import java.time.DateTimeException;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.format.DateTimeFormatter;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The answer of a node that was asked for its identity.
+ *
+ * @param node its identity; empty if it did not answer
+ * @param behind how far its clock is behind this host's, negative if it is ahead; zero if the
+ *     difference is too small to measure
+ * @param error why it did not answer; empty if it did
+ */
+record NodeAnswer(Optional<Foundation> node, Duration behind, String error) {
+  private static final int ANSWER_SECONDS = 5;
+  private static final Metadata.Key<String> DATE =
+      Metadata.Key.of("date", Metadata.ASCII_STRING_MARSHALLER);
+
+  static NodeAnswer ask(HostPort api, ChannelSecurity security, Clock clock) {
+    ManagedChannel channel =
+        security.secure(NettyChannelBuilder.forAddress(api.host(), api.port())).build();
+    AtomicReference<Metadata> headers = new AtomicReference<>();
+    try {
+      Instant asked = clock.instant();
+      Foundation node =
+          NodeServiceGrpc.newBlockingStub(channel)
+              .withInterceptors(
+                  MetadataUtils.newCaptureMetadataInterceptor(headers, new AtomicReference<>()))
+              .withDeadlineAfter(ANSWER_SECONDS, TimeUnit.SECONDS)
+              .getFoundation(GetFoundationRequest.getDefaultInstance());
+      return new NodeAnswer(Optional.of(node), behind(headers.get(), asked, clock.instant()), "");
+    } catch (StatusRuntimeException e) {
+      Throwable cause = e.getCause();
+      return new NodeAnswer(
+          Optional.empty(),
+          Duration.ZERO,
+          cause == null ? String.valueOf(e.getMessage()) : e + ": " + cause);
+    } finally {
+      channel.shutdownNow();
+    }
+  }
+
+  /** Asks a node for its status. Returns empty if it does not answer. */
+  static Optional<NodeStatus> status(HostPort api, ChannelSecurity security) {
+    ManagedChannel channel =
+        security.secure(NettyChannelBuilder.forAddress(api.host(), api.port())).build();
+    try {
+      return Optional.of(
+          NodeServiceGrpc.newBlockingStub(channel)
+              .withDeadlineAfter(ANSWER_SECONDS, TimeUnit.SECONDS)
+              .getNodeStatus(GetNodeStatusRequest.getDefaultInstance()));
+    } catch (StatusRuntimeException e) {
+      return Optional.empty();
+    } finally {
+      channel.shutdownNow();
+    }
+  }
+
+  /**
+   * The node reports whole seconds. So if the clocks agree, its time is between one second before
+   * the question and the answer.
+   */
+  private static Duration behind(@Nullable Metadata headers, Instant asked, Instant answered) {
+    String date = headers == null ? null : headers.get(DATE);
+    if (date == null) {
+      return Duration.ZERO;
+    }
+    Instant told;
+    try {
+      told = Instant.from(DateTimeFormatter.RFC_1123_DATE_TIME.parse(date));
+    } catch (DateTimeException e) {
+      return Duration.ZERO;
+    }
+    Instant earliest = asked.minusSeconds(1);
+    if (told.isBefore(earliest)) {
+      return Duration.between(told, earliest);
+    }
+    return told.isAfter(answered) ? Duration.between(told, answered) : Duration.ZERO;
+  }
+}

@@ -1,0 +1,239 @@
+package dev.assetmanagerd.doctor;
+
+import dev.assetmanagerd.cli.base.Finding;
+import dev.assetmanagerd.config.ClusterMember;
+import dev.assetmanagerd.config.HostPort;
+import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.TlsMode;
+import dev.assetmanagerd.node.v1.Foundation;
+import dev.assetmanagerd.setup.NodeSecurity;
+import dev.assetmanagerd.tls.PeerNames;
+import dev.assetmanagerd.tls.TlsIdentity;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.time.Clock;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * The checks of this node's certificate, its ports and the other nodes that {@code doctor} makes.
+ */
+public final class NodeChecks {
+  private static final int CONNECT_MILLIS = 3000;
+  private static final Duration RENEWAL_MAX = Duration.ofDays(14);
+
+  /** Nodes report their time in whole seconds. */
+  private static final Duration CLOCKS_APART_MAX = Duration.ofSeconds(2);
+
+  /** From about here on, new certificates and signatures for S3 are refused. */
+  private static final Duration CLOCKS_APART_BAD = Duration.ofMinutes(1);
+
+  private final NodeConfig config;
+  private final Optional<NodeSecurity> security;
+  private final Clock clock;
+
+  /**
+   * @param security of the node; empty if it could not be opened
+   */
+  NodeChecks(NodeConfig config, Optional<NodeSecurity> security, Clock clock) {
+    this.config = config;
+    this.security = security;
+    this.clock = clock;
+  }
+
+  /** Checks certificates that could be opened, so they are readable and fit their keys. */
+  static Finding tls(NodeConfig config, NodeSecurity security, Instant now) {
+    Optional<TlsIdentity> identity = security.identity();
+    if (identity.isEmpty()) {
+      return Finding.warning(
+          "tls", "disabled", "set TLS_MODE, unless nobody else reaches this node's ports");
+    }
+    Optional<String> objection = security.objection();
+    if (objection.isPresent()) {
+      return Finding.problem(
+          "tls",
+          "other nodes refuse this node's certificate: " + objection.get(),
+          "have it issued by an authority of theirs, with a name of TLS_PEER_NAMES");
+    }
+    List<String> unnamed = unnamed(config, identity.get());
+    if (!unnamed.isEmpty()) {
+      return Finding.problem(
+          "tls",
+          "the certificate is not for %s, where others call this node"
+              .formatted(String.join(" and ", unnamed)),
+          "have one issued with these as alternative names");
+    }
+    return expiry(identity.get(), now);
+  }
+
+  /**
+   * The hosts at which others call this node, but which its certificate does not name. SPIFFE
+   * certificates need not name any.
+   */
+  private static List<String> unnamed(NodeConfig config, TlsIdentity identity) {
+    return config.security().mode() == TlsMode.FILE
+        ? Stream.of(config.self().api().host(), config.self().raft().host())
+            .distinct()
+            .filter(host -> !PeerNames.isFor(identity.certificate(), host))
+            .toList()
+        : List.of();
+  }
+
+  /** Warns when the alert for expiring certificates does. */
+  private static Finding expiry(TlsIdentity identity, Instant now) {
+    Duration left = Duration.between(now, identity.expiry());
+    Duration quarter = identity.lifetime().dividedBy(4);
+    String found =
+        "%s, %s left"
+            .formatted(
+                identity,
+                left.toDays() > 1 ? left.toDays() + " days" : left.toMinutes() + " minutes");
+    return left.compareTo(quarter.compareTo(RENEWAL_MAX) < 0 ? quarter : RENEWAL_MAX) >= 0
+        ? Finding.ok("tls", found)
+        : Finding.warning("tls", found, "it should have been renewed by now; see what does that");
+  }
+
+  /** Checks that the node's ports are free, or used by the node itself. */
+  Finding ports() {
+    List<HostPort> own = new ArrayList<>();
+    own.add(config.api());
+    own.add(new HostPort(config.cluster().raftAddress(), config.self().raft().port()));
+    config.metrics().ifPresent(own::add);
+    List<String> taken = own.stream().flatMap(port -> unusable(port).stream()).toList();
+    if (taken.isEmpty()) {
+      return Finding.ok("ports", "free, since the node does not run: " + own);
+    }
+    Optional<Foundation> self =
+        security.flatMap(ours -> NodeAnswer.ask(config.self().api(), ours.toNodes(), clock).node());
+    return self.filter(this::isThisNode).isPresent()
+        ? Finding.ok("ports", "%s runs, and has them".formatted(config.cluster().nodeId()))
+        : Finding.problem(
+            "ports",
+            String.join(", ", taken) + ", and this node does not answer",
+            "see who has them (ss -ltnp), or whether the address is one of this host");
+  }
+
+  private boolean isThisNode(Foundation node) {
+    return node.getNodeId().equals(config.cluster().nodeId())
+        && node.getClusterId().equals(config.cluster().clusterId());
+  }
+
+  private static Optional<String> unusable(HostPort address) {
+    try (ServerSocket socket = new ServerSocket()) {
+      socket.bind(new InetSocketAddress(address.host(), address.port()));
+      return Optional.empty();
+    } catch (IOException e) {
+      return Optional.of(address + ": " + e.getMessage());
+    }
+  }
+
+  /** Warns if the running node's cluster does not use all that its program offers. */
+  Finding formatLevel() {
+    return security
+        .flatMap(ours -> NodeAnswer.status(config.self().api(), ours.toNodes()))
+        .map(node -> formatLevel(node.getFormatLevel(), node.getFormatLevelMax()))
+        .orElse(Finding.ok("format-level", "not checked, because the node does not answer"));
+  }
+
+  public static Finding formatLevel(int level, int highest) {
+    return level < highest
+        ? Finding.warning(
+            "format-level",
+            "the cluster is at format level %d of %d, so newer features are off"
+                .formatted(level, highest),
+            "when all nodes run this version, run \"assetmanagerd cluster upgrade\"")
+        : Finding.ok("format-level", Integer.toString(level));
+  }
+
+  /** Returns a check for each other node that the configuration names. */
+  List<Doctor.Check> others() {
+    List<Doctor.Check> checks = new ArrayList<>();
+    for (ClusterMember member : config.cluster().members()) {
+      if (!member.id().equals(config.cluster().nodeId())) {
+        String name = "node-" + member.id();
+        checks.add(
+            new Doctor.Check(name, () -> other(name, member.api(), Optional.of(member.raft()))));
+      }
+    }
+    for (HostPort api : config.cluster().join().members()) {
+      if (checks.stream().noneMatch(check -> check.name().equals("node-" + api))) {
+        String name = "node-" + api;
+        checks.add(new Doctor.Check(name, () -> other(name, api, Optional.empty())));
+      }
+    }
+    return checks;
+  }
+
+  private Finding other(String name, HostPort api, Optional<HostPort> raft) {
+    Optional<String> noApi = unreachable(api);
+    Optional<String> noRaft = raft.flatMap(NodeChecks::unreachable);
+    if (noApi.isPresent()) {
+      return noRaft.isPresent() || raft.isEmpty()
+          ? Finding.warning(
+              name, noApi.get(), "start it; if it runs, see what is in the way: firewall, routes")
+          : Finding.problem(
+              name,
+              "%s, but %s can be reached".formatted(noApi.get(), raft.get()),
+              "let this host reach both ports");
+    }
+    if (security.isEmpty()) {
+      return Finding.warning(name, api + " can be reached", "it is asked more when TLS works");
+    }
+    NodeAnswer answer = NodeAnswer.ask(api, security.get().toNodes(), clock);
+    if (answer.node().isEmpty()) {
+      return Finding.problem(
+          name, api + ": " + answer.error(), "see its log; both need certificates that fit");
+    }
+    return judged(name, api, answer.node().get(), noRaft, answer.behind());
+  }
+
+  private Finding judged(
+      String name, HostPort api, Foundation node, Optional<String> noRaft, Duration behind) {
+    if (!node.getClusterId().equals(config.cluster().clusterId())) {
+      return Finding.problem(
+          name,
+          "%s is of cluster \"%s\"".formatted(api, node.getClusterId()),
+          "see CLUSTER_ID and CLUSTER_PEERS here and there");
+    }
+    if (noRaft.isPresent() && node.getState() == Foundation.State.STATE_BEGUN) {
+      return Finding.problem(
+          name,
+          "%s, but %s can be reached".formatted(noRaft.get(), api),
+          "let this host reach both ports");
+    }
+    return clocks(name, api, behind);
+  }
+
+  private static Finding clocks(String name, HostPort api, Duration behind) {
+    String found = "%s answers; its clock is %s".formatted(api, clocks(behind));
+    String advice = "see what keeps the clocks of both hosts right";
+    if (behind.abs().compareTo(CLOCKS_APART_MAX) <= 0) {
+      return Finding.ok(name, found);
+    }
+    return behind.abs().compareTo(CLOCKS_APART_BAD) < 0
+        ? Finding.warning(name, found, advice)
+        : Finding.problem(name, found, advice);
+  }
+
+  private static String clocks(Duration behind) {
+    return behind.abs().compareTo(CLOCKS_APART_MAX) <= 0
+        ? "right, to " + CLOCKS_APART_MAX.toSeconds() + " s"
+        : "%d s %s this one"
+            .formatted(behind.abs().toSeconds(), behind.isNegative() ? "ahead of" : "behind");
+  }
+
+  private static Optional<String> unreachable(HostPort address) {
+    try (Socket socket = new Socket()) {
+      socket.connect(new InetSocketAddress(address.host(), address.port()), CONNECT_MILLIS);
+      return Optional.empty();
+    } catch (IOException e) {
+      return Optional.of("%s cannot be reached: %s".formatted(address, e.getMessage()));
+    }
+  }
+}

@@ -1,0 +1,194 @@
+package dev.assetmanagerd.doctor;
+
+import dev.assetmanagerd.cli.base.Finding;
+import dev.assetmanagerd.cli.base.Finding.Result;
+import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.StorageKind;
+import dev.assetmanagerd.setup.BlobStores;
+import dev.assetmanagerd.storage.blob.StoreTrial;
+import dev.assetmanagerd.storage.file.DiskStat;
+import dev.assetmanagerd.storage.nfs.Mount;
+import dev.assetmanagerd.storage.nfs.MountCheck;
+import dev.assetmanagerd.storage.place.Placement;
+import dev.assetmanagerd.storage.place.PlacementException.Reason;
+import dev.assetmanagerd.storage.place.PlacementMethod;
+import dev.assetmanagerd.storage.place.RootReport;
+import dev.assetmanagerd.storage.s3.S3BlobStore;
+import dev.assetmanagerd.storage.s3.S3Options;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Clock;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+
+/** The checks of the blob store and of the roots of VM directories that {@code doctor} makes. */
+final class StoreChecks {
+  private static final String STORE = "blob-store";
+  private static final String PLACEMENT = "placement";
+  private static final long SLOW_MILLIS = 1000;
+
+  private StoreChecks() {}
+
+  static Finding store(NodeConfig config) throws IOException {
+    return config.storage().kind() == StorageKind.S3 ? bucket(config) : directory(config);
+  }
+
+  /** Tests the bucket like a starting node, but spools files in another directory. */
+  private static Finding bucket(NodeConfig config) throws IOException {
+    NodeConfig.S3 s3 = config.storage().s3();
+    Path spool = Files.createTempDirectory("assetmanagerd-doctor");
+    try {
+      return bucket(
+          BlobStores.options(config, s3.bucket().orElseThrow(), s3.prefix()).spoolingIn(spool));
+    } catch (IOException e) {
+      return Finding.problem(
+          STORE, String.valueOf(e.getMessage()), "see the S3_ options; a node does not start so");
+    } finally {
+      Files.deleteIfExists(spool);
+    }
+  }
+
+  private static Finding bucket(S3Options options) throws IOException {
+    long start = System.nanoTime();
+    S3BlobStore store = S3BlobStore.open(options);
+    long millis = millisSince(start);
+    boolean conditional = store.isConditional();
+    boolean settingAside = store.canSetAside(0, true);
+    store.close();
+    String found =
+        "%s: an object was stored, read and deleted, in %d ms in all"
+            .formatted(options.storeName(), millis);
+    if (!settingAside) {
+      return Finding.warning(
+          STORE,
+          found + "; it does not know If-Match of deletions",
+          "scrubbing sets no wrong blobs aside there; it replaces those that a node has a copy of");
+    }
+    return conditional
+        ? judged(found, millis)
+        : Finding.warning(
+            STORE,
+            found + "; it does not know If-None-Match",
+            "nodes look first, which is safe, and takes a request more");
+  }
+
+  private static Finding directory(NodeConfig config) {
+    Path root = config.storage().root().orElseThrow();
+    try {
+      Mount mount = MountCheck.of(root);
+      if (config.storage().kind() == StorageKind.NFS
+          && config.storage().requireMount()
+          && !mount.isNfs()) {
+        return Finding.problem(
+            STORE,
+            "%s is on a %s".formatted(root, mount.description()),
+            "mount the export there; a node does not start so");
+      }
+      return Files.isDirectory(root)
+          ? tried(config, root, mount)
+          : Finding.warning(
+              STORE, root + " does not exist", "the node makes it at its start, if it may");
+    } catch (IOException e) {
+      return Finding.problem(
+          STORE, root + ": " + e.getMessage(), "put that right; a node does not start so");
+    }
+  }
+
+  private static Finding tried(NodeConfig config, Path root, Mount mount) throws IOException {
+    long start = System.nanoTime();
+    StoreTrial.run(
+        root,
+        config.cluster().nodeId(),
+        config.storage().kind() == StorageKind.NFS
+            ? Optional.of(config.cluster().clusterId())
+            : Optional.empty());
+    long millis = millisSince(start);
+    String found =
+        "%s on a %s: a file was written, renamed and read, in %d ms in all"
+            .formatted(root, mount.description(), millis);
+    List<String> doubts = MountCheck.doubts(mount);
+    return doubts.isEmpty()
+        ? judged(found, millis)
+        : Finding.warning(STORE, found, String.join("; ", doubts));
+  }
+
+  private static Finding judged(String found, long millis) {
+    return millis <= SLOW_MILLIS
+        ? Finding.ok(STORE, found)
+        : Finding.warning(STORE, found, "that is slow; see its server, and the way there");
+  }
+
+  /** Checks how files can be placed in each of the roots. */
+  static Finding placement(NodeConfig config) {
+    Path source =
+        config.storage().kind() == StorageKind.LOCAL
+            ? config.storage().root().orElseThrow()
+            : config.storage().cache().directory();
+    if (!Files.isDirectory(source)) {
+      return Finding.warning(
+          PLACEMENT,
+          source + ", from where files are placed, does not exist",
+          "run this again when the node has made it");
+    }
+    List<Finding> roots =
+        new Placement(config.prepareRoots(), Clock.systemUTC())
+            .probe(source, config.prepare().access()).stream()
+                .map(report -> placement(report, source))
+                .toList();
+    return new Finding(
+        PLACEMENT,
+        roots.stream().map(Finding::result).max(Comparator.naturalOrder()).orElse(Result.ok),
+        roots.isEmpty() ? "no PREPARE_ROOTS" : joined(roots, Finding::found),
+        joined(roots, Finding::advice));
+  }
+
+  private static String joined(List<Finding> findings, Function<Finding, String> part) {
+    return findings.stream()
+        .map(part)
+        .filter(text -> !text.isEmpty())
+        .collect(Collectors.joining("; "));
+  }
+
+  private static Finding placement(RootReport report, Path source) {
+    if (report instanceof RootReport.Usable usable) {
+      String found =
+          "%s: read-only files are %s, writable ones %s"
+              .formatted(usable.root(), text(usable.readOnly()), text(usable.writable()));
+      if (usable.writable() == PlacementMethod.COPIED) {
+        found += "; without reflinks, large images need ready copies (PREPARE_AHEAD)";
+      }
+      return usable.readOnly() == PlacementMethod.LINKED
+          ? Finding.ok(PLACEMENT, found)
+          : Finding.warning(
+              PLACEMENT,
+              found,
+              "put %s and %s under one mount, for hard links".formatted(source, usable.root()));
+    }
+    if (report instanceof RootReport.Unusable unusable) {
+      if (DiskStat.lacksInodes(unusable.root())) {
+        return Finding.warning(
+            PLACEMENT, unusable.root() + ": its disk has no inodes left", "delete files there");
+      }
+      String found = unusable.root() + ": " + unusable.problem();
+      return unusable.reason() == Reason.OWNER_REFUSED || unusable.reason() == Reason.IN_THE_WAY
+          ? Finding.problem(
+              PLACEMENT, found, "see PREPARE_ROOTS and PREPARE_OWNER; a node does not start so")
+          : Finding.warning(PLACEMENT, found, "let the node's user write to " + unusable.root());
+    }
+    return Finding.ok(PLACEMENT, report.root() + " does not exist; it is made when first used");
+  }
+
+  private static String text(PlacementMethod method) {
+    return method.name().toLowerCase(Locale.ROOT);
+  }
+
+  private static long millisSince(long nanos) {
+    return TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - nanos);
+  }
+}

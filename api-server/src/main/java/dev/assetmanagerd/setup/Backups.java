@@ -1,0 +1,241 @@
+package dev.assetmanagerd.setup;
+
+import dev.assetmanagerd.backup.BackupManifest;
+import dev.assetmanagerd.backup.BackupPlace;
+import dev.assetmanagerd.backup.BackupReader;
+import dev.assetmanagerd.backup.BadBackupException;
+import dev.assetmanagerd.backup.BlobCheck;
+import dev.assetmanagerd.backup.DirectoryPlace;
+import dev.assetmanagerd.backup.S3Place;
+import dev.assetmanagerd.backup.UnpackedBackup;
+import dev.assetmanagerd.backup.v1.Backup;
+import dev.assetmanagerd.backup.v1.VerifyBackupResponse;
+import dev.assetmanagerd.cli.backup.BackupFiles;
+import dev.assetmanagerd.cli.base.BadFileException;
+import dev.assetmanagerd.config.BackupLocation;
+import dev.assetmanagerd.config.ConfigurationException;
+import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.ProcessEnvironment;
+import dev.assetmanagerd.storage.blob.Hashing;
+import dev.assetmanagerd.storage.bounded.BoundedSteps;
+import java.io.FilterInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.NotDirectoryException;
+import java.nio.file.Path;
+import java.security.DigestInputStream;
+import java.security.MessageDigest;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Opens and reads backups with this host's configuration. */
+public final class Backups {
+  private static final Logger log = LoggerFactory.getLogger(Backups.class);
+  private static final String LOCATION = "UNKEY_ASSETMANAGERD_BACKUP_LOCATION";
+
+  /** Enough to make a backup, verify one and look after the older ones at the same time. */
+  private static final int PLACE_THREADS = 4;
+
+  private Backups() {}
+
+  /**
+   * Opens the configured location of backups; empty if there is none. The caller closes it.
+   *
+   * @throws StartException if it cannot be the right location; the message names the variable
+   */
+  public static Optional<BackupPlace> openPlace(NodeConfig config) throws StartException {
+    Optional<BackupLocation> where = config.backups().location();
+    if (where.isEmpty()) {
+      return Optional.empty();
+    }
+    BackupPlace place = place(config, where.get());
+    try {
+      check(place, where.get());
+    } catch (StartException e) {
+      place.close();
+      throw e;
+    }
+    return Optional.of(place);
+  }
+
+  /**
+   * A wrong location stops the start: the operator should hear of it now, and not when a backup is
+   * needed. A location that does not answer only causes an error in the log: the cluster must be
+   * able to start without it.
+   */
+  private static void check(BackupPlace place, BackupLocation where) throws StartException {
+    try {
+      place.check();
+    } catch (IOException e) {
+      String problem = "%s (%s): %s".formatted(LOCATION, where, reason(e));
+      if (!place.isSilence(e)) {
+        throw new StartException(problem, e);
+      }
+      log.error("{}; NO BACKUPS CAN BE MADE until it answers", problem);
+    }
+  }
+
+  private static String reason(IOException e) {
+    return e instanceof NotDirectoryException
+        ? "there is no such directory"
+        : String.valueOf(e.getMessage());
+  }
+
+  private static BackupPlace place(NodeConfig config, BackupLocation where) {
+    return where
+        .directory()
+        .<BackupPlace>map(
+            directory ->
+                new DirectoryPlace(
+                    directory,
+                    new BoundedSteps(
+                        "backup directory " + directory,
+                        PLACE_THREADS,
+                        config.storage().timeout(),
+                        System::nanoTime)))
+        .orElseGet(
+            () ->
+                new S3Place(BlobStores.options(config, where.bucket().orElseThrow(), where.key())));
+  }
+
+  /** Reads a backup from a file or URL for the command line. */
+  public static BackupFiles.Contents readFile(String location, boolean checkBlobs)
+      throws IOException {
+    Path work = Files.createTempDirectory("assetmanagerd-backup");
+    MessageDigest digest = Hashing.newSha256();
+    try (InputStream in = openAnywhere(location);
+        CountedInput counted = new CountedInput(new DigestInputStream(in, digest))) {
+      UnpackedBackup found = BackupReader.read(counted, work);
+      String sha256 = Hashing.finish(digest).hex();
+      BlobCheck blobs = checkBlobs ? checkBlobs(found) : new BlobCheck(0, 0, List.of());
+      return contents(location, found.manifest(), counted.count, sha256, blobs);
+    } catch (BadBackupException e) {
+      throw new BadFileException(location + ": " + e.getMessage(), e);
+    } finally {
+      delete(work);
+    }
+  }
+
+  private static BackupFiles.Contents contents(
+      String location, BackupManifest manifest, long sizeBytes, String sha256, BlobCheck blobs) {
+    VerifyBackupResponse summary =
+        VerifyBackupResponse.newBuilder()
+            .setBackup(
+                Backup.newBuilder()
+                    .setId(manifest.id())
+                    .setState(Backup.State.STATE_COMPLETE)
+                    .setLocation(location)
+                    .setLogIndex(manifest.position().index())
+                    .setSizeBytes(sizeBytes)
+                    .setSha256(sha256)
+                    .setStateHash(manifest.stateHash()))
+            .setAssets(manifest.counts().assets())
+            .setLeases(manifest.counts().leases())
+            .setBlobs(manifest.blobCount())
+            .setBlobsChecked(blobs.checked())
+            .setBlobsMissing(blobs.missing())
+            .addAllMissingLocations(blobs.locations())
+            .build();
+    return new BackupFiles.Contents(summary, manifest.position().term());
+  }
+
+  private static BlobCheck checkBlobs(UnpackedBackup found) throws IOException {
+    return checkBlobs(configured(), found);
+  }
+
+  /** Checks that the blobs of a backup are in this node's store. The node may be running. */
+  public static BlobCheck checkBlobs(NodeConfig config, UnpackedBackup found) throws IOException {
+    try (OpenedStore store = BlobStores.openForReading(config)) {
+      return BlobCheck.of(found, store.blobs(), config.storage().assets().backend());
+    } catch (StartException e) {
+      throw new IOException(e.getMessage(), e);
+    }
+  }
+
+  private static InputStream openAnywhere(String location) throws IOException {
+    return BackupLocation.isLocation(location)
+        ? open(configured(), location)
+        : Files.newInputStream(Path.of(location));
+  }
+
+  /** Opens a backup by its path or URL. */
+  public static InputStream open(NodeConfig config, String location) throws IOException {
+    if (!BackupLocation.isLocation(location)) {
+      return Files.newInputStream(Path.of(location));
+    }
+    BackupLocation where;
+    try {
+      where = BackupLocation.parse(location);
+    } catch (IllegalArgumentException e) {
+      throw new IOException(location + " is neither a path nor a URL of a backup", e);
+    }
+    if (where.directory().isPresent()) {
+      return Files.newInputStream(where.directory().get());
+    }
+    int slash = where.key().lastIndexOf('/');
+    if (slash < 0) {
+      throw new IOException(location + " has no prefix: backups are at s3://BUCKET/PREFIX/NAME");
+    }
+    BackupPlace place =
+        new S3Place(
+            BlobStores.options(
+                config, where.bucket().orElseThrow(), where.key().substring(0, slash)));
+    return new FilterInputStream(place.open(location)) {
+      @Override
+      public void close() throws IOException {
+        try (place) {
+          super.close();
+        }
+      }
+    };
+  }
+
+  private static NodeConfig configured() throws IOException {
+    try {
+      return NodeConfig.read(ProcessEnvironment.variables());
+    } catch (ConfigurationException e) {
+      throw new IOException(
+          "the node's environment variables are needed for this: "
+              + String.join("; ", e.problems()),
+          e);
+    }
+  }
+
+  private static void delete(Path root) throws IOException {
+    List<Path> all;
+    try (Stream<Path> files = Files.walk(root)) {
+      all = files.sorted(Comparator.reverseOrder()).toList();
+    }
+    for (Path file : all) {
+      Files.deleteIfExists(file);
+    }
+  }
+
+  /** Counts the bytes that are read. */
+  private static final class CountedInput extends FilterInputStream {
+    private long count;
+
+    CountedInput(InputStream in) {
+      super(in);
+    }
+
+    @Override
+    public int read() throws IOException {
+      int b = in.read();
+      count += b < 0 ? 0 : 1;
+      return b;
+    }
+
+    @Override
+    public int read(byte[] bytes, int offset, int length) throws IOException {
+      int n = in.read(bytes, offset, length);
+      count += Math.max(0, n);
+      return n;
+    }
+  }
+}

@@ -1,0 +1,180 @@
+package dev.assetmanagerd.setup;
+
+import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.StorageKind;
+import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
+import dev.assetmanagerd.storage.blob.SharedDirectoryBlobStore;
+import dev.assetmanagerd.storage.bounded.BoundedBlobStore;
+import dev.assetmanagerd.storage.bounded.BoundedSteps;
+import dev.assetmanagerd.storage.nfs.Mount;
+import dev.assetmanagerd.storage.nfs.MountCheck;
+import dev.assetmanagerd.storage.s3.S3BlobStore;
+import dev.assetmanagerd.storage.s3.S3Options;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Opens the blob store that the configuration describes. */
+public final class BlobStores {
+  private static final int PARTS_IN_FLIGHT = 4;
+  private static final long MIN_BYTES_PER_SECOND = 64 * 1024;
+
+  private static final String LOCAL_STORAGE_PATH = "UNKEY_ASSETMANAGERD_LOCAL_STORAGE_PATH";
+  private static final String NFS_PATH = "UNKEY_ASSETMANAGERD_NFS_PATH";
+  private static final String NFS_REQUIRE_MOUNT = "UNKEY_ASSETMANAGERD_NFS_REQUIRE_MOUNT";
+
+  private static final Logger log = LoggerFactory.getLogger(BlobStores.class);
+
+  private BlobStores() {}
+
+  /**
+   * Opens the store for the node, and deletes leftovers of its uploads. No other process may do so.
+   */
+  public static OpenedStore open(NodeConfig config) throws StartException {
+    return switch (config.storage().kind()) {
+      case LOCAL, NFS -> openDirectory(config, BlobStores::openForNode);
+      case S3 -> openBucket(config);
+    };
+  }
+
+  /**
+   * Opens the store for a process that may run beside the node. This changes nothing in the store.
+   */
+  static OpenedStore openForReading(NodeConfig config) throws StartException {
+    return switch (config.storage().kind()) {
+      case LOCAL, NFS ->
+          openDirectory(
+              config,
+              node ->
+                  SharedDirectoryBlobStore.openForReading(root(node), nodeId(node), owner(node)));
+      case S3 -> opened(S3BlobStore.openForReading(bucketOptions(config)));
+    };
+  }
+
+  /** How a directory of blobs is opened. */
+  private interface Opening {
+    SharedDirectoryBlobStore open(NodeConfig config) throws IOException;
+  }
+
+  private static SharedDirectoryBlobStore openForNode(NodeConfig config) throws IOException {
+    Optional<String> owner = owner(config);
+    return owner.isPresent()
+        ? SharedDirectoryBlobStore.open(root(config), nodeId(config), owner.get())
+        : SharedDirectoryBlobStore.open(root(config), nodeId(config));
+  }
+
+  /** The cluster to which the directory must belong. Only shared directories are marked. */
+  private static Optional<String> owner(NodeConfig config) {
+    return config.storage().kind() == StorageKind.NFS
+        ? Optional.of(config.cluster().clusterId())
+        : Optional.empty();
+  }
+
+  /** Local directories get timeouts, too: they may be on a cluster file system that can hang. */
+  private static OpenedStore openDirectory(NodeConfig config, Opening opening)
+      throws StartException {
+    Path root = root(config);
+    BoundedSteps steps =
+        new BoundedSteps(
+            "blob directory " + root,
+            config.storage().threads(),
+            config.storage().timeout(),
+            System::nanoTime);
+    try {
+      if (config.storage().kind() == StorageKind.NFS) {
+        checkMount(config, root, steps);
+      }
+      SharedDirectoryBlobStore store = steps.run("open it", () -> opening.open(config));
+      BoundedBlobStore bounded = new BoundedBlobStore(store, store.parts(), steps);
+      return new OpenedStore(
+          bounded, bounded.parts(), Optional.empty(), Optional.of(steps), () -> 0, steps::close);
+    } catch (IOException e) {
+      steps.close();
+      throw new StartException(
+          "%s (%s): %s"
+              .formatted(
+                  config.storage().kind() == StorageKind.NFS ? NFS_PATH : LOCAL_STORAGE_PATH,
+                  root,
+                  reason(e)),
+          e);
+    } catch (StartException e) {
+      steps.close();
+      throw e;
+    }
+  }
+
+  private static void checkMount(NodeConfig config, Path root, BoundedSteps steps)
+      throws IOException, StartException {
+    Mount mount = steps.run("find its mount", () -> MountCheck.of(root));
+    if (config.storage().requireMount() && !mount.isNfs()) {
+      throw new StartException(
+          "%s (%s) has to be on an NFS mount and is on a %s; mount it, or set %s=false"
+              .formatted(NFS_PATH, root, mount.description(), NFS_REQUIRE_MOUNT));
+    }
+    log.info("{} ({}) is on a {}", NFS_PATH, root, mount.description());
+    MountCheck.doubts(mount).forEach(doubt -> log.warn("{} ({}): {}", NFS_PATH, root, doubt));
+  }
+
+  private static Path root(NodeConfig config) {
+    return config.storage().root().orElseThrow();
+  }
+
+  private static String nodeId(NodeConfig config) {
+    return config.cluster().nodeId();
+  }
+
+  private static String reason(IOException e) {
+    String message = e.getMessage();
+    return e.getClass() == IOException.class || e instanceof BlobStoreUnavailableException
+        ? String.valueOf(message)
+        : e.toString();
+  }
+
+  private static OpenedStore openBucket(NodeConfig config) throws StartException {
+    try {
+      return opened(S3BlobStore.open(bucketOptions(config)));
+    } catch (BlobStoreUnavailableException e) {
+      throw new StartException(
+          e.getMessage()
+              + "; see UNKEY_ASSETMANAGERD_S3_BUCKET, _S3_ENDPOINT, _S3_REGION, _S3_ACCESS_KEY_ID",
+          e);
+    }
+  }
+
+  private static OpenedStore opened(S3BlobStore store) {
+    return new OpenedStore(
+        store,
+        store.parts(),
+        Optional.of(store.directUploads()),
+        Optional.empty(),
+        store::retries,
+        store::close);
+  }
+
+  private static S3Options bucketOptions(NodeConfig config) {
+    NodeConfig.S3 s3 = config.storage().s3();
+    return options(config, s3.bucket().orElseThrow(), s3.prefix());
+  }
+
+  /** Options for a bucket of blobs or backups. */
+  public static S3Options options(NodeConfig config, String bucket, String prefix) {
+    NodeConfig.S3 s3 = config.storage().s3();
+    return new S3Options(
+        bucket,
+        s3.region(),
+        s3.endpoint(),
+        s3.pathStyle(),
+        prefix.isEmpty() ? "" : prefix + "/",
+        s3.credentials(),
+        s3.checksums(),
+        s3.chunkedEncoding(),
+        s3.partBytes(),
+        PARTS_IN_FLIGHT,
+        config.storage().timeout(),
+        MIN_BYTES_PER_SECOND,
+        config.storage().cache().directory().resolve("spool"),
+        config.cluster().nodeId());
+  }
+}

@@ -1,0 +1,29 @@
+package dev.assetmanagerd.setup;
+
+import dev.assetmanagerd.config.ConfigurationException;
+import dev.assetmanagerd.config.EnvironmentFile;
+import dev.assetmanagerd.config.ProcessEnvironment;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
+
+/** The option that names a file with a node's variables. */
+public final class EnvironmentOption {
+  @Option(
+      names = "--env-file",
+      paramLabel = "FILE",
+      description =
+          "A file with the node's variables, as for systemd. It overrides the environment.")
+  private @Nullable Path file;
+
+  /** Returns the variables of this process and of the file. */
+  public Map<String, String> read() throws ConfigurationException {
+    Map<String, String> environment = new HashMap<>(ProcessEnvironment.variables());
+    if (file != null) {
+      environment.putAll(EnvironmentFile.read(file));
+    }
+    return environment;
+  }
+}

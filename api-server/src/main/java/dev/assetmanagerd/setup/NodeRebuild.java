@@ -1,0 +1,180 @@
+package dev.assetmanagerd.setup;
+
+import dev.assetmanagerd.cluster.member.ClusterLeave;
+import dev.assetmanagerd.cluster.member.ClusterLeave.Standing;
+import dev.assetmanagerd.config.HostPort;
+import dev.assetmanagerd.config.JoinAs;
+import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.raft.data.NodeData;
+import dev.assetmanagerd.tls.ChannelSecurity;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Clock;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+
+/**
+ * Prepares a node whose data are lost or damaged to join its cluster again and to copy the data of
+ * the others.
+ *
+ * <p>The order of the steps makes this safe. Majorities of the old and of the remaining members
+ * first end the node's membership. Only then does the node start again, without the votes and
+ * entries that it once acknowledged. Interrupted steps can be repeated. Until the last one is done,
+ * the node does not start.
+ */
+public final class NodeRebuild {
+  /** If data are damaged twice within this time, that is no coincidence. */
+  private static final Duration AGAIN = Duration.ofHours(24);
+
+  private static final Duration SILENCE_MIN = Duration.ofSeconds(3);
+
+  private final NodeConfig config;
+  private final ChannelSecurity security;
+  private final Clock clock;
+  private final Consumer<String> say;
+
+  /**
+   * @param security of the connections to the other nodes
+   * @param clock dates the data that are set aside
+   * @param say receives a message after each step
+   */
+  public NodeRebuild(
+      NodeConfig config, ChannelSecurity security, Clock clock, Consumer<String> say) {
+    this.config = config;
+    this.security = security;
+    this.clock = clock;
+    this.say = say;
+  }
+
+  /**
+   * Rebuilds the node. The caller holds the lock of the data directory.
+   *
+   * @param more API addresses of members to ask, beside the configured ones
+   * @param wanted the role in which the node rejoins; empty for its former role
+   * @throws IOException with the reason, if the node cannot be rebuilt
+   */
+  public void run(List<HostPort> more, Optional<JoinAs> wanted) throws IOException {
+    Path directory = config.cluster().dataDirectory();
+    ClusterLeave cluster =
+        new ClusterLeave(
+            addresses(more), config.cluster().clusterId(), config.cluster().nodeId(), security);
+    Standing standing = cluster.standing();
+    if (standing.otherVoters() == 0) {
+      throw new IOException(
+          "there is no other voting member to come back from; restore a backup instead");
+    }
+    if (standing.voter().isPresent()) {
+      cluster.requireSilent(silence());
+    }
+    new RejoinMarker(
+            role(standing, wanted), standing.others().stream().map(HostPort::parse).toList())
+        .write(directory);
+    if (standing.voter().isPresent()) {
+      cluster.leave();
+      say.accept("the cluster goes on without %s".formatted(config.cluster().nodeId()));
+    } else {
+      say.accept("%s is no member of the cluster".formatted(config.cluster().nodeId()));
+    }
+    setAside(directory);
+    say.accept("started again, the node joins and catches up");
+  }
+
+  /**
+   * Rebuilds the node if it has noted that its data are damaged, and if the configuration allows
+   * it.
+   *
+   * @throws IOException with the reason, if the node was rebuilt recently or cannot be rebuilt
+   */
+  public void runIfNoted() throws IOException {
+    Path directory = config.cluster().dataDirectory();
+    Optional<String> damage = new NodeData(directory).notedDamage();
+    if (damage.isEmpty() || !config.cluster().join().rebuild()) {
+      return; // the start reports damaged data itself
+    }
+    Optional<Instant> last = SetAside.last(directory);
+    boolean begun = noted().isPresent();
+    if (!begun && last.filter(clock.instant().minus(AGAIN)::isBefore).isPresent()) {
+      throw new IOException(
+          "%s; this node was rebuilt at %s and is not rebuilt again by itself: suspect its disk and memory, then run \"assetmanagerd node rebuild\""
+              .formatted(damage.get(), last.get()));
+    }
+    say.accept("this node is rebuilt from the others, because " + damage.get());
+    try {
+      run(List.of(), Optional.empty());
+    } catch (IOException e) {
+      throw new IOException(
+          "%s; it was not rebuilt by itself: %s".formatted(damage.get(), e.getMessage()), e);
+    }
+  }
+
+  /** The others hear from a running node several times within this time. */
+  private Duration silence() {
+    Duration elections = config.cluster().electionTimeoutMax().multipliedBy(2);
+    return elections.compareTo(SILENCE_MIN) > 0 ? elections : SILENCE_MIN;
+  }
+
+  private JoinAs role(Standing standing, Optional<JoinAs> wanted) throws IOException {
+    Optional<JoinAs> was =
+        standing
+            .voter()
+            .map(voter -> voter ? JoinAs.VOTER : JoinAs.LISTENER)
+            .or(() -> noted().map(RejoinMarker::as));
+    return wanted
+        .or(() -> was)
+        .orElseThrow(
+            () ->
+                new IOException(
+                    "the cluster has no member %s, so nobody knows what it was; say --as voter, or --as listener"
+                        .formatted(config.cluster().nodeId())));
+  }
+
+  /**
+   * Reads the file that an interrupted rebuild left; empty if there is none or it is unreadable.
+   */
+  private Optional<RejoinMarker> noted() {
+    try {
+      return RejoinMarker.find(config.cluster().dataDirectory());
+    } catch (IOException e) {
+      say.accept(String.valueOf(e.getMessage()));
+      return Optional.empty();
+    }
+  }
+
+  /**
+   * Returns the configured members and those in the node's data, because all configured ones may
+   * have been replaced since.
+   */
+  private List<String> addresses(List<HostPort> more) {
+    String self = config.cluster().nodeId();
+    List<HostPort> configured = new ArrayList<>(more);
+    configured.addAll(config.cluster().join().members());
+    noted().map(RejoinMarker::members).ifPresent(configured::addAll);
+    Stream<String> known =
+        new NodeData(config.cluster().dataDirectory()).otherMembers(self).stream();
+    Stream<String> founders =
+        config.cluster().members().stream()
+            .filter(member -> !member.id().equals(self))
+            .map(member -> member.api().toString());
+    return Stream.of(configured.stream().map(HostPort::toString), known, founders)
+        .<String>flatMap(addresses -> addresses)
+        .distinct()
+        .toList();
+  }
+
+  private void setAside(Path directory) throws IOException {
+    NodeData data = new NodeData(directory);
+    if (data.isEmpty()) {
+      say.accept("there are no data in %s".formatted(directory));
+      return;
+    }
+    String aside = SetAside.name(clock.instant());
+    data.setAside(aside);
+    data.forget(SetAside.PREFIX, aside);
+    say.accept("the former data are in %s".formatted(directory.resolve(aside)));
+  }
+}

@@ -1,0 +1,226 @@
+package dev.assetmanagerd.setup;
+
+import com.google.common.net.InetAddresses;
+import com.linecorp.armeria.client.ClientFactory;
+import com.linecorp.armeria.client.ClientTlsConfig;
+import dev.assetmanagerd.access.AccessControl;
+import dev.assetmanagerd.config.ConfigText;
+import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.TlsMode;
+import dev.assetmanagerd.raft.RaftTls;
+import dev.assetmanagerd.tls.ChannelSecurity;
+import dev.assetmanagerd.tls.FileTlsIdentity;
+import dev.assetmanagerd.tls.NodeTls;
+import dev.assetmanagerd.tls.PeerNames;
+import dev.assetmanagerd.tls.PeerRules;
+import dev.assetmanagerd.tls.SpiffeIdentity;
+import dev.assetmanagerd.tls.TlsFileException;
+import dev.assetmanagerd.tls.TlsFiles;
+import dev.assetmanagerd.tls.TlsIdentity;
+import dev.assetmanagerd.tls.TlsIdentitySource;
+import dev.assetmanagerd.tls.WorkloadApiException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Clock;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Secures all connections of a node as {@code TLS_MODE} says. If it cannot, the node does not
+ * start.
+ */
+public final class NodeSecurity implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(NodeSecurity.class);
+
+  private static final String NEWEST = "TLSv1.3";
+
+  private final Optional<NodeTls> tls;
+  private final NodeAccess access;
+  private final boolean certificateOptional;
+
+  private NodeSecurity(Optional<NodeTls> tls, NodeConfig.Security config) throws StartException {
+    this.tls = tls;
+    this.access = new NodeAccess(config.access(), tls);
+    // With files, clients of the single-node daemon have no certificate. A failed handshake could
+    // not tell them which setting lets them in.
+    this.certificateOptional =
+        config.mode() == TlsMode.FILE
+            || config.access().anonymous()
+            || config.access().tokensFile().isPresent();
+  }
+
+  /**
+   * Opens the configured certificates, access policy and tokens.
+   *
+   * @throws StartException if one of them cannot be used; the message names the variable
+   */
+  public static NodeSecurity open(NodeConfig config) throws StartException {
+    return open(config, config.security().spiffeTimeout());
+  }
+
+  /**
+   * @param patience how long to wait for a SPIFFE agent
+   */
+  public static NodeSecurity open(NodeConfig config, Duration patience) throws StartException {
+    Optional<NodeTls> tls =
+        source(config.security(), patience).map(source -> secured(config.security(), source));
+    if (tls.isEmpty()) {
+      checkPlainText(config);
+    }
+    try {
+      return new NodeSecurity(tls, config.security());
+    } catch (StartException e) {
+      tls.ifPresent(NodeTls::close);
+      throw e;
+    }
+  }
+
+  private static NodeTls secured(NodeConfig.Security security, TlsIdentitySource source) {
+    String oldest = "TLSv" + security.minVersion();
+    return new NodeTls(
+        source, rules(security, source.current()), Stream.of(NEWEST, oldest).distinct().toList());
+  }
+
+  private static PeerRules rules(NodeConfig.Security security, TlsIdentity own) {
+    return security.mode() == TlsMode.SPIFFE
+        ? PeerRules.bySpiffeId(own.certificate(), security.peerNames())
+        : PeerRules.byHost(new PeerNames(security.peerNames()));
+  }
+
+  private static Optional<TlsIdentitySource> source(NodeConfig.Security security, Duration patience)
+      throws StartException {
+    return switch (security.mode()) {
+      case DISABLED -> Optional.empty();
+      case FILE -> Optional.of(files(security));
+      case SPIFFE -> Optional.of(workloadApi(security, patience));
+    };
+  }
+
+  private static TlsIdentitySource workloadApi(NodeConfig.Security security, Duration patience)
+      throws StartException {
+    missingAgent(security).ifPresent(log::warn);
+    try {
+      return SpiffeIdentity.open(
+          file("SPIFFE_SOCKET", Optional.of(security.spiffeSocket())), patience, Clock.systemUTC());
+    } catch (WorkloadApiException e) {
+      throw new StartException(
+          e.getMessage() + missingAgent(security).map(advice -> "; " + advice).orElse(""), e);
+    }
+  }
+
+  /** Says what to do if the node needs a SPIFFE agent and its socket does not exist. */
+  public static Optional<String> missingAgent(NodeConfig.Security security) {
+    return security.mode() == TlsMode.SPIFFE && Files.notExists(security.spiffeSocket())
+        ? Optional.of(
+            ("the SPIFFE socket %s does not exist: start the agent, or set %s or %s;"
+                    + " \"assetmanagerd dev\" runs a cluster to try out")
+                .formatted(
+                    security.spiffeSocket(),
+                    ConfigText.variable("SPIFFE_SOCKET"),
+                    ConfigText.variable("TLS_MODE")))
+        : Optional.empty();
+  }
+
+  private static TlsIdentitySource files(NodeConfig.Security security) throws StartException {
+    TlsFiles.Source own = file("TLS_CERT_FILE", security.certFile());
+    try {
+      return FileTlsIdentity.open(
+          new TlsFiles(
+              own,
+              file("TLS_KEY_FILE", security.keyFile()),
+              security.caFile().isEmpty() ? own : file("TLS_CA_FILE", security.caFile())),
+          Clock.systemUTC());
+    } catch (TlsFileException e) {
+      throw new StartException(String.valueOf(e.getMessage()), e);
+    }
+  }
+
+  private static TlsFiles.Source file(String option, Optional<Path> path) {
+    return new TlsFiles.Source(ConfigText.variable(option), path.orElseThrow());
+  }
+
+  /** Prevents a node from serving a network without encryption by mistake. */
+  public static void checkPlainText(NodeConfig config) throws StartException {
+    List<String> hosts =
+        Stream.of(config.api().host(), config.cluster().raftAddress())
+            .distinct()
+            .filter(host -> !isLoopback(host))
+            .toList();
+    if (hosts.isEmpty()) {
+      return;
+    }
+    String danger =
+        "%s is disabled: whoever reaches %s can read and change everything, unseen"
+            .formatted(ConfigText.variable("TLS_MODE"), String.join(" or ", hosts));
+    if (!config.security().plainTextAllowed()) {
+      throw new StartException(
+          "%s; set up TLS, listen on 127.0.0.1 alone (%s), or say %s=true if that is meant"
+              .formatted(
+                  danger, ConfigText.variable("ADDRESS"), ConfigText.variable("ALLOW_PLAIN_TEXT")));
+    }
+    log.warn("{}", danger);
+  }
+
+  private static boolean isLoopback(String host) {
+    return InetAddresses.isInetAddress(host)
+        ? InetAddresses.forString(host).isLoopbackAddress()
+        : host.equals("localhost");
+  }
+
+  /** The node's certificate and its rules for those of others; empty if TLS is disabled. */
+  public Optional<NodeTls> tls() {
+    return tls;
+  }
+
+  /** Whether clients can connect without a certificate. Each of their calls is still checked. */
+  public boolean isCertificateOptional() {
+    return certificateOptional;
+  }
+
+  /** Checks the calls of all services, and refuses those that their callers may not make. */
+  public AccessControl access() {
+    return access.control();
+  }
+
+  /** Secures connections to the APIs of other nodes. */
+  public ChannelSecurity toNodes() {
+    return tls.map(NodeTls::toNodes).orElse(ChannelSecurity.PLAIN);
+  }
+
+  /** Secures the Raft connections between members. */
+  public Optional<RaftTls> raft() {
+    return tls.map(node -> new RaftTls(node.keys(), node.nodes(), node.protocols()));
+  }
+
+  /** Creates clients for other services; they use TLS if the URL says https. */
+  public ClientFactory toServices() {
+    if (tls.isEmpty()) {
+      return ClientFactory.builder().build();
+    }
+    return ClientFactory.builder()
+        .tlsProvider(
+            tls.get().provider(),
+            ClientTlsConfig.builder().tlsCustomizer(tls.get()::client).build())
+        .build();
+  }
+
+  /** The node's current certificate; empty if TLS is disabled. */
+  public Optional<TlsIdentity> identity() {
+    return tls.map(NodeTls::identity);
+  }
+
+  /** Why other nodes would refuse this one's certificate; empty if they would not. */
+  public Optional<String> objection() {
+    return tls.flatMap(NodeTls::objection);
+  }
+
+  @Override
+  public void close() {
+    access.close();
+    tls.ifPresent(NodeTls::close);
+  }
+}

@@ -1,0 +1,88 @@
+package dev.assetmanagerd.setup;
+
+import dev.assetmanagerd.prepare.PrepareOptions;
+import dev.assetmanagerd.storage.place.FileAccess;
+import dev.assetmanagerd.storage.place.Placement;
+import dev.assetmanagerd.storage.place.PlacementException.Reason;
+import dev.assetmanagerd.storage.place.PlacementMethod;
+import dev.assetmanagerd.storage.place.RootReport;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Locale;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Tests at the start of a node which files can be placed in which root, and logs the result. A root
+ * that is not a directory, or an owner to whom files cannot be given, is a mistake in the
+ * configuration and stops the node. A root that is missing or not writable does not: it may be
+ * mounted or created later, and the node has other work.
+ */
+public final class PrepareRoots {
+  private static final Logger log = LoggerFactory.getLogger(PrepareRoots.class);
+
+  private PrepareRoots() {}
+
+  /**
+   * Checks that files can be placed below every configured directory, and logs how.
+   *
+   * @param sourceDirectories one on each file system from which files are placed
+   */
+  public static void check(
+      Placement placement, List<Path> sourceDirectories, PrepareOptions options)
+      throws StartException {
+    FileAccess access = options.access();
+    for (Path sourceDirectory : sourceDirectories) {
+      for (RootReport report : placement.probe(sourceDirectory, access)) {
+        if (report instanceof RootReport.Usable usable) {
+          say(usable, sourceDirectory, options.ahead());
+        } else if (report instanceof RootReport.Missing missing) {
+          log.info("PREPARE_ROOTS: {} does not exist; it is made when first used", missing.root());
+        } else if (report instanceof RootReport.Unusable unusable) {
+          stopOrWarn(unusable, access);
+        }
+      }
+    }
+  }
+
+  private static void say(RootReport.Usable root, Path sourceDirectory, int ahead) {
+    log.info(
+        "PREPARE_ROOTS: {}: read-only files from {} are {}, writable ones {}",
+        root.root(),
+        sourceDirectory,
+        text(root.readOnly()),
+        text(root.writable()));
+    if (root.writable() == PlacementMethod.COPIED) {
+      log.info(
+          "PREPARE_ROOTS: {} cannot have reflinks to {}, so large images need ready copies"
+              + " (PREPARE_AHEAD={})",
+          root.root(),
+          sourceDirectory,
+          ahead);
+    }
+    if (root.readOnly() != PlacementMethod.LINKED) {
+      log.warn(
+          "PREPARE_ROOTS: {} is not under the same mount as {}: read-only assets are {} into each"
+              + " VM's directory",
+          root.root(),
+          sourceDirectory,
+          text(root.readOnly()));
+    }
+  }
+
+  private static void stopOrWarn(RootReport.Unusable root, FileAccess access)
+      throws StartException {
+    if (root.reason() == Reason.OWNER_REFUSED) {
+      throw new StartException(
+          "PREPARE_OWNER: " + access.owner().orElseThrow() + ": " + root.problem());
+    }
+    if (root.reason() == Reason.IN_THE_WAY) {
+      throw new StartException("PREPARE_ROOTS: " + root.root() + " " + root.problem());
+    }
+    log.warn("PREPARE_ROOTS: nothing can be placed in {}: {}", root.root(), root.problem());
+  }
+
+  private static String text(PlacementMethod method) {
+    return method.name().toLowerCase(Locale.ROOT);
+  }
+}

@@ -1,0 +1,56 @@
+package dev.assetmanagerd.setup;
+
+import dev.assetmanagerd.access.WatchedFile;
+import dev.assetmanagerd.asset.SignatureCheck;
+import dev.assetmanagerd.cli.base.Finding;
+import dev.assetmanagerd.config.ConfigText;
+import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.signature.SignaturePolicy;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.Optional;
+
+/** Reads the signature policy of this node. */
+public final class SignaturePolicies {
+  private SignaturePolicies() {}
+
+  /**
+   * Returns a check that follows the changes of the configured file.
+   *
+   * @throws StartException if the file cannot be used
+   */
+  public static SignatureCheck open(NodeConfig config, Closing parts) throws StartException {
+    Optional<Path> file = config.rollouts().signaturePolicy();
+    if (file.isEmpty()) {
+      return SignatureCheck.none();
+    }
+    try {
+      return new SignatureCheck(
+          parts.add(
+              WatchedFile.open(
+                  ConfigText.variable("SIGNATURE_POLICY_FILE"),
+                  file.get(),
+                  text -> parse(text, file.get()))));
+    } catch (IOException e) {
+      throw new StartException(String.valueOf(e.getMessage()), e);
+    }
+  }
+
+  /** For {@code doctor}: whether the node would start with the configured file. */
+  public static Finding check(NodeConfig config) throws StartException {
+    try (Closing parts = new Closing()) {
+      var unused = open(config, parts);
+      return Finding.ok("signatures", "the policy and its keys can be read");
+    }
+  }
+
+  /** A file that an editor has emptied for a moment must not switch the checks off. */
+  private static SignaturePolicy parse(String text, Path file) {
+    SignaturePolicy policy = SignaturePolicy.parse(text, file.resolveSibling("."));
+    if (policy.isEmpty()) {
+      throw new IllegalArgumentException(
+          "it has no rule; to check nothing, do not set the variable");
+    }
+    return policy;
+  }
+}
