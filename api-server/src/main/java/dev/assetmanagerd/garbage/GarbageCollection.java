@@ -9,6 +9,7 @@ import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.Pages;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.leader.LeaderTerm;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.DeletionMarked;
 import dev.assetmanagerd.log.v1.ExpireLeases;

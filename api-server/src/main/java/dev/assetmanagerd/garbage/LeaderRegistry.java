@@ -19,12 +19,12 @@ import java.util.function.Function;
  *
  * <p>Failures are thrown as gRPC statuses, also if the term has ended.
  */
-final class LeaderRegistry {
+public final class LeaderRegistry {
   private static final Duration STEP_DEADLINE = Duration.ofSeconds(10);
 
   private final ReplicatedRegistry registry;
 
-  LeaderRegistry(ReplicatedRegistry registry) {
+  public LeaderRegistry(ReplicatedRegistry registry) {
     this.registry = registry;
   }
 
@@ -33,7 +33,7 @@ final class LeaderRegistry {
   }
 
   /** Applies a command in this term or not at all. Throws if it is rejected. */
-  Outcome propose(long term, Command.Builder command) {
+  public Outcome propose(long term, Command.Builder command) {
     return propose(term, command, stepDeadline()).outcome();
   }
 
@@ -46,7 +46,7 @@ final class LeaderRegistry {
   }
 
   /** Waits until this node has proved that it leads, or has caught up with the leader. */
-  void awaitLinearizable() {
+  public void awaitLinearizable() {
     Deadline deadline = stepDeadline();
     RegistryAccess.await(registry.awaitLinearizable(deadline), deadline);
   }
@@ -55,7 +55,7 @@ final class LeaderRegistry {
    * Reads this node's own registry. That is enough to find work, because the commands check
    * everything again.
    */
-  <T> T query(Function<RegistryView, T> query) {
+  public <T> T query(Function<RegistryView, T> query) {
     return registry.query(query);
   }
 }

@@ -6,6 +6,7 @@ import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.garbage.v1.SweepOrphansRequest;
 import dev.assetmanagerd.garbage.v1.SweepOrphansResponse;
+import dev.assetmanagerd.leader.LeaderTerm;
 import dev.assetmanagerd.storage.blob.BlobCleaner;
 import io.grpc.Context;
 import io.grpc.Deadline;

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.garbage;
 
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.leader.LeaderTerm;
 import dev.assetmanagerd.storage.blob.BlobLister;
 import dev.assetmanagerd.storage.blob.BlobParts;
 import java.io.IOException;

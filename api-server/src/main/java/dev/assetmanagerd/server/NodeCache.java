@@ -6,7 +6,7 @@ import dev.assetmanagerd.cluster.blob.CachedBlobStreams;
 import dev.assetmanagerd.cluster.blob.PeerBlobs;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.StorageKind;
-import dev.assetmanagerd.garbage.Scrub;
+import dev.assetmanagerd.garbage.scrub.Scrub;
 import dev.assetmanagerd.prefetch.Prefetcher;
 import dev.assetmanagerd.raft.RaftNode;
 import dev.assetmanagerd.setup.Closing;

@@ -32,7 +32,7 @@ public final class DamagedStore implements BlobStore {
   }
 
   /** Makes all operations fail, as if the share were not mounted. */
-  void setAway(boolean away) {
+  public void setAway(boolean away) {
     this.away = away;
   }
 
@@ -44,27 +44,27 @@ public final class DamagedStore implements BlobStore {
     afterListing = task;
   }
 
-  void beforeSetAside(Runnable task) {
+  public void beforeSetAside(Runnable task) {
     beforeSetAside = task;
   }
 
   /** Makes {@link #setAside} fail after it has succeeded, as if its answer were lost. */
-  void loseAnswers() {
+  public void loseAnswers() {
     losingAnswers = true;
   }
 
   /** Makes reading this blob fail with a disk error. */
-  void setUnreadable(String location) {
+  public void setUnreadable(String location) {
     unreadable = location;
   }
 
   /** Makes the server refuse access to this blob. */
-  void deny(String location) {
+  public void deny(String location) {
     denied = location;
   }
 
   /** Makes the next reads return wrong bytes. */
-  void readWrongly(int times) {
+  public void readWrongly(int times) {
     wrongReads.set(times);
   }
 

@@ -10,6 +10,7 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.DeleteAssetRequest;
 import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.leader.LeaderTerm;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.CondemnBlobs;
 import dev.assetmanagerd.log.v1.MarkDeleting;

@@ -1,4 +1,4 @@
-package dev.assetmanagerd.garbage;
+package dev.assetmanagerd.leader;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.assetmanagerd.call.ApiErrors;
@@ -22,7 +22,7 @@ import org.slf4j.LoggerFactory;
  * moves often, but not right after a failover, when all clients reconnect. The task is at most a
  * tenth of an interval late, and runs once more than necessary for each new leader.
  */
-final class LeaderSchedule implements LeadershipListener, AutoCloseable {
+public final class LeaderSchedule implements LeadershipListener, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(LeaderSchedule.class);
   private static final double EARLIEST = 1.0 / 60;
   private static final double LATEST = 1.0 / 10;
@@ -43,7 +43,7 @@ final class LeaderSchedule implements LeadershipListener, AutoCloseable {
    * @param interval pause between the end of one run and the start of the next
    * @param chance random numbers from 0 to 1
    */
-  LeaderSchedule(
+  public LeaderSchedule(
       String what,
       LongConsumer task,
       ScheduledExecutorService scheduler,

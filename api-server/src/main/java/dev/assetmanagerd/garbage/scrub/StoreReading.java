@@ -1,4 +1,4 @@
-package dev.assetmanagerd.garbage;
+package dev.assetmanagerd.garbage.scrub;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.storage.blob.BlobReader;

@@ -1,4 +1,4 @@
-package dev.assetmanagerd.garbage;
+package dev.assetmanagerd.garbage.scrub;
 
 import static dev.assetmanagerd.server.ServiceFixture.bytes;
 import static dev.assetmanagerd.server.ServiceFixture.kernel;

@@ -1,8 +1,10 @@
-package dev.assetmanagerd.garbage;
+package dev.assetmanagerd.garbage.scrub;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.garbage.ScrubBrake.DistrustedException;
+import dev.assetmanagerd.garbage.LeaderRegistry;
+import dev.assetmanagerd.garbage.scrub.ScrubBrake.DistrustedException;
+import dev.assetmanagerd.leader.LeaderTerm;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;

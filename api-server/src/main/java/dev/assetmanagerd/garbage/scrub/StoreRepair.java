@@ -1,9 +1,11 @@
-package dev.assetmanagerd.garbage;
+package dev.assetmanagerd.garbage.scrub;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.LocalCopies;
+import dev.assetmanagerd.garbage.LeaderRegistry;
+import dev.assetmanagerd.leader.LeaderTerm;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.NoteBlobs;
 import dev.assetmanagerd.log.v1.ReserveBlob;

@@ -1,9 +1,11 @@
-package dev.assetmanagerd.garbage;
+package dev.assetmanagerd.garbage.scrub;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.asset.AssetFiles;
 import dev.assetmanagerd.asset.AssetSettings;
 import dev.assetmanagerd.asset.LocalCopies;
+import dev.assetmanagerd.garbage.LeaderRegistry;
+import dev.assetmanagerd.leader.LeaderTerm;
 import dev.assetmanagerd.raft.LeadershipListener;
 import dev.assetmanagerd.raft.ReplicatedRegistry;
 import dev.assetmanagerd.storage.blob.BlobStore;

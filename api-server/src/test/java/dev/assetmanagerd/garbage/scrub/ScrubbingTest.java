@@ -1,4 +1,4 @@
-package dev.assetmanagerd.garbage;
+package dev.assetmanagerd.garbage.scrub;
 
 import static dev.assetmanagerd.server.ServiceFixture.bytes;
 import static dev.assetmanagerd.server.ServiceFixture.kernel;
@@ -11,6 +11,7 @@ import dev.assetmanagerd.api.v1.DeleteAssetRequest;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.AssetSettings;
 import dev.assetmanagerd.asset.LocalCopies;
+import dev.assetmanagerd.garbage.DamagedStore;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.NoteBlobs;
 import dev.assetmanagerd.log.v1.ReserveBlob;

@@ -1,4 +1,4 @@
-package dev.assetmanagerd.garbage;
+package dev.assetmanagerd.leader;
 
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.raft.LeadershipListener;
@@ -9,7 +9,7 @@ import java.util.concurrent.atomic.AtomicLong;
  * The term in which this node leads. This may be out of date for a moment, so work that must not
  * happen in another term also has the term in its commands. Thread-safe.
  */
-final class LeaderTerm implements LeadershipListener {
+public final class LeaderTerm implements LeadershipListener {
   private static final long NOT_LEADING = -1;
 
   private final AtomicLong term = new AtomicLong(NOT_LEADING);
@@ -25,20 +25,20 @@ final class LeaderTerm implements LeadershipListener {
   }
 
   /** Returns the term; empty if this node does not lead. */
-  OptionalLong current() {
+  public OptionalLong current() {
     long now = term.get();
     return now == NOT_LEADING ? OptionalLong.empty() : OptionalLong.of(now);
   }
 
   /** Whether this node still leads in this term. */
-  boolean holds(long term) {
+  public boolean holds(long term) {
     return this.term.get() == term;
   }
 
   /**
    * Returns the term for a call that only the leader can answer; throws if this node does not lead.
    */
-  long required() {
+  public long required() {
     return current()
         .orElseThrow(
             () ->

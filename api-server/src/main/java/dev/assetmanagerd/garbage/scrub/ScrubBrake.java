@@ -1,4 +1,4 @@
-package dev.assetmanagerd.garbage;
+package dev.assetmanagerd.garbage.scrub;
 
 import dev.assetmanagerd.storage.blob.BlobQuarantine;
 
