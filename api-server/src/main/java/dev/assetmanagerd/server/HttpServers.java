@@ -29,6 +29,7 @@ import dev.assetmanagerd.access.RefusedCertificates;
 import dev.assetmanagerd.config.ConfigText;
 import dev.assetmanagerd.config.HostPort;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.server.health.HealthPages;
 import dev.assetmanagerd.setup.Closing;
 import dev.assetmanagerd.setup.NodeSecurity;
 import dev.assetmanagerd.setup.StartException;

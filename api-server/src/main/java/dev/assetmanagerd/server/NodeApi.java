@@ -21,6 +21,7 @@ import dev.assetmanagerd.console.v1.ConsoleServiceGrpc;
 import dev.assetmanagerd.node.v1.NodeServiceGrpc;
 import dev.assetmanagerd.raft.IndexOffset;
 import dev.assetmanagerd.raft.PeerSpec;
+import dev.assetmanagerd.server.health.HealthPages;
 import dev.assetmanagerd.setup.Closing;
 import dev.assetmanagerd.setup.StartException;
 import dev.assetmanagerd.watch.Watches;

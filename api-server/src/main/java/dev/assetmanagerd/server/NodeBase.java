@@ -2,6 +2,7 @@ package dev.assetmanagerd.server;
 
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.process.RecentLog;
+import dev.assetmanagerd.server.health.BlobStoreProbe;
 import dev.assetmanagerd.setup.BlobStores;
 import dev.assetmanagerd.setup.Closing;
 import dev.assetmanagerd.setup.DataDirectoryLock;

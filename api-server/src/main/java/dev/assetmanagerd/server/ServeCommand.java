@@ -10,6 +10,7 @@ import dev.assetmanagerd.process.Logging;
 import dev.assetmanagerd.process.ParentProcess;
 import dev.assetmanagerd.process.ServiceManager;
 import dev.assetmanagerd.process.StopSignals;
+import dev.assetmanagerd.server.health.ServiceReport;
 import dev.assetmanagerd.setup.NodeSecurity;
 import dev.assetmanagerd.setup.StartException;
 import java.nio.file.Files;

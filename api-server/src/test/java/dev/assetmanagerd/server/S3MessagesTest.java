@@ -7,6 +7,7 @@ import com.linecorp.armeria.common.HttpResponse;
 import com.linecorp.armeria.server.Server;
 import dev.assetmanagerd.s3server.FaultProxy;
 import dev.assetmanagerd.s3server.S3Server;
+import dev.assetmanagerd.server.health.BlobStoreProbe;
 import dev.assetmanagerd.storage.s3.S3Checksums;
 import java.io.IOException;
 import java.net.InetAddress;

@@ -1,10 +1,12 @@
-package dev.assetmanagerd.server;
+package dev.assetmanagerd.server.health;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.process.ServiceManager;
 import dev.assetmanagerd.process.ServiceManagerSocket;
-import dev.assetmanagerd.server.ServiceReport.Pulse;
+import dev.assetmanagerd.server.Main;
+import dev.assetmanagerd.server.TestNode;
+import dev.assetmanagerd.server.health.ServiceReport.Pulse;
 import java.io.File;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -1,4 +1,4 @@
-package dev.assetmanagerd.server;
+package dev.assetmanagerd.server.health;
 
 import dev.assetmanagerd.connect.RpcServer;
 import io.grpc.ServerServiceDefinition;
@@ -15,7 +15,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Checks the node's health once a second, and tells gRPC clients when its readiness changes. */
-final class NodeMonitor implements AutoCloseable {
+public final class NodeMonitor implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(NodeMonitor.class);
   private static final Duration INTERVAL = Duration.ofSeconds(1);
 
@@ -31,7 +31,7 @@ final class NodeMonitor implements AutoCloseable {
    * @param services whose health gRPC clients may ask for, beside that of the whole server
    * @param watch also runs once a second; must not block
    */
-  NodeMonitor(
+  public NodeMonitor(
       Health health, RpcServer rpc, List<ServerServiceDefinition> services, Runnable watch) {
     this.health = health;
     this.grpcHealth = rpc.health();
@@ -51,18 +51,18 @@ final class NodeMonitor implements AutoCloseable {
     tell(ServingStatus.NOT_SERVING);
   }
 
-  void start() {
+  public void start() {
     var unused =
         thread.scheduleWithFixedDelay(this::tick, 0, INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
   }
 
   /** Completes when the node is ready for the first time. */
-  CompletableFuture<Void> firstReady() {
+  public CompletableFuture<Void> firstReady() {
     return firstReady;
   }
 
   /** Checks now. */
-  void tick() {
+  public void tick() {
     try {
       watch.run();
       look();

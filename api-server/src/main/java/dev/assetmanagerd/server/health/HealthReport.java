@@ -1,4 +1,4 @@
-package dev.assetmanagerd.server;
+package dev.assetmanagerd.server.health;
 
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -12,14 +12,14 @@ import java.util.stream.Collectors;
  * @param problems by the name of the check, in the order of the list; empty for checks without a
  *     problem
  */
-record HealthReport(Map<String, Optional<String>> problems) {
+public record HealthReport(Map<String, Optional<String>> problems) {
   static HealthReport of(List<HealthCheck> checks) {
     Map<String, Optional<String>> problems = new LinkedHashMap<>();
     checks.forEach(check -> problems.put(check.name(), check.problem().get()));
     return new HealthReport(problems);
   }
 
-  boolean ok() {
+  public boolean ok() {
     return problems.values().stream().allMatch(Optional::isEmpty);
   }
 

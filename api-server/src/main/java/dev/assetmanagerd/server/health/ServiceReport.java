@@ -1,4 +1,4 @@
-package dev.assetmanagerd.server;
+package dev.assetmanagerd.server.health;
 
 import dev.assetmanagerd.node.v1.NodeStatus;
 import dev.assetmanagerd.process.ServiceManager;
@@ -17,7 +17,7 @@ import org.slf4j.LoggerFactory;
  * not apply committed entries. Starting, founding a cluster and installing a snapshot may take
  * long.
  */
-final class ServiceReport implements AutoCloseable {
+public final class ServiceReport implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(ServiceReport.class);
   private static final Duration INTERVAL = Duration.ofSeconds(1);
 
@@ -33,8 +33,8 @@ final class ServiceReport implements AutoCloseable {
    * @param alive false if only a restart helps
    * @param text describes the state to operators
    */
-  record Pulse(boolean alive, String text) {
-    static Pulse of(NodeStatus status, Health health) {
+  public record Pulse(boolean alive, String text) {
+    public static Pulse of(NodeStatus status, Health health) {
       HealthReport live = health.live();
       String problem = live.ok() ? health.ready().summary() : live.summary();
       return new Pulse(
@@ -56,7 +56,7 @@ final class ServiceReport implements AutoCloseable {
   private long startTicks;
   private String told = "";
 
-  ServiceReport(ServiceManager manager) {
+  public ServiceReport(ServiceManager manager) {
     this.manager = manager;
     this.thread =
         Executors.newSingleThreadScheduledExecutor(
@@ -67,7 +67,7 @@ final class ServiceReport implements AutoCloseable {
             });
   }
 
-  void start() {
+  public void start() {
     var unused =
         thread.scheduleWithFixedDelay(this::tick, 0, INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
   }
@@ -75,12 +75,12 @@ final class ServiceReport implements AutoCloseable {
   /**
    * Reports a node that waits for other founders as started, since those may be started after it.
    */
-  void founding() {
+  public void founding() {
     serving(() -> new Pulse(true, "waits for the other founders of the cluster"));
   }
 
   /** Reports that the API's port serves. */
-  synchronized void serving(Supplier<Pulse> node) {
+  public synchronized void serving(Supplier<Pulse> node) {
     this.node = node;
     if (!ready && !stopping) {
       ready = true;
@@ -92,7 +92,7 @@ final class ServiceReport implements AutoCloseable {
   /**
    * @param bound how long the stop takes at most
    */
-  synchronized void stopping(Duration bound) {
+  public synchronized void stopping(Duration bound) {
     if (!stopping) {
       stopping = true;
       manager.tell("STOPPING=1", "STATUS=stopping", extension(bound));

@@ -1,4 +1,4 @@
-package dev.assetmanagerd.server;
+package dev.assetmanagerd.server.health;
 
 import java.util.List;
 import java.util.Optional;
@@ -9,12 +9,12 @@ import java.util.stream.Stream;
  *
  * <p>If a node is not alive, only a restart helps. If it is ready, it can serve every call now.
  */
-final class Health {
+public final class Health {
   private final List<HealthCheck> live;
   private final List<HealthCheck> ready;
   private volatile boolean stopping;
 
-  Health(List<HealthCheck> live, List<HealthCheck> ready) {
+  public Health(List<HealthCheck> live, List<HealthCheck> ready) {
     this.live = List.copyOf(live);
     this.ready =
         Stream.concat(
@@ -30,16 +30,16 @@ final class Health {
     return HealthReport.of(live);
   }
 
-  HealthReport ready() {
+  public HealthReport ready() {
     return HealthReport.of(ready);
   }
 
-  boolean isStopping() {
+  public boolean isStopping() {
     return stopping;
   }
 
   /** From now on the node is not ready. */
-  void stopping() {
+  public void stopping() {
     stopping = true;
   }
 }

@@ -1,4 +1,4 @@
-package dev.assetmanagerd.server;
+package dev.assetmanagerd.server.health;
 
 import com.google.gson.JsonObject;
 import com.linecorp.armeria.common.HttpData;
@@ -19,9 +19,9 @@ import java.util.function.Supplier;
  * text, or with one for each check if asked with {@code ?verbose}. {@code /health} answers with
  * both and the node's status as JSON, and 200 if the node is ready.
  */
-final class HealthPages {
+public final class HealthPages {
   /** The paths of all these pages. */
-  static final List<String> PATHS = List.of("/livez", "/readyz", "/health");
+  public static final List<String> PATHS = List.of("/livez", "/readyz", "/health");
 
   private final Health health;
   private final Supplier<CompletableFuture<NodeStatus>> status;
@@ -29,12 +29,12 @@ final class HealthPages {
   /**
    * @param status of this node, without its state hash
    */
-  HealthPages(Health health, Supplier<CompletableFuture<NodeStatus>> status) {
+  public HealthPages(Health health, Supplier<CompletableFuture<NodeStatus>> status) {
     this.health = health;
     this.status = status;
   }
 
-  void bindTo(ServerBuilder server) {
+  public void bindTo(ServerBuilder server) {
     server
         .service("/livez", page(health::live))
         .service("/readyz", page(health::ready))

@@ -1,4 +1,4 @@
-package dev.assetmanagerd.server;
+package dev.assetmanagerd.server.health;
 
 import dev.assetmanagerd.node.v1.NodeStatus;
 import java.time.Duration;
@@ -11,7 +11,7 @@ import java.util.function.LongSupplier;
  * <p>It must be shown the node's status regularly. It is patient, because a slow disk is no
  * failure.
  */
-final class ApplyWatch {
+public final class ApplyWatch {
   private static final Duration PATIENCE = Duration.ofSeconds(60);
 
   private final LongSupplier nanoClock;
@@ -19,7 +19,7 @@ final class ApplyWatch {
   private long movedNanos;
   private boolean behind;
 
-  ApplyWatch(LongSupplier nanoClock) {
+  public ApplyWatch(LongSupplier nanoClock) {
     this.nanoClock = nanoClock;
     this.movedNanos = nanoClock.getAsLong();
   }
@@ -27,7 +27,7 @@ final class ApplyWatch {
   /**
    * @param installing whether the node installs a snapshot, which may take any time
    */
-  synchronized void look(NodeStatus status, boolean installing) {
+  public synchronized void look(NodeStatus status, boolean installing) {
     boolean waiting = !installing && status.getAppliedIndex() < status.getCommitIndex();
     if (!waiting || !behind || status.getAppliedIndex() != applied) {
       movedNanos = nanoClock.getAsLong();
@@ -37,7 +37,7 @@ final class ApplyWatch {
   }
 
   /** Describes the problem; empty if there is none. */
-  synchronized Optional<String> problem() {
+  public synchronized Optional<String> problem() {
     Duration still = Duration.ofNanos(nanoClock.getAsLong() - movedNanos);
     return behind && still.compareTo(PATIENCE) > 0
         ? Optional.of(

@@ -1,4 +1,4 @@
-package dev.assetmanagerd.server;
+package dev.assetmanagerd.server.health;
 
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
  * that the first VMs do not wait for the JVM to load and compile them. It changes no asset and no
  * metric of calls.
  */
-final class WarmUp {
+public final class WarmUp {
   private static final Logger log = LoggerFactory.getLogger(WarmUp.class);
 
   /** The launcher has methods compiled after 32 calls. */
@@ -38,7 +38,8 @@ final class WarmUp {
   private WarmUp() {}
 
   /** Starts the warm-up. The check holds when it has ended or its time is over. */
-  static HealthCheck start(ReplicatedRegistry registry, Placement placement, Executor executor) {
+  public static HealthCheck start(
+      ReplicatedRegistry registry, Placement placement, Executor executor) {
     WarmUp warmUp = new WarmUp();
     CompletableFuture<Void> done =
         CompletableFuture.runAsync(() -> warmUp.run(registry, placement), executor);

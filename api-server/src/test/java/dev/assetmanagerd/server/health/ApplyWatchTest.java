@@ -1,4 +1,4 @@
-package dev.assetmanagerd.server;
+package dev.assetmanagerd.server.health;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,4 +1,4 @@
-package dev.assetmanagerd.server;
+package dev.assetmanagerd.server.health;
 
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
@@ -18,7 +18,7 @@ import org.slf4j.LoggerFactory;
  * Regularly checks that the blob store answers. It has its own thread, so that a store that hangs
  * does not block requests for the node's health. Thread-safe.
  */
-final class BlobStoreProbe implements AutoCloseable {
+public final class BlobStoreProbe implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(BlobStoreProbe.class);
   private static final Duration INTERVAL = Duration.ofSeconds(5);
 
@@ -42,7 +42,8 @@ final class BlobStoreProbe implements AutoCloseable {
    * @param hanging describes the call that hangs in the store at the moment: a store may answer
    *     lookups while writes hang
    */
-  BlobStoreProbe(BlobReader blobs, Supplier<Optional<String>> hanging, LongSupplier nanoClock) {
+  public BlobStoreProbe(
+      BlobReader blobs, Supplier<Optional<String>> hanging, LongSupplier nanoClock) {
     this.blobs = blobs;
     this.hanging = hanging;
     this.nanoClock = nanoClock;
@@ -60,7 +61,7 @@ final class BlobStoreProbe implements AutoCloseable {
   }
 
   /** Describes the problem with the store; empty if there is none. Does not call the store. */
-  Optional<String> problem() {
+  public Optional<String> problem() {
     Result result = last;
     Duration age = Duration.ofNanos(nanoClock.getAsLong() - result.nanos());
     Optional<String> hangs = hanging.get();
