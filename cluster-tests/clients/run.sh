@@ -34,6 +34,6 @@ fi
 rm -rf gen
 node_modules/.bin/buf generate ../../proto/src/main/proto \
   --path ../../proto/src/main/proto/asset --path ../../proto/src/main/proto/deploy/assetmanagerd \
-  --path ../../proto/src/main/proto/assetmanagerd/lease
+  --path ../../proto/src/main/proto/assetmanagerd/lease --path ../../proto/src/main/proto/assetmanagerd/options.proto
 
 exec node src/main.mjs "$@"

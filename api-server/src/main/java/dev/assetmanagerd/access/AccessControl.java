@@ -72,12 +72,12 @@ public final class AccessControl implements ServerInterceptor {
     Caller direct = known.orElseGet(Caller::anonymous);
     boolean passedOn = session != null && named.isPresent() && direct.roles().contains(Role.NODE);
     Caller caller = passedOn ? named.get() : direct;
-    Optional<MethodRules.Rule> rule = MethodRules.find(method);
-    if (rule.isEmpty() || Collections.disjoint(rule.get().roles(), caller.roles())) {
+    MethodRule rule = MethodRule.of(call.getMethodDescriptor());
+    if (Collections.disjoint(rule.roles(), caller.roles())) {
       return refuse(call, headers, caller.name(), lacking(method, rule, caller));
     }
     Context context = caller.attachTo(Context.current());
-    if (known.isEmpty() || passedOn || !rule.get().changes()) {
+    if (known.isEmpty() || passedOn || !rule.changes()) {
       return Contexts.interceptCall(context, call, headers, next);
     }
     AuditedCall<Q, S> audited =
@@ -97,10 +97,11 @@ public final class AccessControl implements ServerInterceptor {
         : Optional.of(callers.identify(session));
   }
 
-  private static Status lacking(String method, Optional<MethodRules.Rule> rule, Caller caller) {
+  private static Status lacking(String method, MethodRule rule, Caller caller) {
     String needed =
-        rule.map(known -> "needs the role " + AccessPolicy.text(known.roles()).replace("+", " or "))
-            .orElse("is refused to everybody, because the table of methods lacks it");
+        rule.roles().isEmpty()
+            ? "is refused to everybody, because it declares no roles"
+            : "needs the role " + AccessPolicy.text(rule.roles()).replace("+", " or ");
     String had =
         caller.roles().isEmpty()
             ? "has no role"

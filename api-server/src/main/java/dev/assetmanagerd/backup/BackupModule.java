@@ -14,7 +14,6 @@ import java.nio.file.Path;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
@@ -94,13 +93,6 @@ public final class BackupModule implements AutoCloseable {
   /** The service for operators. */
   public ServerServiceDefinition service() {
     return service;
-  }
-
-  /** Full names of the methods that only the leader can answer. They are all unary. */
-  public static Set<String> leaderMethods() {
-    return Set.of(
-        BackupServiceGrpc.getCreateBackupMethod().getFullMethodName(),
-        BackupServiceGrpc.getForgetBackupMethod().getFullMethodName());
   }
 
   /** Must be told when this node starts and stops leading, because the leader makes the backups. */

@@ -7,6 +7,7 @@ import com.google.rpc.Code;
 import com.google.rpc.RetryInfo;
 import dev.assetmanagerd.access.Overload;
 import dev.assetmanagerd.log.v1.Rejection;
+import dev.assetmanagerd.options.ProtoOptions;
 import dev.assetmanagerd.raft.ClusterUnavailableException;
 import dev.assetmanagerd.raft.ClusterUnavailableException.Reason;
 import dev.assetmanagerd.registry.RegistryBusyException;
@@ -29,6 +30,7 @@ import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
+import java.util.Locale;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
@@ -150,33 +152,6 @@ public final class ApiErrors {
           field.isEmpty()
               ? status(Code.INVALID_ARGUMENT, message)
               : invalid(field, rejection.getMessage());
-      case RULE_ASSET_NOT_FOUND,
-          RULE_LEASE_NOT_FOUND,
-          RULE_SESSION_NOT_FOUND,
-          RULE_BUILD_NOT_FOUND,
-          RULE_UPLOAD_NOT_FOUND,
-          RULE_BACKUP_NOT_FOUND,
-          RULE_QUOTA_NOT_FOUND,
-          RULE_CHANNEL_NOT_FOUND ->
-          notFound(message);
-      case RULE_ASSET_EXISTS, RULE_SESSION_EXISTS -> alreadyExists(message);
-      case RULE_ASSET_NOT_AVAILABLE,
-          RULE_LOCATION_BEING_DELETED,
-          RULE_RESERVATION_EXPIRED,
-          RULE_UPLOAD_OFFSET,
-          RULE_UPLOAD_FULL,
-          RULE_FORMAT_LEVEL,
-          RULE_WRONG_TARGET,
-          RULE_TOO_MANY_SIGNATURES ->
-          failedPrecondition(message);
-      case RULE_SESSION_FULL,
-          RULE_TOO_MANY_UPLOADS,
-          RULE_TOO_MANY_BACKUPS,
-          RULE_TOO_MANY_QUOTAS,
-          RULE_TOO_MANY_CHANNELS,
-          RULE_QUOTA_EXCEEDED ->
-          resourceExhausted(message);
-      case RULE_CHANGED -> status(Code.ABORTED, message);
       case RULE_KEY_REUSED -> invalid("header Idempotency-Key", rejection.getMessage());
       case RULE_TERM_ENDED -> withOutcome(Code.UNAVAILABLE, message, "unchanged");
       case RULE_UNSPECIFIED, UNRECOGNIZED ->
@@ -186,7 +161,14 @@ public final class ApiErrors {
                   + rejection.getRuleValue()
                   + "): "
                   + message);
+      default -> status(codeOf(rejection.getRule()), message);
     };
+  }
+
+  /** The code that the rule declares in {@code log.proto}. */
+  static Code codeOf(Rejection.Rule rule) {
+    String code = rule.getValueDescriptor().getOptions().getExtension(ProtoOptions.code);
+    return Code.valueOf(code.toUpperCase(Locale.ROOT));
   }
 
   /**

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.cluster;
 
-import com.google.common.collect.Sets;
 import dev.assetmanagerd.cluster.member.ClusterTrail;
 import dev.assetmanagerd.cluster.member.FormatUpgrade;
 import dev.assetmanagerd.cluster.member.LeadershipTransfer;
@@ -37,7 +36,6 @@ import io.grpc.stub.StreamObserver;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Set;
 import java.util.function.Supplier;
 
 /** The cluster API for operators. Any node answers for the whole cluster. */
@@ -77,15 +75,6 @@ public final class ClusterGrpcService extends ClusterServiceGrpc.ClusterServiceI
     this.check = check;
     this.trail = trail;
     this.logCalls = logCalls;
-  }
-
-  /** Full names of the methods that only the leader can answer. */
-  public static Set<String> leaderMethods() {
-    return Sets.union(
-        MemberCalls.leaderMethods(),
-        Set.of(
-            ClusterServiceGrpc.getUpgradeClusterMethod().getFullMethodName(),
-            ClusterServiceGrpc.getCheckClusterMethod().getFullMethodName()));
   }
 
   @Override

@@ -24,7 +24,6 @@ import dev.assetmanagerd.cluster.peer.NodeLinks;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.garbage.GarbageCounters;
 import dev.assetmanagerd.garbage.GarbageDuties;
-import dev.assetmanagerd.garbage.v1.GarbageServiceGrpc;
 import dev.assetmanagerd.importer.ImportService;
 import dev.assetmanagerd.importer.v1.ImportServiceGrpc;
 import dev.assetmanagerd.lease.LeaseService;
@@ -50,7 +49,6 @@ import java.time.Clock;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.ScheduledExecutorService;
@@ -202,16 +200,6 @@ public final class AssetModule implements AutoCloseable {
   /** All services for assets. Each call must pass a {@link CallInterceptor} first. */
   public List<ServerServiceDefinition> services() {
     return services;
-  }
-
-  /** Full names of the methods that only the leader can answer. All are unary. */
-  public Set<String> leaderMethods() {
-    return Set.of(
-        dev.assetmanagerd.api.v1.AssetManagerServiceGrpc.getGarbageCollectMethod()
-            .getFullMethodName(),
-        dev.assetmanagerd.api.deploy.v1.AssetManagerServiceGrpc.getGarbageCollectMethod()
-            .getFullMethodName(),
-        GarbageServiceGrpc.getSweepOrphansMethod().getFullMethodName());
   }
 
   /**

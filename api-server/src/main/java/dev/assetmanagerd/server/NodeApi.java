@@ -1,13 +1,10 @@
 package dev.assetmanagerd.server;
 
-import com.google.common.collect.Sets;
 import com.linecorp.armeria.server.ServerBuilder;
 import dev.assetmanagerd.access.ClientCalls;
 import dev.assetmanagerd.access.Refusals;
-import dev.assetmanagerd.backup.BackupModule;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.RegistryAccess;
-import dev.assetmanagerd.cluster.ClusterGrpcService;
 import dev.assetmanagerd.cluster.peer.CallGate;
 import dev.assetmanagerd.cluster.peer.LeaderForwarding;
 import dev.assetmanagerd.config.HostPort;
@@ -77,20 +74,14 @@ final class NodeApi {
     ClientCalls clientCalls =
         NodeParts.clientCalls(base.config().limits(), System::nanoTime, refusals);
     base.metrics().clientCalls(clientCalls);
-    CallPath path = path(assets, clientCalls);
+    CallPath path = path(clientCalls);
     this.rpc = rpc(services(assets, cluster, path, parts), path, NodeThreads.calls(parts));
     this.pages = new HealthPages(member.health(), () -> member.local().status(false));
   }
 
-  private CallPath path(AssetParts assets, ClientCalls clientCalls) {
+  private CallPath path(ClientCalls clientCalls) {
     LeaderForwarding forwarding =
-        new LeaderForwarding(
-            member.options().nodeId(),
-            member.local(),
-            member.links(),
-            Sets.union(
-                Sets.union(assets.assets().leaderMethods(), ClusterGrpcService.leaderMethods()),
-                BackupModule.leaderMethods()));
+        new LeaderForwarding(member.options().nodeId(), member.local(), member.links());
     return new CallPath(base, clientCalls, gate, forwarding, offset);
   }
 

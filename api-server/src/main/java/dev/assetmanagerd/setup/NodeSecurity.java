@@ -63,6 +63,8 @@ public final class NodeSecurity implements AutoCloseable {
   }
 
   /**
+   * Opens the identity and the access rules of a node.
+   *
    * @param patience how long to wait for a SPIFFE agent
    */
   public static NodeSecurity open(NodeConfig config, Duration patience) throws StartException {

@@ -24,7 +24,6 @@ import io.grpc.Deadline;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
@@ -78,16 +77,6 @@ public final class MemberCalls {
     this.trail = trail;
     this.executor = executor;
     this.nanoClock = nanoClock;
-  }
-
-  /** Full names of the methods that only the leader can answer. */
-  public static Set<String> leaderMethods() {
-    return Set.of(
-        ClusterServiceGrpc.getListMembersMethod().getFullMethodName(),
-        ClusterServiceGrpc.getAddMemberMethod().getFullMethodName(),
-        ClusterServiceGrpc.getPromoteMemberMethod().getFullMethodName(),
-        ClusterServiceGrpc.getRemoveMemberMethod().getFullMethodName(),
-        ClusterServiceGrpc.getReplaceMemberMethod().getFullMethodName());
   }
 
   public CompletableFuture<ListMembersResponse> list(

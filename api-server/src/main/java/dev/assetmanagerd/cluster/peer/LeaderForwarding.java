@@ -1,6 +1,7 @@
 package dev.assetmanagerd.cluster.peer;
 
 import dev.assetmanagerd.access.Caller;
+import dev.assetmanagerd.access.MethodRule;
 import dev.assetmanagerd.raft.ClusterUnavailableException;
 import dev.assetmanagerd.raft.ClusterUnavailableException.Reason;
 import io.grpc.Context;
@@ -12,7 +13,6 @@ import io.grpc.ServerInterceptor;
 import io.grpc.StatusRuntimeException;
 import java.time.Duration;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -33,23 +33,17 @@ public final class LeaderForwarding implements ServerInterceptor {
   private final String selfId;
   private final LocalNode node;
   private final NodeLinks links;
-  private final Set<String> methods;
 
-  /**
-   * @param methods full names of the methods to forward, as in {@code package.Service/Method}; all
-   *     are unary
-   */
-  public LeaderForwarding(String selfId, LocalNode node, NodeLinks links, Set<String> methods) {
+  public LeaderForwarding(String selfId, LocalNode node, NodeLinks links) {
     this.selfId = selfId;
     this.node = node;
     this.links = links;
-    this.methods = Set.copyOf(methods);
   }
 
   @Override
   public <Q, S> ServerCall.Listener<Q> interceptCall(
       ServerCall<Q, S> call, Metadata headers, ServerCallHandler<Q, S> next) {
-    if (!methods.contains(call.getMethodDescriptor().getFullMethodName())) {
+    if (!MethodRule.of(call.getMethodDescriptor()).leaderOnly()) {
       return next.startCall(call, headers);
     }
     Optional<String> leader = node.leaderId();

@@ -25,6 +25,8 @@ public final class ApplyWatch {
   }
 
   /**
+   * Records the progress of applying.
+   *
    * @param installing whether the node installs a snapshot, which may take any time
    */
   public synchronized void look(NodeStatus status, boolean installing) {

@@ -90,6 +90,8 @@ public final class ServiceReport implements AutoCloseable {
   }
 
   /**
+   * Reports that the node is stopping.
+   *
    * @param bound how long the stop takes at most
    */
   public synchronized void stopping(Duration bound) {

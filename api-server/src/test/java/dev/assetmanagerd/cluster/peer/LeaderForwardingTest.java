@@ -40,7 +40,6 @@ import java.net.SocketAddress;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
@@ -53,8 +52,6 @@ import org.junit.jupiter.api.Test;
 class LeaderForwardingTest {
   private static final Metadata.Key<String> INDEX = key("assetmanager-index");
   private static final Metadata.Key<String> TRAILER = key("assetmanager-trailer");
-  private static final Set<String> METHODS =
-      Set.of(GarbageServiceGrpc.getSweepOrphansMethod().getFullMethodName());
   private static final SweepOrphansRequest REQUEST =
       SweepOrphansRequest.newBuilder().setMinAgeSeconds(77).build();
 
@@ -71,9 +68,9 @@ class LeaderForwardingTest {
   @BeforeEach
   void start() throws IOException {
     secondLinks = new NodeLinks(List.of(peer("n1", 1)), ChannelSecurity.PLAIN);
-    secondServer = serve(new LeaderForwarding("n2", second, secondLinks, METHODS), secondService);
+    secondServer = serve(new LeaderForwarding("n2", second, secondLinks), secondService);
     firstLinks = new NodeLinks(List.of(peer("n2", secondServer.getPort())), ChannelSecurity.PLAIN);
-    firstServer = serve(new LeaderForwarding("n1", first, firstLinks, METHODS), firstService);
+    firstServer = serve(new LeaderForwarding("n1", first, firstLinks), firstService);
     channel =
         NettyChannelBuilder.forAddress("127.0.0.1", firstServer.getPort()).usePlaintext().build();
     first.leader.set("n2");

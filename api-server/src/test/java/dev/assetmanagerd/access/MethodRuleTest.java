@@ -1,0 +1,78 @@
+package dev.assetmanagerd.access;
+
+import static java.util.stream.Collectors.joining;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.common.reflect.ClassPath;
+import io.grpc.MethodDescriptor;
+import io.grpc.ServiceDescriptor;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+/** The options of the methods in the .proto files. */
+class MethodRuleTest {
+  @Test
+  void everyMethodDeclaresItsRolesAndOnlyUnaryOnesAreForwarded() throws Exception {
+    assertThat(services())
+        .hasSizeGreaterThan(15)
+        .flatMap(ServiceDescriptor::getMethods)
+        .allSatisfy(
+            method -> {
+              MethodRule rule = MethodRule.of(method);
+              assertThat(rule.roles())
+                  .as("option access of " + method.getFullMethodName())
+                  .isNotEmpty();
+              if (rule.leaderOnly()) {
+                assertThat(method.getType()).isEqualTo(MethodDescriptor.MethodType.UNARY);
+              }
+            });
+  }
+
+  @Test
+  void theManualHasTheTableOfTheOptions() throws Exception {
+    StringBuilder table = new StringBuilder();
+    for (ServiceDescriptor service : services()) {
+      Map<String, List<String>> byRoles = new LinkedHashMap<>();
+      for (MethodDescriptor<?, ?> method : service.getMethods()) {
+        String roles =
+            MethodRule.of(method).roles().stream().map(Role::name).collect(joining(", "));
+        byRoles
+            .computeIfAbsent(roles.toLowerCase(Locale.ROOT), any -> new ArrayList<>())
+            .add("`" + method.getBareMethodName() + "`");
+      }
+      String name = "`" + service.getName() + "` ";
+      for (var row : byRoles.entrySet()) {
+        table.append(
+            "| %s| %s | %s |\n".formatted(name, String.join(", ", row.getValue()), row.getKey()));
+        name = "";
+      }
+    }
+    Files.writeString(Path.of("target", "access-table.md"), table);
+    assertThat(Files.readString(Path.of("../docs/operations/access.md")).contains(table))
+        .as("access.md has the rows of api-server/target/access-table.md")
+        .isTrue();
+  }
+
+  private static List<ServiceDescriptor> services() throws Exception {
+    List<ServiceDescriptor> services = new ArrayList<>();
+    for (var found :
+        ClassPath.from(MethodRule.class.getClassLoader())
+            .getTopLevelClassesRecursive("dev.assetmanagerd")) {
+      if (found.getName().endsWith("Grpc")) {
+        services.add(
+            (ServiceDescriptor) found.load().getMethod("getServiceDescriptor").invoke(null));
+      }
+    }
+    services.removeIf(
+        service -> !service.getName().matches("(asset|assetmanagerd|deploy.assetmanagerd)\\..*"));
+    services.sort(Comparator.comparing(ServiceDescriptor::getName));
+    return services;
+  }
+}
