@@ -11,11 +11,13 @@ import dev.assetmanagerd.cli.backup.BackupCommands;
 import dev.assetmanagerd.cli.backup.BackupFiles;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.cli.cluster.AuditCommands;
 import dev.assetmanagerd.cli.cluster.ClusterCommands;
 import dev.assetmanagerd.cli.importer.ImportCommand;
 import dev.assetmanagerd.cli.lease.LeaseCommands;
 import dev.assetmanagerd.cli.lease.SessionCommands;
+import java.time.Duration;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
@@ -72,10 +74,13 @@ public final class CliCommands {
   }
 
   /**
-   * Lets the commands that were added take choices in any case, and report wrong usage in one line.
+   * Lets the commands that were added take choices in any case, parse durations and labels, and
+   * report wrong usage in one line.
    */
   public static CommandLine configure(CommandLine root) {
     return root.setCaseInsensitiveEnumValuesAllowed(true)
+        .registerConverter(Duration.class, new Values.Durations())
+        .registerConverter(Values.Label.class, new Values.Labels())
         .setParameterExceptionHandler((failure, arguments) -> wrongUsage(failure));
   }
 

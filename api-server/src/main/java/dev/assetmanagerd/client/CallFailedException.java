@@ -5,10 +5,12 @@ import io.grpc.Metadata;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.protobuf.StatusProto;
-import java.util.Locale;
 
 /** A call that failed on every node that was asked. */
 public final class CallFailedException extends RuntimeException {
+  /** The message of a call that was sent in plain text to a port with TLS. */
+  public static final String NEEDS_TLS = "this port speaks TLS";
+
   private static final long serialVersionUID = 1L;
   private static final Metadata.Key<String> OUTCOME =
       Metadata.Key.of("assetmanager-outcome", Metadata.ASCII_STRING_MARSHALLER);
@@ -34,12 +36,10 @@ public final class CallFailedException extends RuntimeException {
   static CallFailedException of(StatusRuntimeException failure, boolean changes) {
     Status status = failure.getStatus();
     String description = status.getDescription();
-    if (description != null && description.contains("this port speaks TLS")) {
-      description =
-          "this port speaks TLS; use --tls-ca with --tls-cert and --tls-key or with --token-file,"
-              + " or use --spiffe-socket";
+    if (description != null && description.contains(NEEDS_TLS)) {
+      description = NEEDS_TLS;
     }
-    // That node goes on with the work, and the time is up: no other node is asked.
+    // RetryInfo means that the node is still working and the time is up, so do not fail over.
     boolean late =
         status.getCode() == Status.Code.UNAVAILABLE
             && StatusProto.fromStatusAndTrailers(status, failure.getTrailers())
@@ -72,7 +72,7 @@ public final class CallFailedException extends RuntimeException {
    *
    * @param repeatable whether the call may be made again even if it was done
    */
-  boolean worthAnotherNode(boolean repeatable) {
+  boolean allowsFailover(boolean repeatable) {
     return code == Status.Code.UNAVAILABLE && (repeatable || !outcomeUnknown);
   }
 
@@ -82,13 +82,5 @@ public final class CallFailedException extends RuntimeException {
 
   public boolean outcomeUnknown() {
     return outcomeUnknown;
-  }
-
-  /** The failure as one line for standard error. */
-  public String line() {
-    return "error: "
-        + code.name().toLowerCase(Locale.ROOT)
-        + ": "
-        + String.valueOf(getMessage()).replace('\n', ' ');
   }
 }

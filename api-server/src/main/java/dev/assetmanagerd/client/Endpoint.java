@@ -11,7 +11,6 @@ import java.util.Locale;
 /** The address of a node's API. */
 public record Endpoint(String host, int port) {
   static final int DEFAULT_PORT = 8083;
-  public static final Endpoint DEFAULT = new Endpoint("127.0.0.1", DEFAULT_PORT);
 
   /**
    * Parses addresses or URLs, separated by commas or spaces. The default port is {@value
@@ -25,6 +24,12 @@ public record Endpoint(String host, int port) {
         .splitToStream(text)
         .map(Endpoint::parse)
         .toList();
+  }
+
+  /** Like {@link #parseList}, but an empty list stands for the node on this host. */
+  public static List<Endpoint> parseListOrDefault(String text) {
+    List<Endpoint> all = parseList(text);
+    return all.isEmpty() ? List.of(new Endpoint("127.0.0.1", DEFAULT_PORT)) : all;
   }
 
   /** Whether a list of addresses has a URL with {@code https}. */

@@ -1,6 +1,9 @@
 package dev.assetmanagerd.client;
 
+import static io.grpc.stub.ClientCalls.blockingUnaryCall;
+
 import com.google.common.base.Throwables;
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.tls.ChannelSecurity;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
@@ -24,11 +27,11 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
 /**
  * Makes calls to the first node that answers.
@@ -54,20 +57,24 @@ public final class NodeClient implements AutoCloseable {
 
   /**
    * @param endpoints at least one
-   * @param deadline of all calls together
+   * @param timeout of all calls together
    */
-  public NodeClient(List<Endpoint> endpoints, Deadline deadline, ChannelSecurity security) {
+  public NodeClient(List<Endpoint> endpoints, Duration timeout, ChannelSecurity security) {
+    this(endpoints, after(timeout), security);
+  }
+
+  private NodeClient(List<Endpoint> endpoints, Deadline deadline, ChannelSecurity security) {
     this.endpoints = List.copyOf(endpoints);
     this.deadline = deadline;
     this.security = security;
   }
 
-  public List<Endpoint> endpoints() {
+  List<Endpoint> endpoints() {
     return endpoints;
   }
 
   /** The endpoint that was asked last. */
-  public Endpoint asked() {
+  Endpoint lastEndpoint() {
     return endpoints.get(first);
   }
 
@@ -76,9 +83,8 @@ public final class NodeClient implements AutoCloseable {
   }
 
   /** Returns a client for other nodes, whose deadline is not later than this client's. */
-  public NodeClient of(List<Endpoint> others, Duration timeout) {
-    Deadline own = Deadline.after(timeout.toNanos(), TimeUnit.NANOSECONDS);
-    return new NodeClient(others, own.minimum(deadline), security);
+  public NodeClient forNodes(List<Endpoint> others, Duration timeout) {
+    return new NodeClient(others, after(timeout).minimum(deadline), security);
   }
 
   /** Makes the next call start with another endpoint, if there is one. */
@@ -96,8 +102,20 @@ public final class NodeClient implements AutoCloseable {
     return call(call, false, true, true);
   }
 
+  public <Q, S> S read(MethodDescriptor<Q, S> method, Q request) {
+    return read(unary(method, request));
+  }
+
+  /** Limits the call at each node, so that one that hangs leaves time for later calls. */
+  public <Q, S> S read(MethodDescriptor<Q, S> method, Q request, Duration timeout) {
+    return read(
+        channel ->
+            blockingUnaryCall(
+                channel, method, CallOptions.DEFAULT.withDeadline(after(timeout)), request));
+  }
+
   /** Reads a stream whose caller notices a frozen node by itself. */
-  public <T> T follow(Function<Channel, T> call) {
+  <T> T follow(Function<Channel, T> call) {
     return call(call, false, true, false);
   }
 
@@ -106,9 +124,17 @@ public final class NodeClient implements AutoCloseable {
     return call(call, true, false, false);
   }
 
+  public <Q, S> S change(MethodDescriptor<Q, S> method, Q request) {
+    return change(unary(method, request));
+  }
+
   /** Makes a call that changes something, and has the same effect if it is repeated. */
   public <T> T changeOnce(Function<Channel, T> call) {
     return call(call, true, true, true);
+  }
+
+  public <Q, S> S changeOnce(MethodDescriptor<Q, S> method, Q request) {
+    return changeOnce(unary(method, request));
   }
 
   /** Makes a call that changes something once, because it carries an idempotency key. */
@@ -117,12 +143,59 @@ public final class NodeClient implements AutoCloseable {
         channel -> call.apply(withHeader(channel, "idempotency-key", idempotencyKey)));
   }
 
+  /**
+   * Repeats calls of this client while they fail in a way that an election or a restart explains.
+   * The calls must be safe to repeat.
+   *
+   * @param codes the failures to retry
+   * @param timeout no attempt starts after this time, or after the client's deadline
+   */
+  public <T> T retry(Set<Status.Code> codes, Duration timeout, Duration pause, Supplier<T> calls) {
+    Deadline giveUp = after(timeout).minimum(deadline);
+    while (true) {
+      try {
+        return calls.get();
+      } catch (CallFailedException e) {
+        if (!codes.contains(e.code()) || giveUp.isExpired()) {
+          throw e;
+        }
+        preferAnother();
+        pause(pause, e.outcomeUnknown());
+      }
+    }
+  }
+
+  /**
+   * Waits between two calls.
+   *
+   * @param outcomeUnknown what the {@link CallFailedException} reports after an interrupt
+   */
+  public static void pause(Duration time, boolean outcomeUnknown) {
+    try {
+      TimeUnit.NANOSECONDS.sleep(time.toNanos());
+    } catch (InterruptedException e) {
+      throw CallFailedException.interrupted(outcomeUnknown);
+    }
+  }
+
+  /** Returns a call with one request and one response. */
+  public static <Q, S> Function<Channel, S> unary(MethodDescriptor<Q, S> method, Q request) {
+    return channel -> blockingUnaryCall(channel, method, CallOptions.DEFAULT, request);
+  }
+
   /** Returns a channel that adds a header to each call. */
   public static Channel withHeader(Channel channel, String name, String value) {
+    return ClientInterceptors.intercept(channel, header(name, value));
+  }
+
+  static ClientInterceptor header(String name, String value) {
     Metadata headers = new Metadata();
     headers.put(Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER), value);
-    return ClientInterceptors.intercept(
-        channel, MetadataUtils.newAttachHeadersInterceptor(headers));
+    return MetadataUtils.newAttachHeadersInterceptor(headers);
+  }
+
+  static Deadline after(Duration timeout) {
+    return Deadline.after(timeout.toNanos(), TimeUnit.NANOSECONDS);
   }
 
   /**
@@ -148,7 +221,7 @@ public final class NodeClient implements AutoCloseable {
       } catch (CallFailedException e) {
         failure = e;
       }
-      if (!failure.worthAnotherNode(repeatable)) {
+      if (!failure.allowsFailover(repeatable)) {
         throw failure;
       }
       // The connection may be dead although it looks ready.
@@ -177,24 +250,21 @@ public final class NodeClient implements AutoCloseable {
         builder(endpoint)
             .keepAliveTime(KEEP_ALIVE.toMillis(), TimeUnit.MILLISECONDS)
             .maxInboundMessageSize(MAX_RESPONSE_BYTES)
-            .intercept(new Limit(deadline))
+            .intercept(new DeadlineLimit(deadline))
             .build();
     channels.put(endpoint, channel);
     CompletableFuture<ConnectivityState> settled = new CompletableFuture<>();
     watch(channel, settled);
     long leftMillis = Math.max(0, deadline.timeRemaining(TimeUnit.MILLISECONDS));
     long waitMillis = Math.min(CONNECT_TIMEOUT.toMillis(), leftMillis);
-    ConnectivityState state;
-    try {
-      state = settled.get(waitMillis, TimeUnit.MILLISECONDS);
-    } catch (TimeoutException e) {
-      throw new CallFailedException(
-          Status.Code.UNAVAILABLE, "no connection within " + waitMillis + " ms");
-    } catch (InterruptedException e) {
-      throw CallFailedException.interrupted(false);
-    } catch (ExecutionException e) {
-      throw new IllegalStateException(e);
-    }
+    ConnectivityState state =
+        Await.result(
+            settled,
+            Duration.ofMillis(waitMillis),
+            interrupt -> CallFailedException.interrupted(false),
+            () ->
+                new CallFailedException(
+                    Status.Code.UNAVAILABLE, "no connection within " + waitMillis + " ms"));
     if (state != ConnectivityState.READY) {
       throw new CallFailedException(Status.Code.UNAVAILABLE, "cannot be reached" + reason(channel));
     }
@@ -208,7 +278,7 @@ public final class NodeClient implements AutoCloseable {
     try {
       var unused =
           HealthGrpc.newBlockingStub(channel)
-              .withDeadlineAfter(REASON_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+              .withDeadline(after(REASON_TIMEOUT))
               .check(HealthCheckRequest.getDefaultInstance());
       return "";
     } catch (StatusRuntimeException e) {
@@ -231,7 +301,7 @@ public final class NodeClient implements AutoCloseable {
   }
 
   /** Ends each call at the client's deadline, or earlier if the call has a deadline of its own. */
-  private record Limit(Deadline deadline) implements ClientInterceptor {
+  private record DeadlineLimit(Deadline deadline) implements ClientInterceptor {
     @Override
     public <Q, S> ClientCall<Q, S> interceptCall(
         MethodDescriptor<Q, S> method, CallOptions options, Channel next) {

@@ -1,5 +1,7 @@
 package dev.assetmanagerd.client;
 
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.base.Threads;
 import io.grpc.Context;
 import io.grpc.ManagedChannel;
 import io.grpc.Status;
@@ -8,21 +10,23 @@ import io.grpc.health.v1.HealthCheckRequest;
 import io.grpc.health.v1.HealthGrpc;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
  * Ends calls to a frozen node with {@code unavailable}. Such a node keeps its connections open, and
  * gRPC's keepalive cannot notice that in less than ten seconds.
  */
-public final class Watchdog {
+final class Watchdog {
   private static final Duration SILENCE_MAX = Duration.ofSeconds(5);
   private static final Duration PROBE_INTERVAL = Duration.ofSeconds(1);
 
   private final Context.CancellableContext context = Context.current().withCancellation();
 
   /** Runs code whose calls this watchdog may end. */
-  public <T> T guard(Supplier<T> calls) {
+  <T> T guard(Supplier<T> calls) {
     Context previous = context.attach();
     try {
       return calls.get();
@@ -32,22 +36,8 @@ public final class Watchdog {
   }
 
   /** Waits for the next message of a stream that is never silent for five seconds. */
-  public boolean awaitMessage(Supplier<Boolean> hasNext) {
-    CompletableFuture<Boolean> timer = new CompletableFuture<>();
-    var unused =
-        timer
-            .completeOnTimeout(true, SILENCE_MAX.toMillis(), TimeUnit.MILLISECONDS)
-            .thenAccept(
-                late -> {
-                  if (late) {
-                    giveUp();
-                  }
-                });
-    try {
-      return hasNext.get();
-    } finally {
-      timer.complete(false);
-    }
+  boolean awaitMessage(Supplier<Boolean> hasNext) {
+    return runIfSlow(hasNext, SILENCE_MAX, ended -> giveUp());
   }
 
   /**
@@ -56,38 +46,42 @@ public final class Watchdog {
    * @param connect opens a connection for the checks, which would otherwise queue behind a transfer
    */
   <T> T guardWithProbes(Supplier<T> calls, Supplier<ManagedChannel> connect) {
-    CompletableFuture<Boolean> ended = new CompletableFuture<>();
-    Thread prober = new Thread(() -> probe(ended, connect), "node-probe");
-    prober.setDaemon(true);
+    return runIfSlow(
+        () -> guard(calls),
+        PROBE_INTERVAL,
+        ended -> Threads.start("node-probe", () -> probe(ended, connect.get())));
+  }
+
+  /** Does some work, and starts an action if it takes longer than the limit. */
+  private static <T> T runIfSlow(
+      Supplier<T> work, Duration limit, Consumer<CountDownLatch> action) {
+    CountDownLatch ended = new CountDownLatch(1);
+    CompletableFuture<Boolean> timer = new CompletableFuture<>();
     var unused =
-        ended
-            .copy()
-            .completeOnTimeout(false, PROBE_INTERVAL.toMillis(), TimeUnit.MILLISECONDS)
+        timer
+            .completeOnTimeout(true, limit.toMillis(), TimeUnit.MILLISECONDS)
             .thenAccept(
-                done -> {
-                  if (!done) {
-                    prober.start();
+                late -> {
+                  if (late) {
+                    action.accept(ended);
                   }
                 });
     try {
-      return guard(calls);
+      return work.get();
     } finally {
-      ended.complete(true);
+      timer.complete(false);
+      ended.countDown();
     }
   }
 
-  private void probe(CompletableFuture<Boolean> ended, Supplier<ManagedChannel> connect) {
-    ManagedChannel channel = connect.get();
+  private void probe(CountDownLatch ended, ManagedChannel channel) {
     try {
       do {
         if (!answers(channel)) {
           giveUp();
           return;
         }
-      } while (!ended
-          .copy()
-          .completeOnTimeout(false, PROBE_INTERVAL.toMillis(), TimeUnit.MILLISECONDS)
-          .join());
+      } while (!Await.opens(ended, PROBE_INTERVAL));
     } finally {
       channel.shutdownNow();
     }
@@ -98,8 +92,7 @@ public final class Watchdog {
     try {
       var unused =
           HealthGrpc.newBlockingStub(channel)
-              .withDeadlineAfter(
-                  SILENCE_MAX.minus(PROBE_INTERVAL).toMillis(), TimeUnit.MILLISECONDS)
+              .withDeadline(NodeClient.after(SILENCE_MAX.minus(PROBE_INTERVAL)))
               .check(HealthCheckRequest.getDefaultInstance());
       return true;
     } catch (StatusRuntimeException e) {

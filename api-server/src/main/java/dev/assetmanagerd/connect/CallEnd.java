@@ -41,7 +41,7 @@ public final class CallEnd {
           }
         };
     try {
-      return toldOfCancellation(next.startCall(toldOfClose(call, once), headers), once);
+      return reportingCancel(next.startCall(reportingClose(call, once), headers), once);
     } catch (RuntimeException e) {
       once.accept(Status.fromThrowable(e));
       throw e;
@@ -55,7 +55,8 @@ public final class CallEnd {
         : Status.CANCELLED;
   }
 
-  private static <Q, S> ServerCall<Q, S> toldOfClose(ServerCall<Q, S> call, Consumer<Status> end) {
+  private static <Q, S> ServerCall<Q, S> reportingClose(
+      ServerCall<Q, S> call, Consumer<Status> end) {
     return new SimpleForwardingServerCall<>(call) {
       @Override
       public void close(Status status, Metadata trailers) {
@@ -68,7 +69,7 @@ public final class CallEnd {
     };
   }
 
-  private static <Q> ServerCall.Listener<Q> toldOfCancellation(
+  private static <Q> ServerCall.Listener<Q> reportingCancel(
       ServerCall.Listener<Q> listener, Consumer<Status> end) {
     return new SimpleForwardingServerCallListener<>(listener) {
       @Override

@@ -27,24 +27,24 @@ final class CallStarter {
       new ReadTimeoutBudget(Duration.ZERO, 0, () -> {});
 
   /** Requests for health or reflection only name a service, a symbol or a file. */
-  private static final int MAX_QUESTION_BYTES = 4096;
+  private static final int MAX_BUILTIN_REQUEST_BYTES = 4096;
 
   /**
    * The limits of a call.
    *
    * @param maxMessageBytes largest message of a unary request, compressed or not
    * @param maxStreamedMessageBytes largest message of a streamed request
-   * @param patience how long the server waits for a slow client
+   * @param readTimeout how long the server waits for a slow client
    * @param maxTimeout longest duration of a call; null: the caller decides
    */
   record Limits(
       int maxMessageBytes,
       int maxStreamedMessageBytes,
-      ReadTimeoutBudget patience,
+      ReadTimeoutBudget readTimeout,
       @Nullable Duration maxTimeout) {
     int messageBytes(RpcMethod method) {
       if (method.isOfGrpc()) {
-        return MAX_QUESTION_BYTES;
+        return MAX_BUILTIN_REQUEST_BYTES;
       }
       return method.requestStreaming() ? maxStreamedMessageBytes : maxMessageBytes;
     }
@@ -58,7 +58,8 @@ final class CallStarter {
    */
   record Memory(MemoryBudget received, MemoryBudget decoding) {}
 
-  private record Agreement(@Nullable Duration timeout, Compression request, Compression response) {}
+  private record Negotiated(
+      @Nullable Duration timeout, Compression request, Compression response) {}
 
   private final Limits limits;
   private final Memory ofClients;
@@ -96,14 +97,14 @@ final class CallStarter {
     ctx.clearRequestTimeout();
     ctx.setMaxRequestLength(0);
     // If both sides stream, a handler that cannot send stops reading.
-    boolean conversation = method.requestStreaming() && method.responseStreaming();
+    boolean bidirectional = method.requestStreaming() && method.responseStreaming();
     SendBudget.Account account =
         unsent.open(
-            ctx, conversation ? ctx.config().server().config().http2InitialStreamWindowSize() : 0);
-    Agreement agreement;
+            ctx, bidirectional ? ctx.config().server().config().http2InitialStreamWindowSize() : 0);
+    Negotiated negotiated;
     byte @Nullable [] queryMessage;
     try {
-      agreement = agree(form.format(), request.headers());
+      negotiated = negotiate(form.format(), request.headers());
       queryMessage = queryMessage(form.format());
     } catch (StatusException refused) {
       ResponseWriter writer = writer(method, form, Compression.IDENTITY);
@@ -112,7 +113,7 @@ final class CallStarter {
       request.abort();
       return writer.response();
     }
-    ResponseWriter writer = writer(method, form, agreement.response());
+    ResponseWriter writer = writer(method, form, negotiated.response());
     RpcServerCall call =
         new RpcServerCall(
             new CallParts(
@@ -121,19 +122,19 @@ final class CallStarter {
                 writer,
                 account,
                 threads.of(method.path(), ctx),
-                context(agreement.timeout(), ctx.eventLoop().withoutContext()),
+                context(negotiated.timeout(), ctx.eventLoop().withoutContext()),
                 attributes(ctx, form.format()),
                 request.authority(),
                 new MessageDecoder(
                     method.requestPrototype(),
                     form.codec(),
-                    agreement.request(),
+                    negotiated.request(),
                     limits.messageBytes(method),
                     memory(method).received(),
                     memory(method).decoding()),
-                agreement.response()));
+                negotiated.response()));
     EventLoop loop = ctx.eventLoop().withoutContext();
-    RequestReader reader = reader(method, form.format(), agreement.request(), loop, call);
+    RequestReader reader = reader(method, form.format(), negotiated.request(), loop, call);
     call.start(MetadataHeaders.read(request.headers()), reader);
     started.accept(call, writer.response());
     if (queryMessage == null) {
@@ -145,11 +146,12 @@ final class CallStarter {
     return writer.response();
   }
 
-  private static Agreement agree(WireFormat format, RequestHeaders headers) throws StatusException {
+  private static Negotiated negotiate(WireFormat format, RequestHeaders headers)
+      throws StatusException {
     format.checkRequest(headers);
     Compression request = Compression.ofRequest(format.messageEncoding(headers));
     Compression response = Compression.ofResponse(format.acceptedEncodings(headers), request);
-    return new Agreement(format.timeout(headers), request, response);
+    return new Negotiated(format.timeout(headers), request, response);
   }
 
   private ResponseWriter writer(RpcMethod method, RequestForm form, Compression encoding) {
@@ -166,13 +168,13 @@ final class CallStarter {
       EventLoop loop,
       RequestReader.Sink sink) {
     // When both sides stream, either may be silent for any time.
-    boolean conversation = method.requestStreaming() && method.responseStreaming();
+    boolean bidirectional = method.requestStreaming() && method.responseStreaming();
     return new RequestReader(
         loop,
         format,
         format.reader(limits.messageBytes(method), encoding),
         method.requestStreaming(),
-        conversation ? ENDLESS : limits.patience(),
+        bidirectional ? ENDLESS : limits.readTimeout(),
         memory(method).received(),
         sink);
   }

@@ -63,7 +63,7 @@ final class MemoryBudget {
     }
   }
 
-  void giveBack(long bytes) {
+  void release(long bytes) {
     taken.addAndGet(-bytes);
   }
 

@@ -51,7 +51,7 @@ record MessageDecoder(
     try {
       decode(encoding.decompress(envelope.payload(), maxMessageBytes), taker);
     } finally {
-      received.giveBack(most);
+      received.release(most);
     }
   }
 
@@ -62,7 +62,7 @@ record MessageDecoder(
     try {
       message = codec.decode(prototype, bytes);
     } finally {
-      decoding.giveBack(weight);
+      decoding.release(weight);
     }
     taker.accept(message); // after the memory is given back: an upload may wait here for the store
   }

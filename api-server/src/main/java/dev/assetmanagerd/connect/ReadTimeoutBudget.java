@@ -11,9 +11,9 @@ import java.util.concurrent.TimeUnit;
  *
  * @param most longest time without a byte; zero: no limit
  * @param bytesPerSecond lowest rate in the long run; 0: any byte restores the full reserve
- * @param whenUsed runs when a client has used up its reserve; must not block
+ * @param onTimeout runs when a client has used up its reserve; must not block
  */
-record ReadTimeoutBudget(Duration most, int bytesPerSecond, Runnable whenUsed) {
+record ReadTimeoutBudget(Duration most, int bytesPerSecond, Runnable onTimeout) {
   boolean endless() {
     return most.isZero();
   }
@@ -33,7 +33,7 @@ record ReadTimeoutBudget(Duration most, int bytesPerSecond, Runnable whenUsed) {
   }
 
   /** The error message for a client that has used up its reserve. */
-  String used() {
+  String timeoutMessage() {
     String nothing = "the client has sent nothing for " + most.toMillis() + " ms";
     return bytesPerSecond == 0
         ? nothing + ", within the request"

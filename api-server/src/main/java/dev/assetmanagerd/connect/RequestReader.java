@@ -48,7 +48,7 @@ final class RequestReader implements Subscriber<HttpObject> {
   private final MessageReader messages;
   private final boolean streaming;
   private final Sink sink;
-  private final ReadTimeoutBudget patience;
+  private final ReadTimeoutBudget readTimeout;
   private final MemoryBudget budget;
 
   /** The part of the budget taken for data received since the last message. */
@@ -65,11 +65,11 @@ final class RequestReader implements Subscriber<HttpObject> {
   private boolean ahead;
   private boolean inputEnded;
   private volatile boolean done;
-  private long patienceNanos;
+  private long timeLeftNanos;
 
   /**
    * @param streaming whether the client may send more than one message
-   * @param patience how long to wait for more data
+   * @param readTimeout how long to wait for more data
    * @param budget shared by all calls
    */
   RequestReader(
@@ -77,15 +77,15 @@ final class RequestReader implements Subscriber<HttpObject> {
       WireFormat format,
       MessageReader messages,
       boolean streaming,
-      ReadTimeoutBudget patience,
+      ReadTimeoutBudget readTimeout,
       MemoryBudget budget,
       Sink sink) {
     this.loop = loop;
     this.format = format;
     this.messages = messages;
     this.streaming = streaming;
-    this.patience = patience;
-    this.patienceNanos = patience.most().toNanos();
+    this.readTimeout = readTimeout;
+    this.timeLeftNanos = readTimeout.most().toNanos();
     this.budget = budget;
     this.sink = sink;
   }
@@ -137,11 +137,11 @@ final class RequestReader implements Subscriber<HttpObject> {
   public void onNext(HttpObject part) {
     waiting = false;
     if (idleTimer != null) {
-      patienceNanos = idleTimer.getDelay(TimeUnit.NANOSECONDS);
+      timeLeftNanos = idleTimer.getDelay(TimeUnit.NANOSECONDS);
       stopIdleTimer();
     }
     if (part instanceof HttpData data) {
-      patienceNanos = patience.afterBytes(patienceNanos, data.length());
+      timeLeftNanos = readTimeout.afterBytes(timeLeftNanos, data.length());
       accept(data);
     }
     pump(); // none of the protocols has HTTP trailers in requests
@@ -228,7 +228,7 @@ final class RequestReader implements Subscriber<HttpObject> {
     // This includes data after the message in the same buffer, at most one buffer.
     long bytes = heldBytes;
     heldBytes = 0;
-    sink.message(envelope, () -> budget.giveBack(bytes));
+    sink.message(envelope, () -> budget.release(bytes));
   }
 
   private void halfClose() throws StatusException {
@@ -249,15 +249,15 @@ final class RequestReader implements Subscriber<HttpObject> {
       return;
     }
     waiting = true;
-    if (!patience.endless()) {
-      idleTimer = loop.schedule(this::tooSlow, patienceNanos, TimeUnit.NANOSECONDS);
+    if (!readTimeout.endless()) {
+      idleTimer = loop.schedule(this::tooSlow, timeLeftNanos, TimeUnit.NANOSECONDS);
     }
     subscription.request(1);
   }
 
   private void tooSlow() {
-    fail(Status.DEADLINE_EXCEEDED.withDescription(patience.used()));
-    patience.whenUsed().run();
+    fail(Status.DEADLINE_EXCEEDED.withDescription(readTimeout.timeoutMessage()));
+    readTimeout.onTimeout().run();
   }
 
   private void fail(Status status) {
@@ -275,7 +275,7 @@ final class RequestReader implements Subscriber<HttpObject> {
     stopIdleTimer();
     messages.close();
     only = null;
-    budget.giveBack(heldBytes);
+    budget.release(heldBytes);
     heldBytes = 0;
     if (subscription != null && !inputEnded) {
       subscription.cancel();

@@ -183,22 +183,22 @@ public final class RpcHttpServiceBuilder {
   /** Builds the service. */
   public RpcHttpService build() {
     TypeRegistry registry = types.build();
-    Consumer<FrontLimit> told = refusals;
+    Consumer<FrontLimit> listener = refusals;
     ErrorJson errors = new ErrorJson(registry);
     UnsentResponses unsent =
         new UnsentResponses(
             new SendBudget(
-                MAX_UNSENT_BYTES, System::nanoTime, () -> told.accept(FrontLimit.MEMORY)));
+                MAX_UNSENT_BYTES, System::nanoTime, () -> listener.accept(FrontLimit.MEMORY)));
     CallStarter starter =
         new CallStarter(
             new CallStarter.Limits(
                 maxMessageBytes,
                 maxStreamedMessageBytes,
                 new ReadTimeoutBudget(
-                    streamIdleTimeout, minBytesPerSecond, () -> told.accept(FrontLimit.PACE)),
+                    streamIdleTimeout, minBytesPerSecond, () -> listener.accept(FrontLimit.PACE)),
                 maxTimeout),
-            memory(told),
-            memory(told),
+            memory(listener),
+            memory(listener),
             unsent,
             errors,
             threads);
@@ -211,9 +211,9 @@ public final class RpcHttpServiceBuilder {
         errors);
   }
 
-  private CallStarter.Memory memory(Consumer<FrontLimit> told) {
+  private CallStarter.Memory memory(Consumer<FrontLimit> listener) {
     return new CallStarter.Memory(
-        new MemoryBudget(maxTotalBytes, () -> told.accept(FrontLimit.MEMORY)),
-        new MemoryBudget(MAX_DECODING_BYTES, () -> told.accept(FrontLimit.MEMORY)));
+        new MemoryBudget(maxTotalBytes, () -> listener.accept(FrontLimit.MEMORY)),
+        new MemoryBudget(MAX_DECODING_BYTES, () -> listener.accept(FrontLimit.MEMORY)));
   }
 }

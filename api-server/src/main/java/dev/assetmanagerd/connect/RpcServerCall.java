@@ -224,7 +224,7 @@ final class RpcServerCall extends ServerCall<Message, Message> implements Reques
     if (closed.compareAndSet(false, true)) {
       // This must come first: once the response is written, the listener would be told of a
       // success.
-      tellListener(status.asRuntimeException());
+      notifyListener(status.asRuntimeException());
       write(status, trailers);
     }
   }
@@ -243,7 +243,7 @@ final class RpcServerCall extends ServerCall<Message, Message> implements Reques
   private void responseEnded(@Nullable Throwable cause) {
     closed.set(true);
     stopReading();
-    tellListener(cause);
+    notifyListener(cause);
   }
 
   private void stopReading() {
@@ -258,7 +258,7 @@ final class RpcServerCall extends ServerCall<Message, Message> implements Reques
    *
    * @param cancelledBy why the call was cancelled; null if it completed
    */
-  private void tellListener(@Nullable Throwable cancelledBy) {
+  private void notifyListener(@Nullable Throwable cancelledBy) {
     if (!ended.compareAndSet(false, true)) {
       return;
     }
@@ -267,7 +267,7 @@ final class RpcServerCall extends ServerCall<Message, Message> implements Reques
       // Not on the executor: a callback that runs there may be waiting for the cancellation.
       parts.context().cancel(cancelledBy);
     }
-    Task tell =
+    Task notify =
         () -> {
           Listener<Message> target = listener;
           if (target != null && cancelled) {
@@ -278,9 +278,9 @@ final class RpcServerCall extends ServerCall<Message, Message> implements Reques
           parts.context().cancel(null);
         };
     if (cancelled || !parts.method().isUnary()) {
-      execute(tell);
+      execute(notify);
     } else {
-      tasks.executeBrief(() -> run(tell));
+      tasks.executeBrief(() -> run(notify));
     }
   }
 

@@ -8,13 +8,13 @@ import dev.assetmanagerd.raft.RaftNode;
 import dev.assetmanagerd.registry.RegistryTotals;
 import dev.assetmanagerd.telemetry.Metrics;
 import java.time.Clock;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -47,8 +47,8 @@ public final class LastHour implements AutoCloseable {
     this.raft = raft;
     this.metrics = metrics;
     this.clock = clock;
-    var unused =
-        thread.scheduleWithFixedDelay(this::take, STEP_SECONDS, STEP_SECONDS, TimeUnit.SECONDS);
+    Duration step = Duration.ofSeconds(STEP_SECONDS);
+    Threads.repeat(thread, step, step, this::take);
   }
 
   /** The samples, and the present state with the rates of the last one. */
@@ -84,7 +84,7 @@ public final class LastHour implements AutoCloseable {
           .setAssets(kept.stream().mapToLong(RegistryTotals.Assets::count).sum())
           .setAssetBytes(kept.stream().mapToLong(RegistryTotals.Assets::bytes).sum());
     } catch (RuntimeException e) {
-      log.debug("the registry cannot be counted now", e);
+      log.debug("cannot read the totals of the registry", e);
     }
     return sample
         .setTimeMillis(clock.millis())

@@ -1,5 +1,7 @@
 package dev.assetmanagerd.importer;
 
+import static dev.assetmanagerd.importer.ImportedRows.refused;
+
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.StorageBackend;
@@ -42,25 +44,25 @@ final class ImportedBlobs {
   private final Map<StorageBackend, BlobReader> readers;
   private final StoredContent content;
   private final AssetSettings settings;
-  private final Executor lookers;
+  private final Executor statThreads;
 
   /**
    * @param readers by backend, including the configured one
-   * @param lookers query the store in parallel, with as many threads as they have
+   * @param statThreads query the store in parallel, with as many threads as they have
    */
   ImportedBlobs(
       Map<StorageBackend, BlobReader> readers,
       StoredContent content,
       AssetSettings settings,
-      Executor lookers) {
+      Executor statThreads) {
     this.readers = readers;
     this.content = content;
     this.settings = settings;
-    this.lookers = lookers;
+    this.statThreads = statThreads;
   }
 
   /** The store's information on a location, or the reason why an asset there is refused. */
-  private record Look(Optional<BlobStat> stat, Optional<ImportResult> refused) {}
+  private record Lookup(Optional<BlobStat> stat, Optional<ImportResult> refused) {}
 
   /**
    * Completes the assets at these positions with the size and checksum of their blobs, or refuses
@@ -70,54 +72,54 @@ final class ImportedBlobs {
       ImportAssets.Builder command, Collection<Integer> positions, ImportAssetsRequest request)
       throws IOException {
     Deadline deadline = CallReads.deadline(settings.fetchTimeout());
-    Map<Integer, CompletableFuture<Look>> looks = new HashMap<>();
+    Map<Integer, CompletableFuture<Lookup>> lookups = new HashMap<>();
     for (int position : positions) {
       Asset asset = command.getItems(position).getAsset();
-      looks.put(position, CompletableFuture.supplyAsync(() -> look(asset), lookers));
+      lookups.put(position, CompletableFuture.supplyAsync(() -> lookUp(asset), statThreads));
     }
-    for (Map.Entry<Integer, CompletableFuture<Look>> entry : looks.entrySet()) {
-      Look look = RegistryAccess.await(entry.getValue(), deadline);
+    for (Map.Entry<Integer, CompletableFuture<Lookup>> entry : lookups.entrySet()) {
+      Lookup lookup = RegistryAccess.await(entry.getValue(), deadline);
       ImportAssets.Item.Builder item = command.getItemsBuilder(entry.getKey());
       boolean dryRun = request.getDryRun();
-      if (look.refused().isPresent()) {
-        item.setRefused(look.refused().get());
-      } else if (look.stat().isPresent()) {
-        compare(item, look.stat().get(), dryRun, deadline);
+      if (lookup.refused().isPresent()) {
+        item.setRefused(lookup.refused().get());
+      } else if (lookup.stat().isPresent()) {
+        compare(item, lookup.stat().get(), dryRun, deadline);
       } else {
         missing(item, request.getAllowMissingBlobs());
       }
     }
   }
 
-  private Look look(Asset asset) {
+  private Lookup lookUp(Asset asset) {
     String location = asset.getLocation();
     boolean http = asset.getBackend() == StorageBackend.STORAGE_BACKEND_HTTP;
     if (!http && BlobCompanion.isCompanion(location)) {
-      return refused(
-          Reason.REASON_INVALID, "location: is the name of metadata beside a blob, no asset");
+      return refusedLookup(
+          Reason.REASON_INVALID, "location: names the metadata file of a blob, not an asset");
     }
     try {
-      return new Look(StoredContent.stat(reader(asset), location), Optional.empty());
+      return new Lookup(StoredContent.stat(reader(asset), location), Optional.empty());
     } catch (InvalidLocationException e) {
-      return refused(Reason.REASON_INVALID, String.valueOf(e.getMessage()));
+      return refusedLookup(Reason.REASON_INVALID, String.valueOf(e.getMessage()));
     } catch (HttpSourceException e) {
       if (e.kind() == HttpSourceException.Kind.UNAVAILABLE) {
         throw new UncheckedIOException(e);
       }
-      return refused(Reason.REASON_BLOB_MISSING, "location: " + e.getMessage());
+      return refusedLookup(Reason.REASON_BLOB_MISSING, "location: " + e.getMessage());
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
   }
 
-  private static Look refused(Reason reason, String message) {
-    return new Look(Optional.empty(), Optional.of(Imports.refused(reason, message)));
+  private static Lookup refusedLookup(Reason reason, String message) {
+    return new Lookup(Optional.empty(), Optional.of(refused(reason, message)));
   }
 
   private BlobReader reader(Asset asset) {
     BlobReader reader = readers.get(asset.getBackend());
     if (reader == null) {
-      throw new IllegalStateException("an asset of " + asset.getBackend() + " was let through");
+      throw new IllegalStateException("no reader for backend " + asset.getBackend());
     }
     return reader;
   }
@@ -128,7 +130,7 @@ final class ImportedBlobs {
     Asset asset = item.getAsset();
     String wrong = wrongSize(asset, stat);
     if (!wrong.isEmpty()) {
-      item.setRefused(Imports.refused(Reason.REASON_BLOB_DIFFERS, wrong));
+      item.setRefused(refused(Reason.REASON_BLOB_DIFFERS, wrong));
       return;
     }
     Optional<Sha256> digest = stat.digest();
@@ -145,14 +147,14 @@ final class ImportedBlobs {
     String checksum = digest.map(Sha256::hex).orElse(asset.getChecksum());
     if (!asset.getChecksum().isEmpty() && !asset.getChecksum().equals(checksum)) {
       item.setRefused(
-          Imports.refused(
+          refused(
               Reason.REASON_BLOB_DIFFERS,
               "checksum: is " + asset.getChecksum() + ", but the stored bytes have " + checksum));
       return;
     }
     Optional<String> misnamed = misnamed(asset, stat.location(), checksum);
     if (misnamed.isPresent()) {
-      item.setRefused(Imports.refused(Reason.REASON_INVALID, misnamed.get()));
+      item.setRefused(refused(Reason.REASON_INVALID, misnamed.get()));
       return;
     }
     item.setAsset(
@@ -186,12 +188,12 @@ final class ImportedBlobs {
       return Optional.empty();
     }
     if (location.indexOf('.') >= 0) {
-      return Optional.of("location: is a numbered name, which the cluster alone gives out");
+      return Optional.of("location: is a numbered name; only the cluster assigns those");
     }
     boolean right = checksum.isEmpty() || new Sha256(checksum).isLocation(location);
     return right
         ? Optional.empty()
-        : Optional.of("location: is the name of bytes with another digest than " + checksum);
+        : Optional.of("location: is named after a digest other than  " + checksum);
   }
 
   /**
@@ -202,24 +204,23 @@ final class ImportedBlobs {
     Asset asset = item.getAsset();
     String nothing = "location: nothing is stored at " + ApiErrors.quoted(asset.getLocation());
     if (!allowed || asset.getBackend() == StorageBackend.STORAGE_BACKEND_HTTP) {
-      item.setRefused(Imports.refused(Reason.REASON_BLOB_MISSING, nothing));
+      item.setRefused(refused(Reason.REASON_BLOB_MISSING, nothing));
       return;
     }
     if (asset.getChecksum().isEmpty() || asset.getSizeBytes() == 0) {
       item.setRefused(
-          Imports.refused(
-              Reason.REASON_BLOB_MISSING, nothing + ", and its size or checksum is not known"));
+          refused(Reason.REASON_BLOB_MISSING, nothing + ", and its size or checksum is not known"));
       return;
     }
     try {
       LocationSyntax.check(asset.getLocation());
     } catch (InvalidLocationException e) {
-      item.setRefused(Imports.refused(Reason.REASON_BLOB_MISSING, nothing + "; " + e.getMessage()));
+      item.setRefused(refused(Reason.REASON_BLOB_MISSING, nothing + "; " + e.getMessage()));
       return;
     }
     Optional<String> misnamed = misnamed(asset, asset.getLocation(), asset.getChecksum());
     if (misnamed.isPresent()) {
-      item.setRefused(Imports.refused(Reason.REASON_INVALID, misnamed.get()));
+      item.setRefused(refused(Reason.REASON_INVALID, misnamed.get()));
     } else {
       item.setAsset(asset.toBuilder().setStatus(AssetStatus.ASSET_STATUS_ERROR));
     }

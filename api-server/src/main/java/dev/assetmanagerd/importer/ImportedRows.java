@@ -17,6 +17,7 @@ import dev.assetmanagerd.log.v1.ImportLeases;
 import dev.assetmanagerd.log.v1.ImportedLease;
 import io.grpc.StatusRuntimeException;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Converts rows of the single-node daemon, by the same rules as requests. Each invalid row is
@@ -44,11 +45,11 @@ final class ImportedRows {
     Asset row = old.getAsset();
     AssetStatus status = row.getStatus();
     if (status != AssetStatus.ASSET_STATUS_AVAILABLE && status != AssetStatus.ASSET_STATUS_ERROR) {
-      return item.setRefused(Imports.refused(Reason.REASON_STATUS, statusRule(row))).build();
+      return item.setRefused(refused(Reason.REASON_STATUS, statusRule(row))).build();
     }
     if (row.getBackend() == StorageBackend.STORAGE_BACKEND_HTTP && !httpSources) {
       return item.setRefused(
-              Imports.refused(
+              refused(
                   Reason.REASON_BACKEND,
                   "backend: STORAGE_BACKEND_HTTP is not configured on this node; see"
                       + " UNKEY_ASSETMANAGERD_HTTP_SOURCE_HOSTS"))
@@ -63,7 +64,7 @@ final class ImportedRows {
 
   private static String statusRule(Asset row) {
     return switch (row.getStatus()) {
-      case ASSET_STATUS_UPLOADING -> "status: is UPLOADING: its upload never came to its end";
+      case ASSET_STATUS_UPLOADING -> "status: is UPLOADING: its upload was never completed";
       case ASSET_STATUS_DELETING -> "status: is DELETING: the old daemon was deleting it";
       default ->
           "status: is " + row.getStatusValue() + ", which is neither AVAILABLE (2) nor ERROR (4)";
@@ -105,8 +106,7 @@ final class ImportedRows {
     ImportLeases.Item.Builder item = ImportLeases.Item.newBuilder();
     if (old.hasExpiresAt() && isPast(old.getExpiresAt(), nowMillis)) {
       return item.setRefused(
-              Imports.refused(
-                  Reason.REASON_EXPIRED, "expires_at: " + old.getExpiresAt() + " has passed"))
+              refused(Reason.REASON_EXPIRED, "expires_at: " + old.getExpiresAt() + " has passed"))
           .build();
     }
     try {
@@ -152,6 +152,18 @@ final class ImportedRows {
   }
 
   private static ImportResult invalid(StatusRuntimeException broken) {
-    return Imports.refused(Reason.REASON_INVALID, broken.getStatus().getDescription());
+    return refused(Reason.REASON_INVALID, broken.getStatus().getDescription());
+  }
+
+  /** Returns a refusal for a reason that the registry does not check itself. */
+  static ImportResult refused(Reason reason, @Nullable String message) {
+    return ImportResult.newBuilder()
+        .setVerdict(
+            reason == Reason.REASON_EXPIRED
+                ? ImportResult.Verdict.VERDICT_LEFT_OUT
+                : ImportResult.Verdict.VERDICT_SKIPPED)
+        .setReason(reason)
+        .setMessage(message == null ? "" : message)
+        .build();
   }
 }

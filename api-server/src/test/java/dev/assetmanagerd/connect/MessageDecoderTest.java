@@ -89,7 +89,7 @@ class MessageDecoderTest {
     assertThat(decoded(json, "{\"text\": \"a\"}".getBytes(StandardCharsets.UTF_8)))
         .isEqualTo(Probe.newBuilder().setText("a").build());
 
-    decoding.giveBack(DECODING_BYTES - 1);
+    decoding.release(DECODING_BYTES - 1);
     assertThat(decoded(json, large)).isNotNull();
     assertNothingIsTaken();
   }

@@ -22,7 +22,9 @@ final class Cli {
     CommandLine program = new CommandLine(CommandSpec.create().name("assetmanagerd"));
     CliCommands.addTo(program);
     StringWriter printed = new StringWriter();
-    program.setOut(new PrintWriter(printed)).setErr(new PrintWriter(printed));
+    CliCommands.configure(program)
+        .setOut(new PrintWriter(printed))
+        .setErr(new PrintWriter(printed));
     int exitCode = program.execute(ObjectArrays.concat(arguments, "--endpoint=" + endpoints));
     return new Ran(exitCode, printed.toString());
   }

@@ -5,17 +5,12 @@ import dev.assetmanagerd.api.v1.AcquireAssetRequest;
 import dev.assetmanagerd.api.v1.AcquireAssetResponse;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
-import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc.AssetManagerServiceBlockingStub;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.DeleteAssetRequest;
-import dev.assetmanagerd.api.v1.DeleteAssetResponse;
 import dev.assetmanagerd.api.v1.GetAssetRequest;
-import dev.assetmanagerd.api.v1.GetAssetResponse;
 import dev.assetmanagerd.api.v1.ListAssetsRequest;
-import dev.assetmanagerd.api.v1.ListAssetsResponse;
 import dev.assetmanagerd.api.v1.RegisterAssetRequest;
-import dev.assetmanagerd.api.v1.RegisterAssetResponse;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.cli.base.ChangeCommand;
 import dev.assetmanagerd.cli.base.ExitCodes;
@@ -24,8 +19,9 @@ import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.cli.lease.LeaseCommands;
+import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
-import io.grpc.Channel;
+import io.grpc.Status;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -82,7 +78,7 @@ public final class AssetCommands {
           Values.nameOf(asset.getStatus(), "ASSET_STATUS_"),
           Table.size(asset.getSizeBytes()),
           asset.getChecksum(),
-          Integer.toString(asset.getReferenceCount()),
+          asset.getReferenceCount(),
           Table.time(asset.getCreatedAt()),
           Table.labels(asset.getLabelsMap()));
     }
@@ -110,7 +106,6 @@ public final class AssetCommands {
     @Option(
         names = "--label",
         paramLabel = "KEY=VALUE",
-        converter = Values.Labels.class,
         description = "A label. May be given several times.")
     List<Values.Label> labels = new ArrayList<>();
 
@@ -195,7 +190,7 @@ public final class AssetCommands {
 
     @Override
     protected int run(NodeClient client) {
-      RegisterAssetRequest request =
+      var request =
           RegisterAssetRequest.newBuilder()
               .setName(name)
               .setType(asset.type)
@@ -211,8 +206,7 @@ public final class AssetCommands {
               .setSignature(asset.signature())
               .addAllMoreSignatures(asset.moreSignatures())
               .build();
-      RegisterAssetResponse response =
-          change(client, channel -> assets(channel).registerAsset(request));
+      var response = change(client, AssetManagerServiceGrpc.getRegisterAssetMethod(), request);
       return print(response, table(List.of(response.getAsset())));
     }
   }
@@ -238,13 +232,12 @@ public final class AssetCommands {
     @Option(
         names = "--label",
         paramLabel = "KEY=VALUE",
-        converter = Values.Labels.class,
         description = "Only assets with this label. May be given several times; all must match.")
     private List<Values.Label> labels = new ArrayList<>();
 
     @Override
     protected Page page(NodeClient client, int size, String token) {
-      ListAssetsRequest request =
+      var request =
           ListAssetsRequest.newBuilder()
               .setType(type)
               .setStatus(status)
@@ -252,7 +245,7 @@ public final class AssetCommands {
               .setPageSize(size)
               .setPageToken(token)
               .build();
-      ListAssetsResponse page = client.read(channel -> assets(channel).listAssets(request));
+      var page = client.read(AssetManagerServiceGrpc.getListAssetsMethod(), request);
       List<Asset> assets = page.getAssetsList();
       return new Page("assets", assets, table(assets), page.getNextPageToken());
     }
@@ -271,9 +264,8 @@ public final class AssetCommands {
 
     @Override
     protected int run(NodeClient client) {
-      GetAssetRequest request =
-          GetAssetRequest.newBuilder().setId(id).setEnsureLocal(ensureLocal).build();
-      GetAssetResponse response = client.read(channel -> assets(channel).getAsset(request));
+      var request = GetAssetRequest.newBuilder().setId(id).setEnsureLocal(ensureLocal).build();
+      var response = client.read(AssetManagerServiceGrpc.getGetAssetMethod(), request);
       int exitCode = print(response, table(List.of(response.getAsset())));
       if (ensureLocal && forPeople()) {
         out().println(response.getLocalPath());
@@ -294,14 +286,18 @@ public final class AssetCommands {
 
     @Override
     protected int run(NodeClient client) {
-      AcquireAssetRequest request =
+      var request =
           AcquireAssetRequest.newBuilder()
               .setAssetId(id)
               .setAcquiredBy(terms.acquiredBy)
               .setTtlSeconds(seconds("--ttl", terms.ttl))
               .build();
       AcquireAssetResponse response =
-          change(client, channel -> assets(terms.session.in(channel)).acquireAsset(request));
+          change(
+              client,
+              channel ->
+                  AssetManagerServiceGrpc.newBlockingStub(terms.session.in(channel))
+                      .acquireAsset(request));
       return print(response, response.getLeaseId());
     }
   }
@@ -326,22 +322,15 @@ public final class AssetCommands {
 
     @Override
     protected int run(NodeClient client) {
-      DeleteAssetRequest request =
-          DeleteAssetRequest.newBuilder().setId(id).setForce(force).setNow(now).build();
-      DeleteAssetResponse response =
-          change(client, channel -> assets(channel).deleteAsset(request));
+      var request = DeleteAssetRequest.newBuilder().setId(id).setForce(force).setNow(now).build();
+      var response = change(client, AssetManagerServiceGrpc.getDeleteAssetMethod(), request);
       if (structured() || response.getDeleted()) {
         print(response, response.getMessage());
       }
       if (!response.getDeleted()) {
-        err().println("error: failed_precondition: " + response.getMessage());
-        return ExitCodes.CONFLICT;
+        throw new CallFailedException(Status.Code.FAILED_PRECONDITION, response.getMessage());
       }
       return ExitCodes.OK;
     }
-  }
-
-  private static AssetManagerServiceBlockingStub assets(Channel channel) {
-    return AssetManagerServiceGrpc.newBlockingStub(channel);
   }
 }

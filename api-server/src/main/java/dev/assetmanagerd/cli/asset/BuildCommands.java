@@ -3,7 +3,6 @@ package dev.assetmanagerd.cli.asset;
 import dev.assetmanagerd.build.v1.AutomaticBuild;
 import dev.assetmanagerd.build.v1.BuildServiceGrpc;
 import dev.assetmanagerd.build.v1.ListBuildsRequest;
-import dev.assetmanagerd.build.v1.ListBuildsResponse;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.client.NodeClient;
@@ -35,10 +34,9 @@ public final class BuildCommands {
 
     @Override
     protected int run(NodeClient client) {
-      ListBuildsRequest request =
+      var request =
           ListBuildsRequest.newBuilder().setPageSize(pageSize).setPageToken(pageToken).build();
-      ListBuildsResponse page =
-          client.read(channel -> BuildServiceGrpc.newBlockingStub(channel).listBuilds(request));
+      var page = client.read(BuildServiceGrpc.getListBuildsMethod(), request);
       Table table =
           new Table(
                   "KEY", "IMAGE", "STATUS", "DONE", "STEP", "ATTEMPT", "BUILD", "ASSET", "CHANGED",
@@ -53,7 +51,7 @@ public final class BuildCommands {
             build.getStatus(),
             build.getProgressPercent() + "%",
             build.getCurrentStep(),
-            Integer.toString(build.getAttempt()),
+            build.getAttempt(),
             build.getBuildId(),
             build.getAssetId(),
             Table.time(build.getChangedAt()),

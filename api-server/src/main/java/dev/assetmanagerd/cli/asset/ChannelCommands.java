@@ -6,18 +6,15 @@ import dev.assetmanagerd.channel.v1.DeleteChannelRequest;
 import dev.assetmanagerd.channel.v1.GetChannelRequest;
 import dev.assetmanagerd.channel.v1.GetChannelResponse;
 import dev.assetmanagerd.channel.v1.ListChannelsRequest;
-import dev.assetmanagerd.channel.v1.ListChannelsResponse;
 import dev.assetmanagerd.channel.v1.Move;
 import dev.assetmanagerd.channel.v1.MoveChannelRequest;
 import dev.assetmanagerd.channel.v1.MoveChannelResponse;
 import dev.assetmanagerd.channel.v1.Note;
 import dev.assetmanagerd.channel.v1.RollBackChannelRequest;
-import dev.assetmanagerd.channel.v1.RollBackChannelResponse;
 import dev.assetmanagerd.channel.v1.Warming;
 import dev.assetmanagerd.cli.base.ChangeCommand;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.Table;
-import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import io.grpc.Status;
@@ -55,11 +52,11 @@ public final class ChannelCommands {
       table.add(
           channel.getName(),
           move.getAssetId(),
-          Long.toString(move.getRevision()),
+          move.getRevision(),
           channel.hasCurrent() ? Table.time(move.getMovedAt()) : "",
           who(move.getNote()),
           move.getNote().getReason(),
-          Integer.toString(channel.getKeep()),
+          channel.getKeep(),
           next(channel));
     }
     return table;
@@ -82,7 +79,8 @@ public final class ChannelCommands {
 
   private static GetChannelResponse get(NodeClient client, String name) {
     return client.read(
-        node -> channels(node).getChannel(GetChannelRequest.newBuilder().setName(name).build()));
+        ChannelServiceGrpc.getGetChannelMethod(),
+        GetChannelRequest.newBuilder().setName(name).build());
   }
 
   /** Options of both kinds of moves. */
@@ -126,7 +124,6 @@ public final class ChannelCommands {
     @Option(
         names = "--warm-timeout",
         paramLabel = "DURATION",
-        converter = Values.Durations.class,
         description = "When the cluster gives up the move. Default: 1h.")
     private Duration timeout = Duration.ofHours(1);
 
@@ -169,7 +166,7 @@ public final class ChannelCommands {
 
     @Override
     protected int run(NodeClient client) {
-      MoveChannelRequest.Builder request =
+      var request =
           MoveChannelRequest.newBuilder().setName(name).setAssetId(target).setNote(move.note());
       Optional.ofNullable(move.expected).ifPresent(request::setExpectedRevision);
       Optional.ofNullable(keep).ifPresent(request::setKeep);
@@ -180,7 +177,7 @@ public final class ChannelCommands {
             .setTimeoutSeconds(positiveSeconds("--warm-timeout", warming.timeout));
       }
       Channel channel =
-          change(client, node -> channels(node).moveChannel(request.build())).getChannel();
+          change(client, ChannelServiceGrpc.getMoveChannelMethod(), request.build()).getChannel();
       if (channel.hasWarming() && !warming.noWait) {
         channel = awaitMove(client, channel.getWarming());
       }
@@ -191,10 +188,10 @@ public final class ChannelCommands {
     private Channel awaitMove(NodeClient client, Warming wanted) {
       HostProgress progress =
           new HostProgress(client, wanted.getAssetId(), wanted.getHosts(), err());
-      Channel channel = progress.patiently(() -> get(client, name)).getChannel();
+      Channel channel = progress.withRetries(() -> get(client, name)).getChannel();
       while (channel.getWarming().equals(wanted)) {
         var unused = progress.next();
-        channel = progress.patiently(() -> get(client, name)).getChannel();
+        channel = progress.withRetries(() -> get(client, name)).getChannel();
       }
       if (channel.getWarming().toBuilder().clearError().build().equals(wanted)) {
         throw new CallFailedException(
@@ -226,14 +223,13 @@ public final class ChannelCommands {
 
     @Override
     protected int run(NodeClient client) {
-      RollBackChannelRequest.Builder request =
+      var request =
           RollBackChannelRequest.newBuilder()
               .setName(name)
               .setToRevision(toRevision)
               .setNote(move.note());
       Optional.ofNullable(move.expected).ifPresent(request::setExpectedRevision);
-      RollBackChannelResponse response =
-          change(client, node -> channels(node).rollBackChannel(request.build()));
+      var response = change(client, ChannelServiceGrpc.getRollBackChannelMethod(), request.build());
       return print(response, table(List.of(response.getChannel())));
     }
   }
@@ -265,7 +261,7 @@ public final class ChannelCommands {
         String back =
             move.getRestoredRevision() == 0 ? "" : "(back to " + move.getRestoredRevision() + ") ";
         table.add(
-            Long.toString(move.getRevision()),
+            move.getRevision(),
             move.getAssetId(),
             Table.time(move.getMovedAt()),
             who(move.getNote()),
@@ -279,9 +275,9 @@ public final class ChannelCommands {
   static final class ListCommand extends RemoteCommand {
     @Override
     protected int run(NodeClient client) {
-      ListChannelsResponse response =
+      var response =
           client.read(
-              node -> channels(node).listChannels(ListChannelsRequest.getDefaultInstance()));
+              ChannelServiceGrpc.getListChannelsMethod(), ListChannelsRequest.getDefaultInstance());
       return print(response, table(response.getChannelsList()));
     }
   }
@@ -295,13 +291,9 @@ public final class ChannelCommands {
 
     @Override
     protected int run(NodeClient client) {
-      DeleteChannelRequest request = DeleteChannelRequest.newBuilder().setName(name).build();
+      var request = DeleteChannelRequest.newBuilder().setName(name).build();
       return print(
-          change(client, node -> channels(node).deleteChannel(request)), "deleted: " + name);
+          change(client, ChannelServiceGrpc.getDeleteChannelMethod(), request), "deleted: " + name);
     }
-  }
-
-  private static ChannelServiceGrpc.ChannelServiceBlockingStub channels(io.grpc.Channel node) {
-    return ChannelServiceGrpc.newBlockingStub(node);
   }
 }

@@ -91,7 +91,7 @@ final class DirectUpload {
       response = http.send(request.build(), HttpResponse.BodyHandlers.ofString());
     } catch (IOException e) {
       throw new CallFailedException(
-          Status.Code.UNAVAILABLE, "the store did not take the bytes: " + e);
+          Status.Code.UNAVAILABLE, "cannot send the bytes to the store:  " + e);
     } catch (InterruptedException e) {
       throw CallFailedException.interrupted(false);
     }

@@ -25,6 +25,7 @@ import java.util.Iterator;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -68,12 +69,7 @@ final class DownloadCommand extends RemoteCommand {
               + " asset.")
   private long length;
 
-  @Option(
-      names = "--progress",
-      paramLabel = "auto|none|plain|tty",
-      defaultValue = "auto",
-      description = "How to show progress on standard error. Default: a bar, on a terminal only.")
-  private Progress.Style progress = Progress.Style.auto;
+  @Mixin private Progress.Options progress = new Progress.Options();
 
   @Override
   public Duration defaultTimeout() {
@@ -82,25 +78,20 @@ final class DownloadCommand extends RemoteCommand {
 
   @Override
   protected int run(NodeClient client) throws IOException {
-    if (offset < 0) {
-      throw usage("--offset: must not be negative, not " + offset);
-    }
-    if (length < 0) {
-      throw usage("--length: must not be negative, not " + length);
-    }
+    require(offset >= 0, "--offset: must not be negative, not %d", offset);
+    require(length >= 0, "--length: must not be negative, not %d", length);
     OutputFile target = target();
     try (DownloadSink sink = sink(target)) {
-      Asset asset = receive(client, sink, target);
+      Asset asset = client.read(new Transfer(sink, target)::run);
       boolean right = isRight(sink, asset);
-      if (!right && sink.earlierBytes() > 0) {
-        sink.restart(); // an earlier run left bytes of another asset
-        asset = receive(client, sink, target);
+      if (!right && sink.restartIfResumed()) { // an earlier run left bytes of another asset
+        asset = client.read(new Transfer(sink, target)::run);
         right = isRight(sink, asset);
       }
       if (!right) {
         sink.discard();
-        err().println("error: data_loss: the bytes do not have checksum " + asset.getChecksum());
-        return ExitCodes.INTEGRITY;
+        throw new CallFailedException(
+            Status.Code.DATA_LOSS, "the bytes do not have checksum " + asset.getChecksum());
       }
       sink.publish();
       if (target.isStandardOutput()) {
@@ -136,9 +127,7 @@ final class DownloadCommand extends RemoteCommand {
       return OutputFile.STANDARD_OUTPUT;
     }
     Path target = Path.of(to.isEmpty() ? id.replace('/', '-') : to).toAbsolutePath();
-    if (Files.isDirectory(target)) {
-      throw usage("--to: " + target + " is a directory");
-    }
+    require(!Files.isDirectory(target), "--to: %s is a directory", target);
     return OutputFile.of(target);
   }
 
@@ -146,10 +135,6 @@ final class DownloadCommand extends RemoteCommand {
     return target.isRegular()
         ? DownloadSink.PartialFile.open(target, isWhole())
         : new DownloadSink.InPlace(target.openInPlace());
-  }
-
-  private Asset receive(NodeClient client, DownloadSink sink, OutputFile target) {
-    return client.read(new Transfer(sink, target)::run);
   }
 
   /** Receives an asset, or a range of it, into a sink. The next node continues after a failure. */
@@ -178,12 +163,11 @@ final class DownloadCommand extends RemoteCommand {
       try {
         return receive(channel);
       } catch (StatusRuntimeException e) {
-        if (e.getStatus().getCode() != Status.Code.OUT_OF_RANGE || sink.earlierBytes() == 0) {
-          throw e;
-        }
-        // An earlier run left more bytes than the asset has now.
         try {
-          sink.restart();
+          // An earlier run may have left more bytes than the asset has now.
+          if (e.getStatus().getCode() != Status.Code.OUT_OF_RANGE || !sink.restartIfResumed()) {
+            throw e;
+          }
         } catch (IOException failure) {
           throw cannotWrite(failure);
         }
@@ -192,7 +176,7 @@ final class DownloadCommand extends RemoteCommand {
     }
 
     private Asset receive(Channel channel) {
-      DownloadAssetRequest request =
+      var request =
           DownloadAssetRequest.newBuilder()
               .setId(asset == null ? id : asset.getId()) // a channel may have moved since
               .setOffset(offset + sink.receivedBytes())
@@ -203,7 +187,7 @@ final class DownloadCommand extends RemoteCommand {
       DownloadHeader header = header(messages);
       long done = sink.receivedBytes();
       try (Progress shown =
-          Progress.of(progress, header.getAsset().getName(), done + header.getLength(), err())) {
+          progress.start(header.getAsset().getName(), done + header.getLength(), err())) {
         shown.restart(done);
         while (messages.hasNext()) {
           ByteBuffer chunk = messages.next().getChunk().asReadOnlyByteBuffer();

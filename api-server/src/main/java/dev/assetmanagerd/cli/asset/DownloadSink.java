@@ -14,73 +14,67 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /** Takes the bytes of a download in order. For one thread. */
-sealed interface DownloadSink extends Closeable {
+abstract sealed class DownloadSink implements Closeable {
+  private Hasher digest = Hashing.sha256().newHasher();
+  private long receivedBytes;
+
   /** Number of bytes in the sink, including those of an earlier run. */
-  long receivedBytes();
+  final long receivedBytes() {
+    return receivedBytes;
+  }
 
-  /** Number of bytes that an earlier run left. */
-  long earlierBytes();
-
-  void write(ByteBuffer bytes) throws IOException;
+  final void write(ByteBuffer bytes) throws IOException {
+    store(bytes.duplicate());
+    count(bytes); // not if writing failed: the next run continues here
+  }
 
   /** SHA-256 of all bytes in the sink, in lower-case hexadecimal. Call it once. */
-  String checksum();
+  final String checksum() {
+    return digest.hash().toString();
+  }
 
-  /** Deletes all bytes. Call it only if an earlier run left some. */
-  void restart() throws IOException;
+  final void count(ByteBuffer bytes) {
+    receivedBytes += bytes.remaining();
+    digest.putBytes(bytes);
+  }
+
+  final void resetCount() {
+    digest = Hashing.sha256().newHasher();
+    receivedBytes = 0;
+  }
+
+  abstract void store(ByteBuffer bytes) throws IOException;
+
+  /** Deletes all bytes if an earlier run left some of them. Returns whether it did. */
+  boolean restartIfResumed() throws IOException {
+    return false;
+  }
 
   /** Call it when all bytes are there and right. */
-  void publish() throws IOException;
+  abstract void publish() throws IOException;
 
   /** Call it when the bytes are wrong. */
-  void discard() throws IOException;
+  void discard() throws IOException {}
 
   /** A pipe or a device, where written bytes cannot be taken back, and zeros must be written. */
-  final class InPlace implements DownloadSink {
-    private final Hasher digest = Hashing.sha256().newHasher();
+  static final class InPlace extends DownloadSink {
     private final OutputStream output;
-    private long receivedBytes;
 
     InPlace(OutputStream output) {
       this.output = output;
     }
 
     @Override
-    public long receivedBytes() {
-      return receivedBytes;
-    }
-
-    @Override
-    public long earlierBytes() {
-      return 0;
-    }
-
-    @Override
-    public void write(ByteBuffer bytes) throws IOException {
+    void store(ByteBuffer bytes) throws IOException {
       byte[] chunk = new byte[bytes.remaining()];
       bytes.get(chunk);
       output.write(chunk);
-      digest.putBytes(chunk);
-      receivedBytes += chunk.length;
     }
 
     @Override
-    public String checksum() {
-      return digest.hash().toString();
-    }
-
-    @Override
-    public void restart() {
-      throw new IllegalStateException("no earlier run can leave bytes here");
-    }
-
-    @Override
-    public void publish() throws IOException {
+    void publish() throws IOException {
       output.close();
     }
-
-    @Override
-    public void discard() {}
 
     @Override
     public void close() throws IOException {
@@ -92,16 +86,14 @@ sealed interface DownloadSink extends Closeable {
    * A file beside the target, which is renamed to the target when it is complete and right. After
    * an interruption it stays, and the next download continues it.
    */
-  final class PartialFile implements DownloadSink {
+  static final class PartialFile extends DownloadSink {
     private static final int BUFFER_BYTES = 1 << 20;
 
     private final OutputFile target;
     private final Path partial;
     private final FileChannel channel;
     private SparseAppender appender;
-    private Hasher digest = Hashing.sha256().newHasher();
-    private long earlierBytes;
-    private long receivedBytes;
+    private boolean resumed;
 
     private PartialFile(OutputFile target, FileChannel channel) {
       this.target = target;
@@ -148,54 +140,38 @@ sealed interface DownloadSink extends Closeable {
     private void readEarlier() throws IOException {
       ByteBuffer buffer = ByteBuffer.allocate(BUFFER_BYTES);
       while (channel.read(buffer.clear()) >= 0) {
-        receivedBytes += buffer.position();
-        digest.putBytes(buffer.flip());
+        count(buffer.flip());
       }
-      earlierBytes = receivedBytes;
-      appender = new SparseAppender(channel, receivedBytes);
+      resumed = receivedBytes() > 0;
+      appender = new SparseAppender(channel, receivedBytes());
     }
 
     @Override
-    public long receivedBytes() {
-      return receivedBytes;
-    }
-
-    @Override
-    public long earlierBytes() {
-      return earlierBytes;
-    }
-
-    @Override
-    public void write(ByteBuffer bytes) throws IOException {
-      digest.putBytes(bytes.duplicate());
-      int length = bytes.remaining();
+    void store(ByteBuffer bytes) throws IOException {
       appender.append(bytes);
-      receivedBytes += length; // not if writing failed: the next run continues here
     }
 
     @Override
-    public String checksum() {
-      return digest.hash().toString();
-    }
-
-    @Override
-    public void restart() throws IOException {
+    boolean restartIfResumed() throws IOException {
+      if (!resumed) {
+        return false;
+      }
       channel.truncate(0);
-      digest = Hashing.sha256().newHasher();
       appender = new SparseAppender(channel, 0);
-      earlierBytes = 0;
-      receivedBytes = 0;
+      resetCount();
+      resumed = false;
+      return true;
     }
 
     @Override
-    public void publish() throws IOException {
+    void publish() throws IOException {
       appender.finish();
       channel.force(true);
       target.publish(partial);
     }
 
     @Override
-    public void discard() throws IOException {
+    void discard() throws IOException {
       Files.deleteIfExists(partial);
     }
 
@@ -203,7 +179,7 @@ sealed interface DownloadSink extends Closeable {
     @Override
     public void close() throws IOException {
       try (channel) {
-        if (receivedBytes == 0) {
+        if (receivedBytes() == 0) {
           Files.deleteIfExists(partial);
         } else if (channel.isOpen()) {
           appender.finish();

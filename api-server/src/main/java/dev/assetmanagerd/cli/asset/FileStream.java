@@ -4,6 +4,7 @@ import com.google.common.hash.Hasher;
 import com.google.common.hash.Hashing;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.cli.base.Progress;
 import dev.assetmanagerd.client.CallFailedException;
 import io.grpc.Status;
@@ -15,7 +16,6 @@ import java.io.InputStream;
 import java.nio.file.Files;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.zip.CRC32C;
@@ -84,19 +84,15 @@ final class FileStream<Q, S> implements ClientResponseObserver<Q, S> {
   }
 
   private S await() {
-    try {
-      return response.get(); // ends at the deadline of the call
-    } catch (ExecutionException e) {
-      if (e.getCause() instanceof StatusRuntimeException status) {
-        throw status;
-      }
-      if (e.getCause() instanceof CallFailedException failure) {
-        throw failure;
-      }
-      throw new IllegalStateException(e);
-    } catch (InterruptedException e) {
-      throw CallFailedException.interrupted(true);
+    // The wait ends at the deadline of the call.
+    return Await.result(response, Await.FOREVER, FileStream::unchecked);
+  }
+
+  private static RuntimeException unchecked(Throwable failure) {
+    if (failure instanceof InterruptedException) {
+      return CallFailedException.interrupted(true);
     }
+    return failure instanceof RuntimeException known ? known : new IllegalStateException(failure);
   }
 
   @Override

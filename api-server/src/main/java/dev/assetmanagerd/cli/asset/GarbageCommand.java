@@ -6,7 +6,6 @@ import dev.assetmanagerd.api.v1.GarbageCollectResponse;
 import dev.assetmanagerd.cli.base.ChangeCommand;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.Table;
-import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.garbage.v1.ExplainAssetRequest;
 import dev.assetmanagerd.garbage.v1.ExplainAssetResponse;
@@ -20,6 +19,7 @@ import java.util.List;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -34,13 +34,7 @@ public final class GarbageCommand extends ChangeCommand {
       description = "Deletes assets that have no leases and were not used for --max-age.")
   private boolean deleteUnreferenced;
 
-  @Option(
-      names = "--max-age",
-      paramLabel = "DURATION",
-      converter = Values.Durations.class,
-      description =
-          "Time without use, in whole seconds. Default: the time that the node configures.")
-  private @Nullable Duration maxAge;
+  @Mixin private MaxAge maxAge = new MaxAge();
 
   @Option(
       names = "--dry-run",
@@ -54,17 +48,16 @@ public final class GarbageCommand extends ChangeCommand {
 
   @Override
   protected int run(NodeClient client) {
-    GarbageCollectRequest request =
+    var request =
         GarbageCollectRequest.newBuilder()
             .setDeleteUnreferenced(deleteUnreferenced)
-            .setMaxAgeSeconds(maxAge == null ? 0 : seconds("--max-age", maxAge))
+            .setMaxAgeSeconds(seconds("--max-age", maxAge.value))
             .setDryRun(dryRun)
             .setNow(now)
             .build();
     Function<Channel, GarbageCollectResponse> call =
         channel ->
-            AssetManagerServiceGrpc.newBlockingStub(withAge(channel, maxAge))
-                .garbageCollect(request);
+            AssetManagerServiceGrpc.newBlockingStub(maxAge.in(channel)).garbageCollect(request);
     GarbageCollectResponse response = dryRun ? client.read(call) : change(client, call);
     Table deleted = AssetCommands.table(response.getDeletedAssetsList());
     if (!forPeople()) {
@@ -82,11 +75,21 @@ public final class GarbageCommand extends ChangeCommand {
                 Table.size(response.getBytesFreed())));
   }
 
-  /** In a request, 0 stands for the configured age, so a header says that zero is meant. */
-  private static Channel withAge(Channel channel, @Nullable Duration age) {
-    return Duration.ZERO.equals(age)
-        ? NodeClient.withHeader(channel, "assetmanager-any-age", "true")
-        : channel;
+  /** The age at which an unused asset is garbage. */
+  static final class MaxAge {
+    @Option(
+        names = "--max-age",
+        paramLabel = "DURATION",
+        description =
+            "Time without use, in whole seconds. Default: the time that the node configures.")
+    private @Nullable Duration value;
+
+    /** In a request, 0 stands for the configured age, so a header says that zero is meant. */
+    Channel in(Channel channel) {
+      return Duration.ZERO.equals(value)
+          ? NodeClient.withHeader(channel, "assetmanager-any-age", "true")
+          : channel;
+    }
   }
 
   @Command(
@@ -96,26 +99,19 @@ public final class GarbageCommand extends ChangeCommand {
     @Parameters(paramLabel = "ID|CHANNEL", description = "The asset.")
     private String id = "";
 
-    @Option(
-        names = "--max-age",
-        paramLabel = "DURATION",
-        converter = Values.Durations.class,
-        description =
-            "Time without use, in whole seconds. Default: the time that the node configures.")
-    private @Nullable Duration maxAge;
+    @Mixin private MaxAge maxAge = new MaxAge();
 
     @Override
     protected int run(NodeClient client) {
-      ExplainAssetRequest request =
+      var request =
           ExplainAssetRequest.newBuilder()
               .setAssetId(id)
-              .setMaxAgeSeconds(maxAge == null ? 0 : seconds("--max-age", maxAge))
+              .setMaxAgeSeconds(seconds("--max-age", maxAge.value))
               .build();
       ExplainAssetResponse response =
           client.read(
               channel ->
-                  GarbageServiceGrpc.newBlockingStub(withAge(channel, maxAge))
-                      .explainAsset(request));
+                  GarbageServiceGrpc.newBlockingStub(maxAge.in(channel)).explainAsset(request));
       StringBuilder text = new StringBuilder(response.getAsset().getId() + verdict(response));
       response.getReasonsList().forEach(reason -> text.append("\n- ").append(reason.getMessage()));
       return print(response, text.toString());
@@ -132,18 +128,15 @@ public final class GarbageCommand extends ChangeCommand {
 
   @Command(
       name = "sweep",
-      description = {
-        "Compares the store with the registry. Deletes blobs that no asset refers to, and marks assets"
-            + " whose blob is missing."
-      })
+      description =
+          "Compares the store with the registry. Deletes blobs that no asset refers to, and marks assets"
+              + " whose blob is missing.")
   static final class SweepCommand extends RemoteCommand {
     @Option(
         names = "--min-age",
         paramLabel = "DURATION",
-        converter = Values.Durations.class,
-        description = {
-          "Keeps blobs that are younger, at least 1s. Default: the time that the node configures."
-        })
+        description =
+            "Keeps blobs that are younger, at least 1s. Default: the time that the node configures.")
     private @Nullable Duration minAge;
 
     @Option(
@@ -153,10 +146,9 @@ public final class GarbageCommand extends ChangeCommand {
 
     @Option(
         names = "--allow-empty-registry",
-        description = {
-          "Deletes blobs even if no asset is registered at all. Use it only if the store belongs to"
-              + " this cluster: the blobs of a lost cluster are needed to restore it."
-        })
+        description =
+            "Deletes blobs even if no asset is registered at all. Use it only if the store belongs to"
+                + " this cluster: the blobs of a lost cluster are needed to restore it.")
     private boolean allowEmptyRegistry;
 
     @Override
@@ -166,14 +158,13 @@ public final class GarbageCommand extends ChangeCommand {
 
     @Override
     protected int run(NodeClient client) {
-      SweepOrphansRequest request =
+      var request =
           SweepOrphansRequest.newBuilder()
-              .setMinAgeSeconds(minAge == null ? 0 : positiveSeconds("--min-age", minAge))
+              .setMinAgeSeconds(positiveSeconds("--min-age", minAge))
               .setDryRun(dryRun)
               .setAllowEmptyRegistry(allowEmptyRegistry)
               .build();
-      Function<Channel, SweepOrphansResponse> call =
-          channel -> GarbageServiceGrpc.newBlockingStub(channel).sweepOrphans(request);
+      var call = NodeClient.unary(GarbageServiceGrpc.getSweepOrphansMethod(), request);
       SweepOrphansResponse response = dryRun ? client.read(call) : client.change(call);
       List<String> lines = new ArrayList<>();
       response

@@ -2,20 +2,17 @@ package dev.assetmanagerd.cli.asset;
 
 import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.cli.base.Values;
-import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.prefetch.v1.Host;
 import dev.assetmanagerd.prefetch.v1.LocateAssetRequest;
 import dev.assetmanagerd.prefetch.v1.LocateAssetResponse;
 import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
-import io.grpc.Deadline;
 import io.grpc.Status;
 import java.io.PrintWriter;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
+import java.util.Set;
 import java.util.function.Supplier;
 
 /**
@@ -24,7 +21,7 @@ import java.util.function.Supplier;
  */
 final class HostProgress {
   private static final Duration PAUSE = Duration.ofMillis(250);
-  private static final Duration PATIENCE = Duration.ofMinutes(1);
+  private static final Duration RETRY_TIMEOUT = Duration.ofMinutes(1);
 
   private final NodeClient client;
   private final LocateAssetRequest request;
@@ -39,12 +36,9 @@ final class HostProgress {
 
   /** Waits a moment, then asks the hosts again. */
   LocateAssetResponse next() {
-    LockSupport.parkNanos(PAUSE.toNanos());
+    NodeClient.pause(PAUSE, false);
     LocateAssetResponse now =
-        patiently(
-            () ->
-                client.read(
-                    channel -> PrefetchServiceGrpc.newBlockingStub(channel).locateAsset(request)));
+        withRetries(() -> client.read(PrefetchServiceGrpc.getLocateAssetMethod(), request));
     for (Host host : now.getHostsList()) {
       String line = state(host);
       if (host.getState() == Host.State.STATE_FETCHING) {
@@ -62,22 +56,11 @@ final class HostProgress {
   }
 
   /**
-   * Repeats a read while the cluster is unavailable, because the hosts go on through an election or
-   * a restart.
+   * Repeats a read while the cluster is unavailable, because the hosts continue through an election
+   * or a restart.
    */
-  <T> T patiently(Supplier<T> read) {
-    Deadline giveUp =
-        Deadline.after(PATIENCE.toSeconds(), TimeUnit.SECONDS).minimum(client.deadline());
-    while (true) {
-      try {
-        return read.get();
-      } catch (CallFailedException e) {
-        if (e.code() != Status.Code.UNAVAILABLE || giveUp.isExpired()) {
-          throw e;
-        }
-        LockSupport.parkNanos(PAUSE.toNanos());
-      }
-    }
+  <T> T withRetries(Supplier<T> read) {
+    return client.retry(Set.of(Status.Code.UNAVAILABLE), RETRY_TIMEOUT, PAUSE, read);
   }
 
   static String state(Host host) {

@@ -5,10 +5,8 @@ import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.label.v1.ChangeLabelsRequest;
-import dev.assetmanagerd.label.v1.ChangeLabelsResponse;
 import dev.assetmanagerd.label.v1.Edit;
 import dev.assetmanagerd.label.v1.GetLabelsRequest;
-import dev.assetmanagerd.label.v1.GetLabelsResponse;
 import dev.assetmanagerd.label.v1.LabelServiceGrpc;
 import java.util.ArrayList;
 import java.util.List;
@@ -25,14 +23,11 @@ final class LabelCommands {
   /** A command that edits labels, and prints the revisions. */
   abstract static class EditCommand extends ChangeCommand {
     final int edit(NodeClient client, Edit... edits) {
-      ChangeLabelsRequest request =
-          ChangeLabelsRequest.newBuilder().addAllEdits(List.of(edits)).build();
-      ChangeLabelsResponse response =
-          change(
-              client, channel -> LabelServiceGrpc.newBlockingStub(channel).changeLabels(request));
+      var request = ChangeLabelsRequest.newBuilder().addAllEdits(List.of(edits)).build();
+      var response = change(client, LabelServiceGrpc.getChangeLabelsMethod(), request);
       Table table = new Table("ID", "REVISION").ids("ID");
       for (int i = 0; i < edits.length; i++) {
-        table.add(edits[i].getAssetId(), Long.toString(response.getRevisions(i)));
+        table.add(edits[i].getAssetId(), response.getRevisions(i));
       }
       return print(response, table);
     }
@@ -46,11 +41,7 @@ final class LabelCommands {
     @Parameters(index = "0", paramLabel = "ID", description = "Id of the asset.")
     private String id = "";
 
-    @Parameters(
-        index = "1..*",
-        paramLabel = "KEY=VALUE",
-        converter = Values.Labels.class,
-        description = "Labels to set.")
+    @Parameters(index = "1..*", paramLabel = "KEY=VALUE", description = "Labels to set.")
     private List<Values.Label> labels = new ArrayList<>();
 
     @Option(
@@ -71,9 +62,7 @@ final class LabelCommands {
         return show(client);
       }
       for (String key : removed) {
-        if (key.contains("=")) {
-          throw usage("--remove: takes the key alone, not \"" + key + "\"");
-        }
+        require(!key.contains("="), "--remove: takes the key alone, not \"%s\"", key);
       }
       Edit.Builder edit =
           Edit.newBuilder()
@@ -85,11 +74,10 @@ final class LabelCommands {
     }
 
     private int show(NodeClient client) {
-      GetLabelsRequest request = GetLabelsRequest.newBuilder().setAssetId(id).build();
-      GetLabelsResponse response =
-          client.read(channel -> LabelServiceGrpc.newBlockingStub(channel).getLabels(request));
+      var request = GetLabelsRequest.newBuilder().setAssetId(id).build();
+      var response = client.read(LabelServiceGrpc.getGetLabelsMethod(), request);
       Table table = new Table("ID", "REVISION", "LABELS").ids("ID");
-      table.add(id, Long.toString(response.getRevision()), Table.labels(response.getLabelsMap()));
+      table.add(id, response.getRevision(), Table.labels(response.getLabelsMap()));
       return print(response, table);
     }
   }
@@ -99,10 +87,7 @@ final class LabelCommands {
       description =
           "Moves a label from one asset to another. No call sees it on both, or on neither.")
   static final class MoveCommand extends EditCommand {
-    @Parameters(
-        paramLabel = "KEY=VALUE",
-        converter = Values.Labels.class,
-        description = "The label.")
+    @Parameters(paramLabel = "KEY=VALUE", description = "The label.")
     private Values.Label label = new Values.Label("", "");
 
     @Option(

@@ -8,7 +8,7 @@ import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.transfer.v1.AbortUploadResponse;
 import dev.assetmanagerd.transfer.v1.ListUploadsRequest;
-import dev.assetmanagerd.transfer.v1.ListUploadsResponse;
+import dev.assetmanagerd.transfer.v1.TransferServiceGrpc;
 import dev.assetmanagerd.transfer.v1.Upload;
 import io.grpc.Status;
 import java.time.Duration;
@@ -29,10 +29,8 @@ public final class OpenUploadCommands {
   static final class ListCommand extends PagedCommand {
     @Override
     protected Page page(NodeClient client, int size, String token) {
-      ListUploadsRequest request =
-          ListUploadsRequest.newBuilder().setPageSize(size).setPageToken(token).build();
-      ListUploadsResponse page =
-          client.read(channel -> UploadCalls.stub(channel).listUploads(request));
+      var request = ListUploadsRequest.newBuilder().setPageSize(size).setPageToken(token).build();
+      var page = client.read(TransferServiceGrpc.getListUploadsMethod(), request);
       Table table =
           new Table("UPLOAD", "ASSET", "NAME", "RECEIVED", "SIZE", "TIME LEFT", "BY", "LABELS")
               .wideOnly("NAME", "BY", "LABELS")

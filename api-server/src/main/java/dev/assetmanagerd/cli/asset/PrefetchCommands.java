@@ -7,7 +7,6 @@ import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.prefetch.v1.Host;
 import dev.assetmanagerd.prefetch.v1.LocateAssetRequest;
-import dev.assetmanagerd.prefetch.v1.LocateAssetResponse;
 import dev.assetmanagerd.prefetch.v1.PrefetchAssetRequest;
 import dev.assetmanagerd.prefetch.v1.PrefetchAssetResponse;
 import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
@@ -34,7 +33,7 @@ final class PrefetchCommands {
           host.getNodeId(),
           HostProgress.state(host),
           Table.size(host.getPresentBytes()),
-          Integer.toString(host.getReadyCopies()),
+          host.getReadyCopies(),
           Table.labels(host.getLabelsMap()),
           host.getError());
     }
@@ -72,11 +71,8 @@ final class PrefetchCommands {
 
     @Override
     protected int run(NodeClient client) {
-      PrefetchAssetRequest request =
-          PrefetchAssetRequest.newBuilder().setAssetId(id).setHosts(selector).build();
-      PrefetchAssetResponse begun =
-          client.changeOnce(
-              channel -> PrefetchServiceGrpc.newBlockingStub(channel).prefetchAsset(request));
+      var request = PrefetchAssetRequest.newBuilder().setAssetId(id).setHosts(selector).build();
+      var begun = client.changeOnce(PrefetchServiceGrpc.getPrefetchAssetMethod(), request);
       List<Host> hosts = noWait ? begun.getHostsList() : awaitEnd(client, begun);
       print(begun.toBuilder().clearHosts().addAllHosts(hosts).build(), table(hosts));
       List<String> without =
@@ -122,10 +118,8 @@ final class PrefetchCommands {
 
     @Override
     protected int run(NodeClient client) {
-      LocateAssetRequest request =
-          LocateAssetRequest.newBuilder().setAssetId(id).setHosts(selector).build();
-      LocateAssetResponse response =
-          client.read(channel -> PrefetchServiceGrpc.newBlockingStub(channel).locateAsset(request));
+      var request = LocateAssetRequest.newBuilder().setAssetId(id).setHosts(selector).build();
+      var response = client.read(PrefetchServiceGrpc.getLocateAssetMethod(), request);
       return print(response, table(response.getHostsList()));
     }
   }

@@ -8,7 +8,6 @@ import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
 import dev.assetmanagerd.cli.base.ChangeCommand;
 import dev.assetmanagerd.cli.base.Table;
-import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.cli.lease.LeaseCommands;
 import dev.assetmanagerd.client.NodeClient;
 import io.grpc.Channel;
@@ -54,11 +53,9 @@ final class PrepareCommand extends ChangeCommand {
   @Option(
       names = "--lease-ttl",
       paramLabel = "DURATION",
-      converter = Values.Durations.class,
-      description = {
-        "Takes a lease of this length on each asset for the holder in --for, and prints the leases'"
-            + " ids. 0s: the TTL that the node configures. Default: no leases."
-      })
+      description =
+          "Takes a lease of this length on each asset for the holder in --for, and prints the leases'"
+              + " ids. 0s: the TTL that the node configures. Default: no leases.")
   private @Nullable Duration leaseTtl;
 
   @Option(
@@ -79,7 +76,7 @@ final class PrepareCommand extends ChangeCommand {
 
   @Override
   protected int run(NodeClient client) {
-    PrepareAssetsRequest request =
+    var request =
         PrepareAssetsRequest.newBuilder()
             .addAllAssetIds(ids)
             .setTargetPath(target.toAbsolutePath().toString())
@@ -122,7 +119,9 @@ final class PrepareCommand extends ChangeCommand {
           NodeClient.withHeader(
               with, "assetmanager-lease-ttl", seconds("--lease-ttl", leaseTtl) + "s");
     }
-    return ahead == null ? with : NodeClient.withHeader(with, "assetmanager-ahead", ahead + "");
+    return ahead == null
+        ? with
+        : NodeClient.withHeader(with, "assetmanager-ahead", ahead.toString());
   }
 
   /** Reads a header such as {@code asset1=lease1, asset2=lease2}. */

@@ -7,17 +7,12 @@ import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.quota.v1.DeleteQuotaRequest;
-import dev.assetmanagerd.quota.v1.DeleteQuotaResponse;
 import dev.assetmanagerd.quota.v1.Label;
 import dev.assetmanagerd.quota.v1.ListQuotasRequest;
-import dev.assetmanagerd.quota.v1.ListQuotasResponse;
 import dev.assetmanagerd.quota.v1.Quota;
 import dev.assetmanagerd.quota.v1.QuotaServiceGrpc;
-import dev.assetmanagerd.quota.v1.QuotaServiceGrpc.QuotaServiceBlockingStub;
 import dev.assetmanagerd.quota.v1.SetQuotaRequest;
-import dev.assetmanagerd.quota.v1.SetQuotaResponse;
 import dev.assetmanagerd.quota.v1.Subject;
-import io.grpc.Channel;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ArgGroup;
@@ -60,10 +55,10 @@ public final class QuotaCommands {
           Table.size(quota.getUsedBytes()),
           Table.size(quota.getReservedBytes()),
           quota.getMaxAssets() == 0 ? "" : Long.toString(quota.getMaxAssets()),
-          Long.toString(quota.getUsedAssets()),
-          Long.toString(quota.getReservedAssets()),
+          quota.getUsedAssets(),
+          quota.getReservedAssets(),
           Table.size(quota.getDeletedBytes()),
-          Long.toString(quota.getDeletedAssets()));
+          quota.getDeletedAssets());
     }
     return table;
   }
@@ -94,7 +89,6 @@ public final class QuotaCommands {
         names = "--label",
         required = true,
         paramLabel = "KEY=VALUE",
-        converter = Values.Labels.class,
         description = "Limits all assets with this label, whoever made them.")
     private Values.@Nullable Label label;
 
@@ -134,13 +128,13 @@ public final class QuotaCommands {
 
     @Override
     protected int run(NodeClient client) {
-      SetQuotaRequest request =
+      var request =
           SetQuotaRequest.newBuilder()
               .setSubject(subject.message())
               .setMaxBytes(maxBytes)
               .setMaxAssets(maxAssets)
               .build();
-      SetQuotaResponse response = change(client, channel -> quotas(channel).setQuota(request));
+      var response = change(client, QuotaServiceGrpc.getSetQuotaMethod(), request);
       return print(response, table(List.of(response.getQuota())));
     }
   }
@@ -152,10 +146,8 @@ public final class QuotaCommands {
 
     @Override
     protected int run(NodeClient client) {
-      DeleteQuotaRequest request =
-          DeleteQuotaRequest.newBuilder().setSubject(subject.message()).build();
-      DeleteQuotaResponse response =
-          change(client, channel -> quotas(channel).deleteQuota(request));
+      var request = DeleteQuotaRequest.newBuilder().setSubject(subject.message()).build();
+      var response = change(client, QuotaServiceGrpc.getDeleteQuotaMethod(), request);
       return print(response, "deleted: " + text(request.getSubject()));
     }
   }
@@ -166,18 +158,14 @@ public final class QuotaCommands {
   static final class ListCommand extends RemoteCommand {
     @Override
     protected int run(NodeClient client) {
-      ListQuotasResponse response =
+      var response =
           client.read(
-              channel -> quotas(channel).listQuotas(ListQuotasRequest.getDefaultInstance()));
+              QuotaServiceGrpc.getListQuotasMethod(), ListQuotasRequest.getDefaultInstance());
       int exitCode = print(response, table(response.getQuotasList()));
       if (output() == Output.table && hasReservations(response.getQuotasList())) {
         err().println("unfinished uploads have reserved room; see \"upload list\"");
       }
       return exitCode;
     }
-  }
-
-  private static QuotaServiceBlockingStub quotas(Channel channel) {
-    return QuotaServiceGrpc.newBlockingStub(channel);
   }
 }

@@ -8,11 +8,8 @@ import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.signature.v1.AddSignatureRequest;
-import dev.assetmanagerd.signature.v1.AddSignatureResponse;
 import dev.assetmanagerd.signature.v1.GetSignaturesRequest;
-import dev.assetmanagerd.signature.v1.GetSignaturesResponse;
 import dev.assetmanagerd.signature.v1.RemoveSignaturesRequest;
-import dev.assetmanagerd.signature.v1.RemoveSignaturesResponse;
 import dev.assetmanagerd.signature.v1.SignatureDetails;
 import dev.assetmanagerd.signature.v1.SignatureServiceGrpc;
 import dev.assetmanagerd.text.FileText;
@@ -34,6 +31,10 @@ final class SignatureCommands {
   static final String FORMS = "A Sigstore bundle, or an ECDSA or Ed25519 signature of the SHA-256.";
 
   private SignatureCommands() {}
+
+  private static String result(String done, String refusal) {
+    return Table.shown(refusal.isEmpty() ? done : done + ", but " + refusal);
+  }
 
   /** Reads a signature file. */
   static final class Signatures implements ITypeConverter<ByteString> {
@@ -68,16 +69,9 @@ final class SignatureCommands {
 
     @Override
     protected int run(NodeClient client) {
-      AddSignatureRequest request =
-          AddSignatureRequest.newBuilder().setAssetId(id).setSignature(signature).build();
-      AddSignatureResponse response =
-          change(
-              client,
-              channel -> SignatureServiceGrpc.newBlockingStub(channel).addSignature(request));
-      return print(
-          response,
-          Table.shown(
-              response.getRefusal().isEmpty() ? "added" : "added, but " + response.getRefusal()));
+      var request = AddSignatureRequest.newBuilder().setAssetId(id).setSignature(signature).build();
+      var response = change(client, SignatureServiceGrpc.getAddSignatureMethod(), request);
+      return print(response, result("added", response.getRefusal()));
     }
   }
 
@@ -91,11 +85,8 @@ final class SignatureCommands {
 
     @Override
     protected int run(NodeClient client) {
-      GetSignaturesRequest request =
-          GetSignaturesRequest.newBuilder().setAssetId(id).setWithDetails(true).build();
-      GetSignaturesResponse response =
-          client.read(
-              channel -> SignatureServiceGrpc.newBlockingStub(channel).getSignatures(request));
+      var request = GetSignaturesRequest.newBuilder().setAssetId(id).setWithDetails(true).build();
+      var response = client.read(SignatureServiceGrpc.getGetSignaturesMethod(), request);
       if (response.getDetailsCount() < response.getSignaturesCount()) {
         throw new CallFailedException(
             Status.Code.UNIMPLEMENTED,
@@ -128,22 +119,14 @@ final class SignatureCommands {
 
     @Override
     protected int run(NodeClient client) {
-      RemoveSignaturesRequest request =
+      var request =
           RemoveSignaturesRequest.newBuilder()
               .setAssetId(id)
               .addAllSignatureIds(signatures)
               .setForce(force)
               .build();
-      RemoveSignaturesResponse response =
-          change(
-              client,
-              channel -> SignatureServiceGrpc.newBlockingStub(channel).removeSignatures(request));
-      return print(
-          response,
-          Table.shown(
-              response.getRefusal().isEmpty()
-                  ? "removed"
-                  : "removed, but " + response.getRefusal()));
+      var response = change(client, SignatureServiceGrpc.getRemoveSignaturesMethod(), request);
+      return print(response, result("removed", response.getRefusal()));
     }
   }
 
@@ -157,10 +140,8 @@ final class SignatureCommands {
 
     @Override
     protected int run(NodeClient client) {
-      GetSignaturesRequest request = GetSignaturesRequest.newBuilder().setAssetId(id).build();
-      GetSignaturesResponse response =
-          client.read(
-              channel -> SignatureServiceGrpc.newBlockingStub(channel).getSignatures(request));
+      var request = GetSignaturesRequest.newBuilder().setAssetId(id).build();
+      var response = client.read(SignatureServiceGrpc.getGetSignaturesMethod(), request);
       boolean refused = !response.getRefusal().isEmpty();
       if (structured() || !refused) {
         String verdict =

@@ -8,11 +8,8 @@ import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.garbage.v1.DeletedAsset;
 import dev.assetmanagerd.garbage.v1.GarbageServiceGrpc;
 import dev.assetmanagerd.garbage.v1.ListDeletedAssetsRequest;
-import dev.assetmanagerd.garbage.v1.ListDeletedAssetsResponse;
 import dev.assetmanagerd.garbage.v1.PurgeDeletedAssetsRequest;
-import dev.assetmanagerd.garbage.v1.PurgeDeletedAssetsResponse;
 import dev.assetmanagerd.garbage.v1.UndeleteAssetRequest;
-import dev.assetmanagerd.garbage.v1.UndeleteAssetResponse;
 import io.grpc.Status;
 import java.time.Duration;
 import java.util.List;
@@ -30,11 +27,9 @@ final class UndeleteCommands {
   static final class ListCommand extends PagedCommand {
     @Override
     protected Page page(NodeClient client, int size, String token) {
-      ListDeletedAssetsRequest request =
+      var request =
           ListDeletedAssetsRequest.newBuilder().setPageSize(size).setPageToken(token).build();
-      ListDeletedAssetsResponse page =
-          client.read(
-              channel -> GarbageServiceGrpc.newBlockingStub(channel).listDeletedAssets(request));
+      var page = client.read(GarbageServiceGrpc.getListDeletedAssetsMethod(), request);
       Table table =
           new Table("ID", "NUMBER", "NAME", "SIZE", "DELETED", "BY", "TIME LEFT")
               .wideOnly("DELETED")
@@ -43,7 +38,7 @@ final class UndeleteCommands {
       for (DeletedAsset deleted : page.getAssetsList()) {
         table.add(
             deleted.getAsset().getId(),
-            Long.toString(deleted.getNumber()),
+            deleted.getNumber(),
             deleted.getAsset().getName(),
             Table.size(deleted.getAsset().getSizeBytes()),
             Table.time(deleted.getDeletedAt()),
@@ -69,12 +64,8 @@ final class UndeleteCommands {
 
     @Override
     protected int run(NodeClient client) {
-      UndeleteAssetRequest request =
-          UndeleteAssetRequest.newBuilder().setAssetId(id).setNumber(number).build();
-      UndeleteAssetResponse response =
-          change(
-              client,
-              channel -> GarbageServiceGrpc.newBlockingStub(channel).undeleteAsset(request));
+      var request = UndeleteAssetRequest.newBuilder().setAssetId(id).setNumber(number).build();
+      var response = change(client, GarbageServiceGrpc.getUndeleteAssetMethod(), request);
       return print(response, AssetCommands.table(List.of(response.getAsset())));
     }
   }
@@ -96,15 +87,9 @@ final class UndeleteCommands {
 
     @Override
     protected int run(NodeClient client) {
-      if (all != id.isEmpty()) {
-        throw usage("give either ID or --all");
-      }
-      PurgeDeletedAssetsRequest request =
-          PurgeDeletedAssetsRequest.newBuilder().setAssetId(id).setAll(all).build();
-      PurgeDeletedAssetsResponse response =
-          change(
-              client,
-              channel -> GarbageServiceGrpc.newBlockingStub(channel).purgeDeletedAssets(request));
+      require(all == id.isEmpty(), "give either ID or --all");
+      var request = PurgeDeletedAssetsRequest.newBuilder().setAssetId(id).setAll(all).build();
+      var response = change(client, GarbageServiceGrpc.getPurgeDeletedAssetsMethod(), request);
       if (!all && response.getPurged() == 0) {
         throw new CallFailedException(Status.Code.NOT_FOUND, "no deleted asset has the id " + id);
       }

@@ -5,7 +5,6 @@ import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.transfer.v1.AbortUploadRequest;
-import dev.assetmanagerd.transfer.v1.AbortUploadResponse;
 import dev.assetmanagerd.transfer.v1.CompleteUploadRequest;
 import dev.assetmanagerd.transfer.v1.GetUploadRequest;
 import dev.assetmanagerd.transfer.v1.OpenUploadRequest;
@@ -17,7 +16,6 @@ import io.grpc.Channel;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.time.Duration;
-import java.util.concurrent.locks.LockSupport;
 
 /** The calls that resumable and direct uploads share. */
 final class UploadCalls {
@@ -31,14 +29,14 @@ final class UploadCalls {
 
   /** Opens an upload, or finds the open one with the same id and checksum. */
   OpenUploadResponse open(UploadAssetMetadata metadata, String checksum, boolean direct) {
-    OpenUploadRequest request =
+    var request =
         OpenUploadRequest.newBuilder()
             .setMetadata(metadata)
             .setChecksum(checksum)
             .setDirect(direct)
             .setResume(true)
             .build();
-    return client.change(channel -> stub(channel).openUpload(request));
+    return client.change(TransferServiceGrpc.getOpenUploadMethod(), request);
   }
 
   /**
@@ -73,7 +71,7 @@ final class UploadCalls {
 
   /** May be repeated: completing again returns the same asset. */
   private static Asset complete(Channel channel, String id) {
-    CompleteUploadRequest request = CompleteUploadRequest.newBuilder().setUploadId(id).build();
+    var request = CompleteUploadRequest.newBuilder().setUploadId(id).build();
     while (true) {
       try {
         return stub(channel).completeUpload(request).getAsset();
@@ -83,16 +81,13 @@ final class UploadCalls {
           throw e;
         }
       }
-      LockSupport.parkNanos(PAUSE.toNanos());
-      if (Thread.currentThread().isInterrupted()) {
-        throw CallFailedException.interrupted(true);
-      }
+      NodeClient.pause(PAUSE, true);
     }
   }
 
   void abort(String id) {
-    AbortUploadRequest request = AbortUploadRequest.newBuilder().setUploadId(id).build();
-    AbortUploadResponse unused = client.changeOnce(channel -> stub(channel).abortUpload(request));
+    var request = AbortUploadRequest.newBuilder().setUploadId(id).build();
+    var unused = client.changeOnce(TransferServiceGrpc.getAbortUploadMethod(), request);
   }
 
   /** Deletes the upload now. If that fails, the upload expires later. */
@@ -110,7 +105,7 @@ final class UploadCalls {
         .getUpload();
   }
 
-  static TransferServiceBlockingStub stub(Channel channel) {
+  private static TransferServiceBlockingStub stub(Channel channel) {
     return TransferServiceGrpc.newBlockingStub(channel);
   }
 }

@@ -6,7 +6,6 @@ import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.api.v1.UploadAssetRequest;
 import dev.assetmanagerd.api.v1.UploadAssetResponse;
 import dev.assetmanagerd.cli.base.ChangeCommand;
-import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.Progress;
 import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.client.CallFailedException;
@@ -48,12 +47,7 @@ final class UploadCommand extends ChangeCommand {
 
   @Mixin private AssetCommands.Details asset = new AssetCommands.Details();
 
-  @Option(
-      names = "--progress",
-      paramLabel = "auto|none|plain|tty",
-      defaultValue = "auto",
-      description = "How to show progress on standard error. Default: a bar, on a terminal only.")
-  private Progress.Style progress = Progress.Style.auto;
+  @Mixin private Progress.Options progress = new Progress.Options();
 
   @Option(
       names = "--chunk-size",
@@ -91,7 +85,7 @@ final class UploadCommand extends ChangeCommand {
     UploadAssetMetadata metadata = metadata(size);
     String checksum;
     Asset stored;
-    try (Progress shown = Progress.of(progress, metadata.getName(), size, err())) {
+    try (Progress shown = progress.start(metadata.getName(), size, err())) {
       if (direct || resumable) {
         checksum = source.sha256();
         stored =
@@ -106,13 +100,10 @@ final class UploadCommand extends ChangeCommand {
       }
     }
     if (!stored.getChecksum().equals(checksum)) {
-      err()
-          .println(
-              "error: data_loss: the node stored "
-                  + stored.getChecksum()
-                  + ", but the checksum of the file is "
-                  + checksum);
-      return ExitCodes.INTEGRITY;
+      throw new CallFailedException(
+          Status.Code.DATA_LOSS,
+          "the node stored %s, but the checksum of the file is %s"
+              .formatted(stored.getChecksum(), checksum));
     }
     return print(
         UploadAssetResponse.newBuilder().setAsset(stored).build(),
@@ -120,21 +111,19 @@ final class UploadCommand extends ChangeCommand {
   }
 
   private void checkOptions() {
-    if (chunkBytes < MIN_CHUNK_BYTES || chunkBytes > MAX_CHUNK_BYTES) {
-      throw usage("--chunk-size: must be from 1024 to 1048576, not " + chunkBytes);
-    }
-    if (!Files.isRegularFile(file) || !Files.isReadable(file)) {
-      throw usage("FILE: " + file + " is not a readable file");
-    }
-    if (resumable && direct) {
-      throw usage("--resumable and --direct exclude each other");
-    }
-    if (state != null && !resumable) {
-      throw usage("--state needs --resumable");
-    }
-    if ((resumable || direct) && hasIdempotencyKey()) {
-      throw usage("--idempotency-key has no effect with --resumable or --direct; use --id");
-    }
+    require(
+        chunkBytes >= MIN_CHUNK_BYTES && chunkBytes <= MAX_CHUNK_BYTES,
+        "--chunk-size: must be from 1024 to 1048576, not %d",
+        chunkBytes);
+    require(
+        Files.isRegularFile(file) && Files.isReadable(file),
+        "FILE: %s is not a readable file",
+        file);
+    require(!(resumable && direct), "--resumable and --direct exclude each other");
+    require(state == null || resumable, "--state needs --resumable");
+    require(
+        !(hasIdempotencyKey() && (resumable || direct)),
+        "--idempotency-key has no effect with --resumable or --direct; use --id");
   }
 
   private Path state() {

@@ -1,28 +1,18 @@
 package dev.assetmanagerd.cli.asset;
 
-import com.google.common.util.concurrent.Uninterruptibles;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.client.CallFailedException;
-import dev.assetmanagerd.client.Endpoint;
+import dev.assetmanagerd.client.ChangeWatcher;
 import dev.assetmanagerd.client.NodeClient;
-import dev.assetmanagerd.client.Watchdog;
 import dev.assetmanagerd.watch.v1.Change;
 import dev.assetmanagerd.watch.v1.WatchAssetsRequest;
-import dev.assetmanagerd.watch.v1.WatchAssetsResponse;
-import dev.assetmanagerd.watch.v1.WatchServiceGrpc;
-import io.grpc.Channel;
-import io.grpc.Deadline;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashSet;
-import java.util.Iterator;
 import java.util.List;
-import java.util.Set;
-import java.util.concurrent.TimeUnit;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -33,14 +23,7 @@ import picocli.CommandLine.Option;
       "Prints changes of assets, leases, builds, channels and members, a line each, until it is interrupted or --timeout has passed.",
       "If a node fails, it continues at the next endpoint without a gap."
     })
-public final class WatchCommand extends RemoteCommand {
-  public static final Duration ENDLESS = Duration.ofDays(3650);
-
-  /** How long it tries to continue after the last response. */
-  private static final Duration PATIENCE = Duration.ofMinutes(2);
-
-  private static final Duration PAUSE = Duration.ofMillis(250);
-
+final class WatchCommand extends RemoteCommand {
   @Option(
       names = "--after",
       paramLabel = "POSITION",
@@ -67,7 +50,6 @@ public final class WatchCommand extends RemoteCommand {
   @Option(
       names = "--label",
       paramLabel = "KEY=VALUE",
-      converter = Values.Labels.class,
       description = "Only for assets with this label. May be given several times.")
   private List<Values.Label> labels = new ArrayList<>();
 
@@ -77,10 +59,6 @@ public final class WatchCommand extends RemoteCommand {
       description = "Only for this asset. May be given several times.")
   private List<String> ids = new ArrayList<>();
 
-  private Deadline giveUp = Deadline.after(0, TimeUnit.SECONDS);
-  private boolean connected;
-  private final Set<Endpoint> withoutHistory = new HashSet<>();
-
   @Override
   public Duration defaultTimeout() {
     return ENDLESS;
@@ -88,64 +66,24 @@ public final class WatchCommand extends RemoteCommand {
 
   @Override
   protected int run(NodeClient client) {
-    while (true) {
-      try {
-        int exitCode = client.follow(this::follow);
-        if (outputIsClosed()) {
-          return exitCode;
-        }
-      } catch (CallFailedException e) {
-        // The node's clock may reach the deadline a little sooner.
-        if (connected
-            && client.deadline().timeRemaining(TimeUnit.MILLISECONDS) < PAUSE.toMillis()) {
-          return ExitCodes.OK;
-        }
-        connected = false;
-        boolean again =
-            switch (e.code()) {
-              case OUT_OF_RANGE ->
-                  (withoutHistory.add(client.asked()) || !giveUp.isExpired())
-                      && !withoutHistory.containsAll(client.endpoints());
-              case UNAUTHENTICATED, PERMISSION_DENIED, INVALID_ARGUMENT -> false;
-              default -> !giveUp.isExpired();
-            };
-        if (!again || client.deadline().isExpired()) {
-          if (!position.isEmpty()) {
-            err().println("the last position is " + Table.shown(position));
-          }
-          throw e;
-        }
-        client.preferAnother();
-        Uninterruptibles.sleepUninterruptibly(PAUSE);
+    var request =
+        WatchAssetsRequest.newBuilder()
+            .setAfter(position)
+            .addAllKinds(kinds)
+            .setType(type)
+            .putAllLabelSelector(Values.Label.map(labels))
+            .addAllIds(ids)
+            .build();
+    ChangeWatcher watcher = new ChangeWatcher(client, request);
+    try {
+      watcher.run(this::show, this::outputIsClosed);
+      return ExitCodes.OK;
+    } catch (CallFailedException e) {
+      if (!watcher.position().isEmpty()) {
+        err().println("the last position is " + Table.shown(watcher.position()));
       }
+      throw e;
     }
-  }
-
-  private int follow(Channel channel) {
-    Watchdog watchdog = new Watchdog();
-    return watchdog.guard(() -> follow(channel, watchdog));
-  }
-
-  private int follow(Channel channel, Watchdog watchdog) {
-    Iterator<WatchAssetsResponse> responses =
-        WatchServiceGrpc.newBlockingStub(channel)
-            .watchAssets(
-                WatchAssetsRequest.newBuilder()
-                    .setAfter(position)
-                    .addAllKinds(kinds)
-                    .setType(type)
-                    .putAllLabelSelector(Values.Label.map(labels))
-                    .addAllIds(ids)
-                    .build());
-    while (!outputIsClosed() && watchdog.awaitMessage(responses::hasNext)) {
-      WatchAssetsResponse response = responses.next();
-      response.getChangesList().forEach(this::show);
-      position = response.getPosition();
-      giveUp = Deadline.after(PATIENCE.toSeconds(), TimeUnit.SECONDS);
-      connected = true;
-      withoutHistory.clear();
-    }
-    return ExitCodes.OK;
   }
 
   private void show(Change change) {

@@ -2,22 +2,19 @@ package dev.assetmanagerd.cli.backup;
 
 import dev.assetmanagerd.backup.v1.Backup;
 import dev.assetmanagerd.backup.v1.BackupServiceGrpc;
-import dev.assetmanagerd.backup.v1.BackupServiceGrpc.BackupServiceBlockingStub;
 import dev.assetmanagerd.backup.v1.ConfirmBackupRequest;
 import dev.assetmanagerd.backup.v1.CreateBackupRequest;
 import dev.assetmanagerd.backup.v1.ForgetBackupRequest;
-import dev.assetmanagerd.backup.v1.ForgetBackupResponse;
 import dev.assetmanagerd.backup.v1.ListBackupsRequest;
-import dev.assetmanagerd.backup.v1.ListBackupsResponse;
 import dev.assetmanagerd.backup.v1.VerifyBackupRequest;
 import dev.assetmanagerd.backup.v1.VerifyBackupResponse;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.RemoteCommand;
+import dev.assetmanagerd.cli.base.SecretFile;
 import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
-import io.grpc.Channel;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -55,7 +52,7 @@ public final class BackupCommands {
           backup.getId(),
           backup.getEarlierLife() ? state + ", before the restore" : state,
           Table.time(backup.getCompletedAt() == 0 ? backup.getBegunAt() : backup.getCompletedAt()),
-          Long.toString(backup.getLogIndex()),
+          backup.getLogIndex(),
           Table.size(backup.getSizeBytes()),
           kept(Duration.ofSeconds(backup.getExpiresInSeconds())),
           backup.getLocation().isEmpty() ? "(handed out)" : backup.getLocation());
@@ -85,7 +82,6 @@ public final class BackupCommands {
     @Option(
         names = "--keep-for",
         paramLabel = "DURATION",
-        converter = Values.Durations.class,
         description = {
           "With --to: how long the cluster keeps the blobs that the backup refers to, in whole seconds.",
           "0s: not at all. Default: 168h."
@@ -107,8 +103,8 @@ public final class BackupCommands {
           target == null
               ? client
                   .change(
-                      channel ->
-                          backups(channel).createBackup(CreateBackupRequest.getDefaultInstance()))
+                      BackupServiceGrpc.getCreateBackupMethod(),
+                      CreateBackupRequest.getDefaultInstance())
                   .getBackup()
               : toFile(client, target.toAbsolutePath());
       return print(made, table(List.of(made)));
@@ -116,13 +112,14 @@ public final class BackupCommands {
 
     private Backup toFile(NodeClient client, Path file) throws IOException {
       long keepSeconds = seconds("--keep-for", keepFor);
-      try (BackupDownload download = BackupDownload.to(file)) {
-        String id = client.read(channel -> download.receive(backups(channel), keepSeconds));
-        BackupFiles.Contents found = files.read(download.partial().toString(), false);
+      try (SecretFile secret = SecretFile.create(file)) {
+        BackupDownload download = new BackupDownload(secret);
+        String id = client.read(channel -> download.receive(channel, keepSeconds));
+        BackupFiles.Contents found = files.read(secret.partial().toString(), false);
         Backup backup = found.summary().getBackup();
         download.requireSame(backup);
-        download.publish();
-        ConfirmBackupRequest request =
+        secret.publish();
+        var request =
             ConfirmBackupRequest.newBuilder()
                 .setBackupId(id)
                 .setLogTerm(found.logTerm())
@@ -132,13 +129,13 @@ public final class BackupCommands {
                 .setStateHash(backup.getStateHash())
                 .build();
         try {
-          return client.changeOnce(channel -> backups(channel).confirmBackup(request)).getBackup();
+          return client.changeOnce(BackupServiceGrpc.getConfirmBackupMethod(), request).getBackup();
         } catch (CallFailedException e) {
           err()
               .println(
                   file
-                      + " is a good backup, but the cluster could not be told. It keeps the blobs"
-                      + " that the backup refers to only for a few hours.");
+                      + " is a good backup, but the cluster has not confirmed it, and keeps its"
+                      + " blobs only for a few hours.");
           throw e;
         }
       }
@@ -149,9 +146,9 @@ public final class BackupCommands {
   static final class ListCommand extends RemoteCommand {
     @Override
     protected int run(NodeClient client) {
-      ListBackupsResponse response =
+      var response =
           client.read(
-              channel -> backups(channel).listBackups(ListBackupsRequest.getDefaultInstance()));
+              BackupServiceGrpc.getListBackupsMethod(), ListBackupsRequest.getDefaultInstance());
       return print(response, table(response.getBackupsList()));
     }
   }
@@ -174,10 +171,9 @@ public final class BackupCommands {
 
     @Option(
         names = "--blobs",
-        description = {
-          "Also checks that the store has the blobs that the backup refers to. For a file, this is the"
-              + " store that the node's environment variables configure."
-        })
+        description =
+            "Also checks that the store has the blobs that the backup refers to. For a file, this is the"
+                + " store that the node's environment variables configure.")
     private boolean blobs;
 
     VerifyCommand(BackupFiles files) {
@@ -215,18 +211,17 @@ public final class BackupCommands {
     }
 
     private VerifyBackupResponse kept(NodeClient client) {
-      VerifyBackupRequest request =
+      var request =
           VerifyBackupRequest.newBuilder().setBackupId(backup).setCheckBlobs(blobs).build();
-      return client.read(channel -> backups(channel).verifyBackup(request));
+      return client.read(BackupServiceGrpc.getVerifyBackupMethod(), request);
     }
   }
 
   @Command(
       name = "forget",
-      description = {
-        "Forgets a backup that the cluster keeps: deletes its file, and the blobs that only this"
-            + " backup refers to."
-      })
+      description =
+          "Forgets a backup that the cluster keeps: deletes its file, and the blobs that only this"
+              + " backup refers to.")
   static final class ForgetCommand extends RemoteCommand {
     @Parameters(paramLabel = "ID", description = "Id of the backup.")
     private String id = "";
@@ -236,15 +231,9 @@ public final class BackupCommands {
 
     @Override
     protected int run(NodeClient client) {
-      ForgetBackupRequest request =
-          ForgetBackupRequest.newBuilder().setBackupId(id).setKeepFile(keepFile).build();
-      ForgetBackupResponse response =
-          client.change(channel -> backups(channel).forgetBackup(request));
+      var request = ForgetBackupRequest.newBuilder().setBackupId(id).setKeepFile(keepFile).build();
+      var response = client.change(BackupServiceGrpc.getForgetBackupMethod(), request);
       return print(response, "forgotten: " + id);
     }
-  }
-
-  private static BackupServiceBlockingStub backups(Channel channel) {
-    return BackupServiceGrpc.newBlockingStub(channel);
   }
 }

@@ -3,45 +3,31 @@ package dev.assetmanagerd.cli.backup;
 import com.google.common.hash.Hasher;
 import com.google.common.hash.Hashing;
 import dev.assetmanagerd.backup.v1.Backup;
-import dev.assetmanagerd.backup.v1.BackupServiceGrpc.BackupServiceBlockingStub;
+import dev.assetmanagerd.backup.v1.BackupServiceGrpc;
 import dev.assetmanagerd.backup.v1.BackupTrailer;
 import dev.assetmanagerd.backup.v1.StreamBackupRequest;
 import dev.assetmanagerd.backup.v1.StreamBackupResponse;
-import dev.assetmanagerd.cli.base.OutputFile;
+import dev.assetmanagerd.cli.base.SecretFile;
 import dev.assetmanagerd.client.CallFailedException;
+import io.grpc.Channel;
 import io.grpc.Status;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.util.Iterator;
 import org.jspecify.annotations.Nullable;
 
-/** Receives a backup into a file, which gets its name when it is complete and checked. */
-final class BackupDownload implements AutoCloseable {
-  private final OutputFile target;
+/** Receives a backup into a file, and checks that it is complete. */
+final class BackupDownload {
   private final Path partial;
   private final FileChannel channel;
   private String id = "";
   private @Nullable BackupTrailer trailer;
 
-  private BackupDownload(OutputFile target, Path partial, FileChannel channel) {
-    this.target = target;
-    this.partial = partial;
-    this.channel = channel;
-  }
-
-  static BackupDownload to(Path file) throws IOException {
-    OutputFile target = OutputFile.newSecret(file);
-    Path partial = target.createPrivatePart();
-    return new BackupDownload(target, partial, FileChannel.open(partial, StandardOpenOption.WRITE));
-  }
-
-  /** The file before it gets its name. */
-  Path partial() {
-    return partial;
+  BackupDownload(SecretFile file) {
+    this.partial = file.partial();
+    this.channel = file.channel();
   }
 
   /**
@@ -49,14 +35,15 @@ final class BackupDownload implements AutoCloseable {
    *
    * @return the id of the backup
    */
-  String receive(BackupServiceBlockingStub stub, long keepSeconds) {
+  String receive(Channel node, long keepSeconds) {
     try {
       channel.truncate(0);
       channel.position(0);
       trailer = null;
       Hasher digest = Hashing.sha256().newHasher();
       Iterator<StreamBackupResponse> messages =
-          stub.streamBackup(StreamBackupRequest.newBuilder().setKeepSeconds(keepSeconds).build());
+          BackupServiceGrpc.newBlockingStub(node)
+              .streamBackup(StreamBackupRequest.newBuilder().setKeepSeconds(keepSeconds).build());
       while (messages.hasNext()) {
         take(messages.next(), digest);
       }
@@ -101,16 +88,5 @@ final class BackupDownload implements AutoCloseable {
     if (sent == null || !sent.getSha256().equals(found.getSha256()) || !found.getId().equals(id)) {
       throw new IOException(partial + " does not hold the bytes that were written to it");
     }
-  }
-
-  /** Gives the file its name, and makes the name survive a power failure. */
-  void publish() throws IOException {
-    target.publish(partial);
-  }
-
-  @Override
-  public void close() throws IOException {
-    channel.close();
-    Files.deleteIfExists(partial);
   }
 }

@@ -2,6 +2,7 @@ package dev.assetmanagerd.cli.base;
 
 import dev.assetmanagerd.client.NodeClient;
 import io.grpc.Channel;
+import io.grpc.MethodDescriptor;
 import java.util.function.Function;
 import picocli.CommandLine.Option;
 
@@ -24,5 +25,9 @@ public abstract class ChangeCommand extends RemoteCommand {
   /** Makes a call that changes something, with the idempotency key if there is one. */
   protected final <T> T change(NodeClient client, Function<Channel, T> call) {
     return hasIdempotencyKey() ? client.changeOnce(idempotencyKey, call) : client.change(call);
+  }
+
+  protected final <Q, S> S change(NodeClient client, MethodDescriptor<Q, S> method, Q request) {
+    return change(client, NodeClient.unary(method, request));
   }
 }

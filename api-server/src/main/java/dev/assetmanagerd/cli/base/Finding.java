@@ -1,7 +1,7 @@
 package dev.assetmanagerd.cli.base;
 
 /**
- * The result of one check.
+ * The result of one check. Its components are the fields of the JSON output.
  *
  * @param name of the check; scripts may rely on it
  * @param found the observation, with its figures
@@ -12,7 +12,7 @@ public record Finding(String name, Result result, String found, String advice) {
   public enum Result {
     /** No action is needed. */
     ok,
-    /** Worth a look, but nothing has to wait for it. */
+    /** Should be checked, but does not block anything. */
     warning,
     /** Has to be solved first. */
     problem
@@ -23,7 +23,7 @@ public record Finding(String name, Result result, String found, String advice) {
     return new Finding(name, Result.ok, found, "");
   }
 
-  /** A check that found something worth a look. */
+  /** A check that found something that should be checked. */
   public static Finding warning(String name, String found, String advice) {
     return new Finding(name, Result.warning, found, advice);
   }

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.cli.base;
 
+import com.google.gson.Gson;
 import com.google.gson.GsonBuilder;
-import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import dev.assetmanagerd.cli.base.Finding.Result;
 import java.io.PrintWriter;
@@ -44,18 +44,9 @@ public record Findings(List<Finding> all) {
 
   /** Returns {@code ok} and {@code checks} for scripts. Callers may add fields. */
   public JsonObject json() {
-    JsonArray checks = new JsonArray();
-    for (Finding finding : all) {
-      JsonObject check = new JsonObject();
-      check.addProperty("name", finding.name());
-      check.addProperty("result", finding.result().name());
-      check.addProperty("found", finding.found());
-      check.addProperty("advice", finding.advice());
-      checks.add(check);
-    }
     JsonObject json = new JsonObject();
     json.addProperty("ok", good());
-    json.add("checks", checks);
+    json.add("checks", new Gson().toJsonTree(all));
     return json;
   }
 

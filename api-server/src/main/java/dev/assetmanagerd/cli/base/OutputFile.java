@@ -6,11 +6,11 @@ import static java.nio.file.StandardOpenOption.CREATE;
 import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 
+import dev.assetmanagerd.base.DurableFiles;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.channels.FileChannel;
 import java.nio.file.AccessDeniedException;
-import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -28,10 +28,9 @@ import java.util.regex.Pattern;
  */
 public final class OutputFile {
   public static final OutputFile STANDARD_OUTPUT =
-      new OutputFile(Path.of("/dev/stdout"), Kind.STANDARD_OUTPUT, false);
+      new OutputFile(Path.of("/dev/stdout"), Kind.STANDARD_OUTPUT);
 
-  private static final Set<PosixFilePermission> PRIVATE =
-      PosixFilePermissions.fromString("rw-------");
+  static final Set<PosixFilePermission> PRIVATE = PosixFilePermissions.fromString("rw-------");
   private static final Pattern DESCRIPTORS = Pattern.compile("/proc/\\d+(/task/\\d+)?/fd");
   private static final int MAX_LINKS = 40;
 
@@ -47,12 +46,10 @@ public final class OutputFile {
 
   private final Path path;
   private final Kind kind;
-  private final boolean secret;
 
-  private OutputFile(Path path, Kind kind, boolean secret) {
+  private OutputFile(Path path, Kind kind) {
     this.path = path;
     this.kind = kind;
-    this.secret = secret;
   }
 
   /** A new file gets the umask and the default ACL. A replaced one keeps its permissions. */
@@ -70,7 +67,7 @@ public final class OutputFile {
       }
       path = directory.resolve(Files.readSymbolicLink(path));
     }
-    return new OutputFile(path, kind, false);
+    return new OutputFile(path, kind);
   }
 
   private static boolean isSpecial(Path path) throws IOException {
@@ -90,15 +87,7 @@ public final class OutputFile {
         .contains(PosixFilePermission.OWNER_WRITE)) {
       throw new FileSystemException(named.toString(), null, "is not open for writing");
     }
-    return new OutputFile(link, Kind.DESCRIPTOR, false);
-  }
-
-  /** A file that only its owner may read. Nothing may have its name yet, not even a link. */
-  public static OutputFile newSecret(Path named) throws IOException {
-    if (Files.exists(named, NOFOLLOW_LINKS)) {
-      throw new FileAlreadyExistsException(named.toString(), null, "already exists");
-    }
-    return new OutputFile(named.toAbsolutePath(), Kind.REGULAR, true);
+    return new OutputFile(link, Kind.DESCRIPTOR);
   }
 
   /** Guards a file that the command will overwrite, rename or delete. */
@@ -146,31 +135,19 @@ public final class OutputFile {
         PosixFilePermissions.asFileAttribute(PRIVATE));
   }
 
-  /** Creates a private file beside this one. It is deleted when the process ends. */
-  public Path createPrivatePart() throws IOException {
-    Path part =
-        Files.createTempFile(
-            path.resolveSibling("."),
-            path.getFileName() + ".",
-            ".part",
-            PosixFilePermissions.asFileAttribute(PRIVATE));
-    part.toFile().deleteOnExit();
-    return part;
-  }
-
   /** Gives a complete and flushed part the name of this file. */
   public void publish(Path part) throws IOException {
-    if (secret) {
-      Files.move(part, path); // fails if the name was taken meanwhile
-    } else {
-      requireRegularOrAbsent(path);
-      if (Files.exists(path)) {
-        FilePermissions.copy(path, part);
-      }
-      Files.move(part, path, StandardCopyOption.ATOMIC_MOVE);
+    requireRegularOrAbsent(path);
+    if (Files.exists(path)) {
+      FilePermissions.copy(path, part);
     }
-    try (FileChannel directory = FileChannel.open(path.resolveSibling("."), READ)) {
-      directory.force(true);
+    Files.move(part, path, StandardCopyOption.ATOMIC_MOVE);
+    syncName(path);
+  }
+
+  static void syncName(Path file) throws IOException {
+    try {
+      DurableFiles.syncDirectory(file.resolveSibling("."));
     } catch (AccessDeniedException e) {
       // A directory that the user may write to but not read cannot be flushed.
     }

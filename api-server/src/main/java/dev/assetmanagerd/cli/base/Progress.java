@@ -6,6 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Locale;
 import java.util.function.LongSupplier;
+import picocli.CommandLine.Option;
 
 /** Shows the progress of a transfer on standard error. For one thread at a time. */
 public final class Progress implements AutoCloseable {
@@ -17,6 +18,22 @@ public final class Progress implements AutoCloseable {
     plain,
     /** A bar that is redrawn in place. */
     tty
+  }
+
+  /** The option of commands that transfer bytes. */
+  public static final class Options {
+    @Option(
+        names = "--progress",
+        paramLabel = "auto|none|plain|tty",
+        defaultValue = "auto",
+        description = "How to show progress on standard error. Default: a bar, on a terminal only.")
+    private Style style = Style.auto;
+
+    public Progress start(String name, long totalBytes, PrintWriter err) {
+      Style chosen =
+          style != Style.auto ? style : standardErrorIsTerminal() ? Style.tty : Style.none;
+      return new Progress(chosen, name, totalBytes, err, System::nanoTime);
+    }
   }
 
   private static final long BAR_INTERVAL_NANOS = 100_000_000L;
@@ -41,12 +58,6 @@ public final class Progress implements AutoCloseable {
     this.err = err;
     this.nanoTime = nanoTime;
     restart(0);
-  }
-
-  public static Progress of(Style style, String name, long totalBytes, PrintWriter err) {
-    Style settled =
-        style != Style.auto ? style : standardErrorIsTerminal() ? Style.tty : Style.none;
-    return new Progress(settled, name, totalBytes, err, System::nanoTime);
   }
 
   private static boolean standardErrorIsTerminal() {

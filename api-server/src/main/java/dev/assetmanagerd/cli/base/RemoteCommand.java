@@ -1,5 +1,8 @@
 package dev.assetmanagerd.cli.base;
 
+import static dev.assetmanagerd.client.CallFailedException.NEEDS_TLS;
+
+import com.google.errorprone.annotations.FormatMethod;
 import com.google.gson.JsonParser;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
@@ -8,15 +11,13 @@ import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.Endpoint;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.text.FileText;
-import dev.assetmanagerd.tls.ChannelSecurity;
-import io.grpc.Deadline;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.concurrent.Callable;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -32,6 +33,9 @@ import picocli.CommandLine.Spec;
     showDefaultValues = false,
     usageHelpAutoWidth = true)
 public abstract class RemoteCommand implements Callable<Integer> {
+
+  /** The timeout of commands that run until they are interrupted. */
+  protected static final Duration ENDLESS = Duration.ofDays(3650);
 
   @Spec private CommandSpec spec = CommandSpec.create();
 
@@ -51,7 +55,6 @@ public abstract class RemoteCommand implements Callable<Integer> {
   @Option(
       names = "--timeout",
       paramLabel = "DURATION",
-      converter = Values.Durations.class,
       description = "How long the whole command may take, such as 30s or 5m.")
   private @Nullable Duration timeout;
 
@@ -72,13 +75,11 @@ public abstract class RemoteCommand implements Callable<Integer> {
 
   @Override
   public final Integer call() {
-    Duration limit = timeout == null ? defaultTimeout() : timeout;
-    Deadline deadline = Deadline.after(limit.toNanos(), TimeUnit.NANOSECONDS);
-    try (NodeClient client = new NodeClient(endpoints(), deadline, security())) {
+    try (NodeClient client = newClient()) {
       ShortIds.expand(spec, client);
       return run(client);
     } catch (CallFailedException e) {
-      err().println(e.line());
+      err().println(errorLine(e));
       return ExitCodes.of(e);
     } catch (BadFileException e) {
       err().println("error: data_loss: " + e.getMessage());
@@ -91,25 +92,29 @@ public abstract class RemoteCommand implements Callable<Integer> {
     }
   }
 
-  private ChannelSecurity security() {
+  private NodeClient newClient() {
+    String addresses = String.join(",", endpoints);
+    List<Endpoint> nodes;
     try {
-      if (endpoints.stream().anyMatch(Endpoint::wantsTls)) {
-        tls.require();
-      }
-      return tls.read(endpoints().stream().allMatch(Endpoint::isLocal));
+      nodes = Endpoint.parseListOrDefault(addresses);
+    } catch (IllegalArgumentException e) {
+      throw usage("--endpoint: " + e.getMessage());
+    }
+    try {
+      Duration limit = timeout == null ? defaultTimeout() : timeout;
+      return new NodeClient(nodes, limit, tls.read(nodes, Endpoint.wantsTls(addresses)));
     } catch (IllegalArgumentException e) {
       throw usage(String.valueOf(e.getMessage()));
     }
   }
 
-  private List<Endpoint> endpoints() {
-    List<Endpoint> all = new ArrayList<>();
-    try {
-      endpoints.forEach(text -> all.addAll(Endpoint.parseList(text)));
-    } catch (IllegalArgumentException e) {
-      throw usage("--endpoint: " + e.getMessage());
-    }
-    return all.isEmpty() ? List.of(Endpoint.DEFAULT) : all;
+  /** Formats a failure as one line for standard error. */
+  protected static String errorLine(CallFailedException failure) {
+    String advice =
+        "; use --tls-ca with --tls-cert and --tls-key or with --token-file, or use --spiffe-socket";
+    String message = String.valueOf(failure.getMessage()).replace(NEEDS_TLS, NEEDS_TLS + advice);
+    return "error: %s: %s"
+        .formatted(failure.code().name().toLowerCase(Locale.ROOT), message.replace('\n', ' '));
   }
 
   /** To be thrown on wrong usage. */
@@ -117,19 +122,24 @@ public abstract class RemoteCommand implements Callable<Integer> {
     return new ParameterException(spec.commandLine(), message);
   }
 
-  /** Converts the value of an option for a field of the API that holds whole seconds. */
-  protected final long seconds(String option, Duration value) {
-    if (value.toMillis() % 1000 != 0) {
-      throw usage(option + ": " + value.toMillis() + "ms is not a whole number of seconds");
+  /** Reports wrong usage unless the rule holds. */
+  @FormatMethod
+  protected final void require(boolean rule, String format, Object... arguments) {
+    if (!rule) {
+      throw usage(String.format(Locale.ROOT, format, arguments));
     }
-    return value.toSeconds();
   }
 
-  /** Like {@link #seconds}, for fields in which 0 would mean that the option was not given. */
-  protected final long positiveSeconds(String option, Duration value) {
-    if (value.isZero()) {
-      throw usage(option + ": must be at least 1s, or left out");
-    }
+  /** Converts an option for a field of the API that holds whole seconds; 0 if it was not given. */
+  protected final long seconds(String option, @Nullable Duration value) {
+    long millis = value == null ? 0 : value.toMillis();
+    require(millis % 1000 == 0, "%s: %dms is not a whole number of seconds", option, millis);
+    return millis / 1000;
+  }
+
+  /** Like {@link #seconds}, for fields in which 0 means that the option was not given. */
+  protected final long positiveSeconds(String option, @Nullable Duration value) {
+    require(!Duration.ZERO.equals(value), "%s: must be at least 1s, or left out", option);
     return seconds(option, value);
   }
 

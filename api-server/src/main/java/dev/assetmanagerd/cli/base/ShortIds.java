@@ -46,15 +46,12 @@ public final class ShortIds {
     if (gap < 0) {
       return id;
     }
-    FindIdsRequest request =
+    var request =
         FindIdsRequest.newBuilder()
             .setPrefix(id.substring(0, gap))
             .setSuffix(id.substring(gap + 1))
             .build();
-    List<String> found =
-        client
-            .read(channel -> LeaseServiceGrpc.newBlockingStub(channel).findIds(request))
-            .getIdsList();
+    List<String> found = client.read(LeaseServiceGrpc.getFindIdsMethod(), request).getIdsList();
     return switch (found.size()) {
       case 0 -> throw new CallFailedException(Status.Code.NOT_FOUND, "no id matches " + id);
       case 1 -> found.get(0);

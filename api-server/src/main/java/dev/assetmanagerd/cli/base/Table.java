@@ -60,8 +60,13 @@ public final class Table {
     return this;
   }
 
-  public void add(String... cells) {
-    rows.add(List.of(cells));
+  /** Adds a row of texts and numbers. */
+  public void add(Object... cells) {
+    List<String> row = new ArrayList<>();
+    for (Object cell : cells) {
+      row.add(cell.toString());
+    }
+    rows.add(row);
   }
 
   /**

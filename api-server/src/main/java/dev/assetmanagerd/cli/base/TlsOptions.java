@@ -1,32 +1,17 @@
 package dev.assetmanagerd.cli.base;
 
-import dev.assetmanagerd.text.FileText;
+import dev.assetmanagerd.client.Credentials;
+import dev.assetmanagerd.client.Endpoint;
 import dev.assetmanagerd.tls.ChannelSecurity;
-import dev.assetmanagerd.tls.ClientTls;
 import dev.assetmanagerd.tls.SpiffeEndpoint;
-import dev.assetmanagerd.tls.SpiffeIdentity;
-import dev.assetmanagerd.tls.TlsFileException;
 import dev.assetmanagerd.tls.TlsFiles;
-import dev.assetmanagerd.tls.WorkloadApiException;
-import io.grpc.Metadata;
-import io.grpc.stub.MetadataUtils;
-import java.io.IOException;
-import java.io.InputStream;
-import java.nio.file.Files;
+import dev.assetmanagerd.tls.TlsFiles.Source;
 import java.nio.file.Path;
-import java.time.Clock;
-import java.time.Duration;
-import java.util.regex.Pattern;
-import org.jspecify.annotations.Nullable;
+import java.util.List;
 import picocli.CommandLine.Option;
 
 /** Options for TLS, and for the certificate or token that identifies the caller. */
 final class TlsOptions {
-  private static final int MAX_TOKEN_BYTES = 4096;
-  private static final Pattern TOKEN = Pattern.compile("[!-~]+");
-
-  private static final Duration AGENT_TIMEOUT = Duration.ofSeconds(5);
-
   @Option(
       names = "--tls-cert",
       paramLabel = "FILE",
@@ -35,7 +20,7 @@ final class TlsOptions {
         "Client certificate, PEM. Turns on TLS, together with --tls-key and --tls-ca.",
         "Default: the environment variable ASSETMANAGERD_TLS_CERT."
       })
-  private @Nullable Path certificate;
+  private Path certificate = Path.of("");
 
   @Option(
       names = "--tls-key",
@@ -45,7 +30,7 @@ final class TlsOptions {
         "Private key of the certificate, PEM, without a passphrase.",
         "Default: the environment variable ASSETMANAGERD_TLS_KEY."
       })
-  private @Nullable Path key;
+  private Path key = Path.of("");
 
   @Option(
       names = "--tls-ca",
@@ -55,7 +40,7 @@ final class TlsOptions {
         "Certificates of the authorities that sign the nodes' certificates, PEM.",
         "Default: the environment variable ASSETMANAGERD_TLS_CA."
       })
-  private @Nullable Path authorities;
+  private Path authorities = Path.of("");
 
   @Option(
       names = "--spiffe-socket",
@@ -65,7 +50,7 @@ final class TlsOptions {
         "Socket of the SPIFFE Workload API. Turns on TLS with an identity from there, not from files.",
         "Default: the environment variable ASSETMANAGERD_SPIFFE_SOCKET."
       })
-  private @Nullable Path spiffeSocket;
+  private Path spiffeSocket = Path.of("");
 
   @Option(
       names = "--spiffe-endpoint",
@@ -82,117 +67,56 @@ final class TlsOptions {
             + " unless the nodes are on this host.",
         "Default: the environment variable ASSETMANAGERD_TOKEN_FILE."
       })
-  private @Nullable Path token;
+  private Path token = Path.of("");
 
   /**
    * Reads the files, or asks the Workload API.
    *
-   * @param local whether all nodes are on this host
-   * @throws IllegalArgumentException when the options are wrong or a file cannot be read; the
-   *     connections never fall back to plain text
+   * @param https whether an endpoint asks for TLS; without options, the host's SPIFFE agent is used
+   * @throws IllegalArgumentException if the options are wrong or a file cannot be read
    */
-  ChannelSecurity read(boolean local) {
-    Path shown = file(token);
-    if (shown == null) {
-      return connections();
-    }
-    if (!local && !isOn()) {
-      throw new IllegalArgumentException(
-          "--token-file needs --tls-ca: tokens are not sent unencrypted");
-    }
-    Metadata headers = new Metadata();
-    headers.put(
-        Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER),
-        "Bearer " + token(shown));
-    ChannelSecurity connections = connections();
-    return channel ->
-        connections.secure(channel).intercept(MetadataUtils.newAttachHeadersInterceptor(headers));
-  }
-
-  /** Turns TLS on, with the host's SPIFFE agent unless options say otherwise. */
-  void require() {
-    if (!isOn()) {
+  ChannelSecurity read(List<Endpoint> nodes, boolean https) {
+    if (https && !isSet(authorities) && !isSet(spiffeSocket)) {
       if (spiffeEndpoint.isEmpty()) {
         throw new IllegalArgumentException("--endpoint: https needs --tls-ca or --spiffe-socket");
       }
       spiffeSocket = SpiffeEndpoint.socket(spiffeEndpoint);
     }
-  }
-
-  private boolean isOn() {
-    return file(authorities) != null || file(spiffeSocket) != null;
-  }
-
-  private static String token(Path file) {
-    String text;
-    try (InputStream in = Files.newInputStream(file)) {
-      // "token create" prints a second line, which is for the nodes.
-      text =
-          FileText.decode(in.readNBytes(MAX_TOKEN_BYTES))
-              .lines()
-              .map(String::strip)
-              .filter(line -> !line.isEmpty() && !line.startsWith("# "))
-              .findFirst()
-              .orElse("");
-    } catch (IOException e) {
-      throw new IllegalArgumentException("--token-file cannot be read: " + FileText.describe(e), e);
+    ChannelSecurity tls = tls();
+    if (!isSet(token)) {
+      return tls;
     }
-    if (!TOKEN.matcher(text).matches()) {
-      throw new IllegalArgumentException("--token-file (" + file + ") does not hold a token");
+    if (!Credentials.maySendToken(tls, nodes)) {
+      throw new IllegalArgumentException(
+          "--token-file needs --tls-ca: tokens are not sent unencrypted");
     }
-    return text;
+    return Credentials.withToken(tls, nodes, new Source("--token-file", token));
   }
 
-  private ChannelSecurity connections() {
-    Path own = file(certificate);
-    Path secret = file(key);
-    Path trusted = file(authorities);
-    Path socket = file(spiffeSocket);
-    if (socket != null) {
-      if (own != null || secret != null || trusted != null) {
+  private ChannelSecurity tls() {
+    if (isSet(spiffeSocket)) {
+      if (isSet(certificate) || isSet(key) || isSet(authorities)) {
         throw new IllegalArgumentException("--spiffe-socket excludes the --tls- options");
       }
-      return spiffe(new TlsFiles.Source("--spiffe-socket", socket.toAbsolutePath()));
+      return Credentials.fromSpiffe(new Source("--spiffe-socket", spiffeSocket.toAbsolutePath()));
     }
-    if (own == null && secret == null && trusted == null) {
-      return ChannelSecurity.PLAIN;
+    if (!isSet(certificate) && !isSet(key)) {
+      return isSet(authorities)
+          ? Credentials.trusting(new Source("--tls-ca", authorities))
+          : ChannelSecurity.PLAIN;
     }
-    if (own == null && secret == null && trusted != null) {
-      return trusting(new TlsFiles.Source("--tls-ca", trusted));
-    }
-    if (own == null || secret == null || trusted == null) {
+    if (!isSet(certificate) || !isSet(key) || !isSet(authorities)) {
       throw new IllegalArgumentException("--tls-cert, --tls-key and --tls-ca belong together");
     }
-    try {
-      return ClientTls.of(
-          new TlsFiles(
-                  new TlsFiles.Source("--tls-cert", own),
-                  new TlsFiles.Source("--tls-key", secret),
-                  new TlsFiles.Source("--tls-ca", trusted))
-              .read(Clock.systemUTC()));
-    } catch (TlsFileException e) {
-      throw new IllegalArgumentException(e.getMessage(), e);
-    }
-  }
-
-  private static ChannelSecurity spiffe(TlsFiles.Source socket) {
-    try (SpiffeIdentity source = SpiffeIdentity.open(socket, AGENT_TIMEOUT, Clock.systemUTC())) {
-      return ClientTls.ofTrustDomain(source.current());
-    } catch (WorkloadApiException e) {
-      throw new IllegalArgumentException(e.getMessage(), e);
-    }
-  }
-
-  private static ChannelSecurity trusting(TlsFiles.Source authorities) {
-    try {
-      return ClientTls.trusting(TlsFiles.authorities(authorities));
-    } catch (TlsFileException e) {
-      throw new IllegalArgumentException(e.getMessage(), e);
-    }
+    return Credentials.fromFiles(
+        new TlsFiles(
+            new Source("--tls-cert", certificate),
+            new Source("--tls-key", key),
+            new Source("--tls-ca", authorities)));
   }
 
   /** An environment variable that is set to an empty text counts as not set. */
-  private static @Nullable Path file(@Nullable Path option) {
-    return option == null || option.toString().isEmpty() ? null : option;
+  private static boolean isSet(Path option) {
+    return !option.toString().isEmpty();
   }
 }

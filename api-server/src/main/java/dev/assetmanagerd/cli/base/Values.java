@@ -49,10 +49,8 @@ public final class Values {
             ? Instant.parse(text)
             : Clock.systemUTC().instant().minus(new Durations().convert(text));
       } catch (DateTimeException | TypeConversionException e) {
-        throw new TypeConversionException(
-            "\""
-                + text
-                + "\" is neither a time such as 2026-03-01T12:00:00Z nor a duration such as 24h");
+        throw refused(
+            text, "is neither a time such as 2026-03-01T12:00:00Z nor a duration such as 24h");
       }
     }
   }
@@ -165,8 +163,7 @@ public final class Values {
     public E convert(String text) {
       E value = byName.get(shortened(text.strip().toUpperCase(Locale.ROOT), prefix));
       if (value == null) {
-        throw new TypeConversionException(
-            "\"" + text + "\" is not one of " + String.join(", ", byName.keySet()));
+        throw refused(text, "is not one of " + String.join(", ", byName.keySet()));
       }
       return value;
     }

@@ -21,10 +21,9 @@ import picocli.CommandLine.Option;
 public final class AuditCommands {
   @Command(
       name = "list",
-      description = {
-        "Lists changes that callers made or were refused, the latest first. Events have to match all"
-            + " options."
-      })
+      description =
+          "Lists changes that callers made or were refused, the latest first. Events have to match all"
+              + " options.")
   static final class ListCommand extends PagedCommand {
     @Option(names = "--caller", paramLabel = "NAME", description = "Only calls of this caller.")
     private String caller = "";
@@ -57,7 +56,7 @@ public final class AuditCommands {
 
     @Override
     protected Page page(NodeClient client, int size, String token) {
-      ListEventsRequest request =
+      var request =
           ListEventsRequest.newBuilder()
               .setCaller(caller)
               .setMethod(method)
@@ -67,8 +66,7 @@ public final class AuditCommands {
               .setPageSize(size)
               .setPageToken(token)
               .build();
-      ListEventsResponse page =
-          client.read(channel -> AuditServiceGrpc.newBlockingStub(channel).listEvents(request));
+      var page = client.read(AuditServiceGrpc.getListEventsMethod(), request);
       return new Page("events", page.getEventsList(), table(page), page.getNextPageToken());
     }
 
@@ -84,7 +82,7 @@ public final class AuditCommands {
             event.getMethod(),
             event.getAction(),
             event.getRefusal().isEmpty() ? "done" : event.getRefusal(),
-            Long.toString(event.getLogIndex()),
+            event.getLogIndex(),
             String.join(" ", event.getIdsList()));
       }
       return table;

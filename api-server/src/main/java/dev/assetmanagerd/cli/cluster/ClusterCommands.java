@@ -3,21 +3,15 @@ package dev.assetmanagerd.cli.cluster;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.Table;
-import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.cluster.v1.CheckClusterRequest;
 import dev.assetmanagerd.cluster.v1.CheckClusterResponse;
 import dev.assetmanagerd.cluster.v1.CheckedReplica;
 import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc;
-import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc.ClusterServiceBlockingStub;
 import dev.assetmanagerd.cluster.v1.LogLevelChange;
 import dev.assetmanagerd.cluster.v1.SetLogLevelRequest;
-import dev.assetmanagerd.cluster.v1.SetLogLevelResponse;
 import dev.assetmanagerd.cluster.v1.TransferLeadershipRequest;
-import dev.assetmanagerd.cluster.v1.TransferLeadershipResponse;
 import dev.assetmanagerd.cluster.v1.UpgradeClusterRequest;
-import dev.assetmanagerd.cluster.v1.UpgradeClusterResponse;
-import io.grpc.Channel;
 import java.time.Duration;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -55,10 +49,8 @@ public final class ClusterCommands {
 
     @Override
     protected int run(NodeClient client) {
-      TransferLeadershipRequest request =
-          TransferLeadershipRequest.newBuilder().setNodeId(nodeId).build();
-      TransferLeadershipResponse response =
-          client.change(channel -> cluster(channel).transferLeadership(request));
+      var request = TransferLeadershipRequest.newBuilder().setNodeId(nodeId).build();
+      var response = client.change(ClusterServiceGrpc.getTransferLeadershipMethod(), request);
       return print(
           response, response.getLeaderId() + " leads, after " + response.getTookMillis() + " ms");
     }
@@ -73,10 +65,10 @@ public final class ClusterCommands {
   static final class UpgradeCommand extends RemoteCommand {
     @Override
     protected int run(NodeClient client) {
-      UpgradeClusterResponse response =
+      var response =
           client.change(
-              channel ->
-                  cluster(channel).upgradeCluster(UpgradeClusterRequest.getDefaultInstance()));
+              ClusterServiceGrpc.getUpgradeClusterMethod(),
+              UpgradeClusterRequest.getDefaultInstance());
       int level = response.getFormatLevel();
       int before = response.getFromFormatLevel();
       return print(
@@ -97,9 +89,9 @@ public final class ClusterCommands {
   static final class CheckCommand extends RemoteCommand {
     @Override
     protected int run(NodeClient client) {
-      CheckClusterResponse response =
+      var response =
           client.change(
-              channel -> cluster(channel).checkCluster(CheckClusterRequest.getDefaultInstance()));
+              ClusterServiceGrpc.getCheckClusterMethod(), CheckClusterRequest.getDefaultInstance());
       Table table = new Table("NODE", "API", "TOOK", "HASH", "RESULT").cut("HASH");
       for (CheckedReplica replica : response.getReplicasList()) {
         table.add(
@@ -170,21 +162,19 @@ public final class ClusterCommands {
     @Option(
         names = "--for",
         paramLabel = "DURATION",
-        converter = Values.Durations.class,
         defaultValue = "15m",
         description = "How long the change lasts, at most a day. Default: ${DEFAULT-VALUE}.")
     private Duration time = Duration.ZERO;
 
     @Override
     protected int run(NodeClient client) {
-      SetLogLevelRequest request =
+      var request =
           SetLogLevelRequest.newBuilder()
               .setLevel(level.equals(CONFIGURED) ? "" : level)
               .setLogger(logger)
               .setSeconds(seconds("--for", time))
               .build();
-      SetLogLevelResponse response =
-          client.changeOnce(channel -> cluster(channel).setLogLevel(request));
+      var response = client.changeOnce(ClusterServiceGrpc.getSetLogLevelMethod(), request);
       String node = "node " + response.getNodeId();
       if (structured() || response.getChangesCount() == 0) {
         return print(response, node + " logs as configured");
@@ -201,9 +191,5 @@ public final class ClusterCommands {
       }
       return print(response, table);
     }
-  }
-
-  private static ClusterServiceBlockingStub cluster(Channel channel) {
-    return ClusterServiceGrpc.newBlockingStub(channel);
   }
 }

@@ -6,15 +6,13 @@ import dev.assetmanagerd.backup.v1.ListBackupsResponse;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc;
-import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc.ClusterServiceBlockingStub;
 import dev.assetmanagerd.cluster.v1.GetClusterStatusRequest;
 import dev.assetmanagerd.cluster.v1.GetClusterStatusResponse;
 import dev.assetmanagerd.cluster.v1.ListMembersRequest;
 import dev.assetmanagerd.cluster.v1.ListMembersResponse;
-import io.grpc.Channel;
+import io.grpc.MethodDescriptor;
+import java.time.Duration;
 import java.util.Optional;
-import java.util.concurrent.TimeUnit;
-import java.util.function.Function;
 
 /**
  * The state of the cluster at one moment.
@@ -29,7 +27,7 @@ record ClusterView(
     GetClusterStatusResponse status,
     Answer<ListBackupsResponse> backups) {
   /** Limits each call, so that a node that hangs does not use up the time of the others. */
-  private static final int CALL_SECONDS = 10;
+  private static final Duration CALL_TIMEOUT = Duration.ofSeconds(10);
 
   /**
    * The answer to a call that may fail.
@@ -52,32 +50,28 @@ record ClusterView(
    * @throws CallFailedException when no node reports the status of the cluster
    */
   static ClusterView take(NodeClient client) {
-    Answer<ListMembersResponse> members =
+    var members =
         ask(
             client,
-            channel -> cluster(channel).listMembers(ListMembersRequest.getDefaultInstance()));
-    GetClusterStatusResponse status =
-        client.read(
-            channel ->
-                cluster(channel).getClusterStatus(GetClusterStatusRequest.getDefaultInstance()));
-    Answer<ListBackupsResponse> backups =
+            ClusterServiceGrpc.getListMembersMethod(),
+            ListMembersRequest.getDefaultInstance());
+    var status = readStatus(client);
+    var backups =
         ask(
             client,
-            channel ->
-                BackupServiceGrpc.newBlockingStub(channel)
-                    .withDeadlineAfter(CALL_SECONDS, TimeUnit.SECONDS)
-                    .listBackups(ListBackupsRequest.getDefaultInstance()));
+            BackupServiceGrpc.getListBackupsMethod(),
+            ListBackupsRequest.getDefaultInstance());
     return new ClusterView(members, status, backups);
   }
 
-  private static ClusterServiceBlockingStub cluster(Channel channel) {
-    return ClusterServiceGrpc.newBlockingStub(channel)
-        .withDeadlineAfter(CALL_SECONDS, TimeUnit.SECONDS);
+  static GetClusterStatusResponse readStatus(NodeClient client) {
+    var request = GetClusterStatusRequest.getDefaultInstance();
+    return client.read(ClusterServiceGrpc.getGetClusterStatusMethod(), request, CALL_TIMEOUT);
   }
 
-  private static <T> Answer<T> ask(NodeClient client, Function<Channel, T> call) {
+  private static <Q, S> Answer<S> ask(NodeClient client, MethodDescriptor<Q, S> method, Q request) {
     try {
-      return Answer.of(client.read(call));
+      return Answer.of(client.read(method, request, CALL_TIMEOUT));
     } catch (CallFailedException e) {
       return Answer.none(String.valueOf(e.getMessage()));
     }

@@ -6,19 +6,13 @@ import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.cluster.v1.AddMemberRequest;
-import dev.assetmanagerd.cluster.v1.AddMemberResponse;
 import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc;
-import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc.ClusterServiceBlockingStub;
 import dev.assetmanagerd.cluster.v1.ListMembersRequest;
 import dev.assetmanagerd.cluster.v1.ListMembersResponse;
 import dev.assetmanagerd.cluster.v1.Member;
 import dev.assetmanagerd.cluster.v1.PromoteMemberRequest;
-import dev.assetmanagerd.cluster.v1.PromoteMemberResponse;
 import dev.assetmanagerd.cluster.v1.RemoveMemberRequest;
-import dev.assetmanagerd.cluster.v1.RemoveMemberResponse;
 import dev.assetmanagerd.cluster.v1.ReplaceMemberRequest;
-import dev.assetmanagerd.cluster.v1.ReplaceMemberResponse;
-import io.grpc.Channel;
 import io.grpc.Status;
 import java.time.Duration;
 import picocli.CommandLine.Command;
@@ -35,8 +29,8 @@ final class MemberCommands {
   static final class ListCommand extends RemoteCommand {
     @Override
     protected int run(NodeClient client) {
-      ListMembersRequest request = ListMembersRequest.newBuilder().setIncludeApplied(true).build();
-      ListMembersResponse members = client.read(channel -> cluster(channel).listMembers(request));
+      var request = ListMembersRequest.newBuilder().setIncludeApplied(true).build();
+      var members = client.read(ClusterServiceGrpc.getListMembersMethod(), request);
       if (forPeople()) {
         printCluster(members);
       }
@@ -118,13 +112,13 @@ final class MemberCommands {
 
     @Override
     protected int run(NodeClient client) {
-      AddMemberRequest request =
+      var request =
           AddMemberRequest.newBuilder()
               .setApiAddress(address)
               .setNodeId(nodeId)
               .setListener(listener)
               .build();
-      AddMemberResponse added = client.changeOnce(channel -> cluster(channel).addMember(request));
+      var added = client.changeOnce(ClusterServiceGrpc.getAddMemberMethod(), request);
       Member member = added.getMember();
       return print(
           added,
@@ -144,9 +138,8 @@ final class MemberCommands {
 
     @Override
     protected int run(NodeClient client) {
-      PromoteMemberRequest request = PromoteMemberRequest.newBuilder().setNodeId(nodeId).build();
-      PromoteMemberResponse promoted =
-          client.changeOnce(channel -> cluster(channel).promoteMember(request));
+      var request = PromoteMemberRequest.newBuilder().setNodeId(nodeId).build();
+      var promoted = client.changeOnce(ClusterServiceGrpc.getPromoteMemberMethod(), request);
       Member member = promoted.getMember();
       return print(
           promoted,
@@ -174,11 +167,9 @@ final class MemberCommands {
 
     @Override
     protected int run(NodeClient client) {
-      RemoveMemberRequest request =
-          RemoveMemberRequest.newBuilder().setNodeId(nodeId).setForce(force).build();
+      var request = RemoveMemberRequest.newBuilder().setNodeId(nodeId).setForce(force).build();
 
-      RemoveMemberResponse removed =
-          client.changeOnce(channel -> cluster(channel).removeMember(request));
+      var removed = client.changeOnce(ClusterServiceGrpc.getRemoveMemberMethod(), request);
       // An earlier attempt whose answer was lost may have removed it.
       if (!removed.getRemoved() && !ifMember && !client.hasLostAnAnswer()) {
         if (structured()) {
@@ -222,23 +213,18 @@ final class MemberCommands {
 
     @Override
     protected int run(NodeClient client) {
-      ReplaceMemberRequest request =
+      var request =
           ReplaceMemberRequest.newBuilder()
               .setNodeId(nodeId)
               .setApiAddress(address)
               .setNewNodeId(newNodeId)
               .build();
-      ReplaceMemberResponse replaced =
-          client.changeOnce(channel -> cluster(channel).replaceMember(request));
+      var replaced = client.changeOnce(ClusterServiceGrpc.getReplaceMemberMethod(), request);
       Member member = replaced.getMember();
       return print(
           replaced,
           "%s has replaced %s as a %s, after %d ms"
               .formatted(member.getNodeId(), nodeId, member.getRole(), replaced.getTookMillis()));
     }
-  }
-
-  private static ClusterServiceBlockingStub cluster(Channel channel) {
-    return ClusterServiceGrpc.newBlockingStub(channel);
   }
 }

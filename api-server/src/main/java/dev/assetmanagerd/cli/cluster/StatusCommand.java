@@ -1,11 +1,9 @@
 package dev.assetmanagerd.cli.cluster;
 
-import com.google.common.util.concurrent.Uninterruptibles;
 import com.google.gson.Gson;
 import com.google.gson.GsonBuilder;
 import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
-import dev.assetmanagerd.cli.asset.WatchCommand;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.Output;
 import dev.assetmanagerd.cli.base.RemoteCommand;
@@ -19,7 +17,6 @@ import dev.assetmanagerd.node.v1.NodeStatus;
 import io.grpc.Status;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -48,20 +45,15 @@ final class StatusCommand extends RemoteCommand {
 
   @Override
   public Duration defaultTimeout() {
-    return watch ? WatchCommand.ENDLESS : super.defaultTimeout();
+    return watch ? ENDLESS : super.defaultTimeout();
   }
 
-  /** Asks every second, because no log entry tells of a member that is down. */
+  /** Polls every second, because no log entry reports that a member is down. */
   private int watch(NodeClient client) {
     Object shown = null;
     do {
       try {
-        GetClusterStatusResponse status =
-            client.read(
-                channel ->
-                    ClusterServiceGrpc.newBlockingStub(channel)
-                        .withDeadlineAfter(10, TimeUnit.SECONDS)
-                        .getClusterStatus(GetClusterStatusRequest.getDefaultInstance()));
+        GetClusterStatusResponse status = ClusterView.readStatus(client);
         List<?> state =
             status.getNodesList().stream()
                 .map(
@@ -86,31 +78,27 @@ final class StatusCommand extends RemoteCommand {
           throw e;
         }
         if (!e.code().equals(shown) && !client.deadline().isExpired()) {
-          err().println(e.line());
+          err().println(errorLine(e));
         }
         shown = e.code();
         client.preferAnother();
       }
-      Uninterruptibles.sleepUninterruptibly(Duration.ofSeconds(1));
+      NodeClient.pause(Duration.ofSeconds(1), false);
     } while (!outputIsClosed() && !client.deadline().isExpired());
     return ExitCodes.OK;
   }
 
   @Override
   protected int run(NodeClient client) {
-    if (watch && check) {
-      throw usage("--check cannot be used with --watch");
-    }
+    require(!(watch && check), "--check cannot be used with --watch");
     if (watch) {
       return watch(client);
     }
-    GetClusterStatusRequest request =
+    var request =
         GetClusterStatusRequest.newBuilder()
             .setIncludeStateHash(!noHash && output() != Output.table)
             .build();
-    GetClusterStatusResponse status =
-        client.read(
-            channel -> ClusterServiceGrpc.newBlockingStub(channel).getClusterStatus(request));
+    var status = client.read(ClusterServiceGrpc.getGetClusterStatusMethod(), request);
     if (structured()) {
       printJson(GSON.toJson(toJson(status)));
     } else {
@@ -145,9 +133,9 @@ final class StatusCommand extends RemoteCommand {
           node.getNodeId(),
           node.getRole(),
           node.getApiAddress(),
-          Long.toString(node.getTerm()),
-          Long.toString(node.getCommitIndex()),
-          Long.toString(node.getAppliedIndex()),
+          node.getTerm(),
+          node.getCommitIndex(),
+          node.getAppliedIndex(),
           node.getReady() ? "yes" : "no",
           level(node),
           Table.shortened(node.getStateHash()),

@@ -1,15 +1,14 @@
 package dev.assetmanagerd.cli.cluster;
 
 import dev.assetmanagerd.cli.base.ExitCodes;
-import dev.assetmanagerd.cli.base.OutputFile;
 import dev.assetmanagerd.cli.base.RemoteCommand;
+import dev.assetmanagerd.cli.base.SecretFile;
 import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.Endpoint;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc;
 import dev.assetmanagerd.cluster.v1.GetClusterStatusRequest;
-import dev.assetmanagerd.cluster.v1.GetClusterStatusResponse;
 import dev.assetmanagerd.cluster.v1.ListMembersRequest;
 import dev.assetmanagerd.node.v1.NodeStatus;
 import dev.assetmanagerd.support.v1.GetReportRequest;
@@ -18,11 +17,8 @@ import dev.assetmanagerd.support.v1.ReportFile;
 import dev.assetmanagerd.support.v1.SupportServiceGrpc;
 import java.io.IOException;
 import java.nio.channels.Channels;
-import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.List;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
@@ -34,11 +30,10 @@ import picocli.CommandLine.Option;
 /** {@code cluster sysdump}. */
 @Command(
     name = "sysdump",
-    description = {
-      "Writes an archive for support: the state of the cluster, and from each node that answers its"
-          + " status, configuration without secrets, metrics, threads, latest log lines, and a check"
-          + " of its registry."
-    })
+    description =
+        "Writes an archive for support: the state of the cluster, and from each node that answers its"
+            + " status, configuration without secrets, metrics, threads, latest log lines, and a check"
+            + " of its registry.")
 final class SysdumpCommand extends RemoteCommand {
   /** Limits each node, so that a node that hangs does not use up the time of the others. */
   private static final Duration NODE_TIMEOUT = Duration.ofMinutes(1);
@@ -57,11 +52,10 @@ final class SysdumpCommand extends RemoteCommand {
 
   @Override
   protected int run(NodeClient client) throws IOException {
-    GetClusterStatusResponse status =
+    var status =
         client.read(
-            channel ->
-                ClusterServiceGrpc.newBlockingStub(channel)
-                    .getClusterStatus(GetClusterStatusRequest.getDefaultInstance()));
+            ClusterServiceGrpc.getGetClusterStatusMethod(),
+            GetClusterStatusRequest.getDefaultInstance());
     Table table = new Table("NODE", "API", "RESULT");
     try (Archive archive = new Archive(file)) {
       archive.add("cluster/status.json", toJson(status));
@@ -78,11 +72,10 @@ final class SysdumpCommand extends RemoteCommand {
   /** Returns the error if there is no leader, because only the leader knows the members. */
   private static String members(NodeClient client) {
     try {
-      ListMembersRequest request = ListMembersRequest.newBuilder().setIncludeApplied(true).build();
-      return toJson(
-          client.read(channel -> ClusterServiceGrpc.newBlockingStub(channel).listMembers(request)));
+      var request = ListMembersRequest.newBuilder().setIncludeApplied(true).build();
+      return toJson(client.read(ClusterServiceGrpc.getListMembersMethod(), request));
     } catch (CallFailedException e) {
-      return e.line() + "\n";
+      return errorLine(e) + "\n";
     }
   }
 
@@ -98,14 +91,14 @@ final class SysdumpCommand extends RemoteCommand {
       if (ExitCodes.of(e) == ExitCodes.NOT_ALLOWED) {
         throw e;
       }
-      archive.add(directory + "missing.txt", e.line() + "\n");
-      return e.line();
+      archive.add(directory + "missing.txt", errorLine(e) + "\n");
+      return errorLine(e);
     }
   }
 
   private static GetReportResponse report(NodeStatus node, NodeClient client) {
     List<Endpoint> endpoint = Endpoint.parseList(node.getApiAddress());
-    try (NodeClient one = client.of(endpoint, NODE_TIMEOUT)) {
+    try (NodeClient one = client.forNodes(endpoint, NODE_TIMEOUT)) {
       return one.read(
           channel ->
               SupportServiceGrpc.newBlockingStub(channel)
@@ -115,18 +108,14 @@ final class SysdumpCommand extends RemoteCommand {
 
   /** A new archive of text files. It gets its name when it is finished. */
   private static final class Archive implements AutoCloseable {
-    private final OutputFile target;
-    private final Path partial;
-    private final FileChannel channel;
+    private final SecretFile file;
     private final GzipCompressorOutputStream gzip;
     private final TarArchiveOutputStream tar;
 
     /** Only the owner may read the archive, since it names callers and assets. */
-    Archive(Path file) throws IOException {
-      target = OutputFile.newSecret(file);
-      partial = target.createPrivatePart();
-      channel = FileChannel.open(partial, StandardOpenOption.WRITE);
-      gzip = new GzipCompressorOutputStream(Channels.newOutputStream(channel));
+    Archive(Path path) throws IOException {
+      file = SecretFile.create(path);
+      gzip = new GzipCompressorOutputStream(Channels.newOutputStream(file.channel()));
       tar = new TarArchiveOutputStream(gzip, StandardCharsets.UTF_8.name());
       tar.setLongFileMode(TarArchiveOutputStream.LONGFILE_POSIX);
     }
@@ -143,15 +132,13 @@ final class SysdumpCommand extends RemoteCommand {
     void finish() throws IOException {
       tar.finish();
       gzip.finish();
-      channel.force(true);
-      target.publish(partial);
+      file.publish();
     }
 
     @Override
     public void close() throws IOException {
-      try (channel;
-          tar) {
-        Files.deleteIfExists(partial);
+      try (file) {
+        tar.close();
       }
     }
   }

@@ -4,7 +4,6 @@ import com.google.gson.JsonObject;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.Findings;
 import dev.assetmanagerd.cli.base.RemoteCommand;
-import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.cli.cluster.UpgradeRules.Question;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
@@ -53,7 +52,6 @@ final class UpgradeCheckCommand extends RemoteCommand {
       names = "--max-backup-age",
       paramLabel = "DURATION",
       defaultValue = "25h",
-      converter = Values.Durations.class,
       description = "How old the latest backup may be. Default: ${DEFAULT-VALUE}.")
   private Duration maxBackupAge = Duration.ZERO;
 
@@ -61,7 +59,6 @@ final class UpgradeCheckCommand extends RemoteCommand {
       names = "--wait",
       paramLabel = "DURATION",
       defaultValue = "0s",
-      converter = Values.Durations.class,
       description =
           "Repeats the check for up to this long, until it succeeds. Default: checks once.")
   private Duration wait = Duration.ZERO;
@@ -73,12 +70,10 @@ final class UpgradeCheckCommand extends RemoteCommand {
 
   @Override
   protected int run(NodeClient client) {
-    if (maxLag < 0) {
-      throw usage("--max-lag: " + maxLag + " is less than 0");
-    }
-    Deadline patience = Deadline.after(wait.toNanos(), TimeUnit.NANOSECONDS);
+    require(maxLag >= 0, "--max-lag: %d is less than 0", maxLag);
+    Deadline giveUp = Deadline.after(wait.toNanos(), TimeUnit.NANOSECONDS);
     while (true) {
-      boolean last = patience.isExpired();
+      boolean last = giveUp.isExpired();
       try {
         ClusterView view = ClusterView.take(client);
         Findings findings = judge(view);
@@ -92,7 +87,8 @@ final class UpgradeCheckCommand extends RemoteCommand {
         }
       }
       client.preferAnother();
-      pause(patience);
+      long leftMillis = giveUp.timeRemaining(TimeUnit.MILLISECONDS);
+      NodeClient.pause(Duration.ofMillis(Math.min(PAUSE.toMillis(), leftMillis)), false);
     }
   }
 
@@ -122,14 +118,5 @@ final class UpgradeCheckCommand extends RemoteCommand {
     findings.print(out());
     String step = without == null ? "the upgrade may begin" : without + " may be stopped";
     out().println(findings.good() ? step : "no: " + step + " only when the problems are solved");
-  }
-
-  private static void pause(Deadline patience) {
-    long millis = Math.min(PAUSE.toMillis(), patience.timeRemaining(TimeUnit.MILLISECONDS));
-    try {
-      TimeUnit.MILLISECONDS.sleep(Math.max(0, millis));
-    } catch (InterruptedException e) {
-      throw CallFailedException.interrupted(false);
-    }
   }
 }

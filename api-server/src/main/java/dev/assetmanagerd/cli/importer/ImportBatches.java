@@ -14,13 +14,12 @@ import dev.assetmanagerd.importer.v1.ImportServiceGrpc.ImportServiceBlockingStub
 import dev.assetmanagerd.importer.v1.OldAsset;
 import dev.assetmanagerd.importer.v1.OldLease;
 import io.grpc.Channel;
-import io.grpc.Deadline;
 import io.grpc.Status;
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 
 /**
@@ -38,12 +37,15 @@ final class ImportBatches {
   /** Largest row that fits into a call, with room for the rest of the message. */
   private static final int ROW_BYTES = 500 << 10;
 
-  private static final Duration CALL = Duration.ofSeconds(60);
+  private static final Duration CALL_TIMEOUT = Duration.ofSeconds(60);
 
   /** Longer than an election, or the restart of a node. */
-  private static final Duration PATIENCE = Duration.ofMinutes(3);
+  private static final Duration RETRY_TIMEOUT = Duration.ofMinutes(3);
 
   private static final Duration PAUSE = Duration.ofMillis(500);
+  private static final Set<Status.Code> RETRIED =
+      Set.of(
+          Status.Code.UNAVAILABLE, Status.Code.DEADLINE_EXCEEDED, Status.Code.RESOURCE_EXHAUSTED);
 
   private final NodeClient client;
   private final ImportReport report;
@@ -55,7 +57,7 @@ final class ImportBatches {
   private int bytes;
   private int sent;
 
-  /** Is told during a dry run which assets an import would leave in the cluster. */
+  /** Receives, during a dry run, the assets that an import would leave in the cluster. */
   interface Planned {
     void plan(String assetId) throws OldDatabaseException;
   }
@@ -128,7 +130,7 @@ final class ImportBatches {
 
   private void send(ImportAssetsRequest request, boolean readWhole) throws OldDatabaseException {
     List<ImportResult> results =
-        once(channel -> stub(channel, readWhole).importAssets(request)).getResultsList();
+        callWithRetries(channel -> stub(channel, readWhole).importAssets(request)).getResultsList();
     require(results, request.getAssetsCount());
     for (int i = 0; i < results.size(); i++) {
       ImportResult result = results.get(i);
@@ -145,7 +147,7 @@ final class ImportBatches {
 
   private void send(ImportLeasesRequest request) {
     List<ImportResult> results =
-        once(channel -> stub(channel, false).importLeases(request)).getResultsList();
+        callWithRetries(channel -> stub(channel, false).importLeases(request)).getResultsList();
     require(results, request.getLeasesCount());
     for (int i = 0; i < results.size(); i++) {
       report.add("lease", request.getLeases(i).getId(), results.get(i));
@@ -165,30 +167,12 @@ final class ImportBatches {
    */
   private static ImportServiceBlockingStub stub(Channel channel, boolean readWhole) {
     ImportServiceBlockingStub stub = ImportServiceGrpc.newBlockingStub(channel);
-    return readWhole ? stub : stub.withDeadlineAfter(CALL.toSeconds(), TimeUnit.SECONDS);
+    return readWhole ? stub : stub.withDeadlineAfter(CALL_TIMEOUT.toSeconds(), TimeUnit.SECONDS);
   }
 
   /** Repeats a call until a node answers, or until no node has answered for too long. */
-  private <T> T once(Function<Channel, T> call) {
+  private <T> T callWithRetries(Function<Channel, T> call) {
     String key = "import-" + run + "-" + sent++;
-    Deadline patience = Deadline.after(PATIENCE.toSeconds(), TimeUnit.SECONDS);
-    while (true) {
-      try {
-        return client.changeOnce(key, call);
-      } catch (CallFailedException e) {
-        if (!mayPass(e) || patience.isExpired() || client.deadline().isExpired()) {
-          throw e;
-        }
-        client.preferAnother();
-        LockSupport.parkNanos(PAUSE.toNanos());
-      }
-    }
-  }
-
-  private static boolean mayPass(CallFailedException failure) {
-    return switch (failure.code()) {
-      case UNAVAILABLE, DEADLINE_EXCEEDED, RESOURCE_EXHAUSTED -> true;
-      default -> false;
-    };
+    return client.retry(RETRIED, RETRY_TIMEOUT, PAUSE, () -> client.changeOnce(key, call));
   }
 }

@@ -57,10 +57,9 @@ public final class ImportCommand extends RemoteCommand {
       names = "--old-storage-path",
       paramLabel = "DIRECTORY",
       defaultValue = "/opt/vm-assets",
-      description = {
-        "LOCAL_STORAGE_PATH of the old daemon. Paths below it become paths below the root of the"
-            + " cluster's store. Default: ${DEFAULT-VALUE}."
-      })
+      description =
+          "LOCAL_STORAGE_PATH of the old daemon. Paths below it become paths below the root of the"
+              + " cluster's store. Default: ${DEFAULT-VALUE}.")
   private Path oldStoragePath = Path.of("/opt/vm-assets");
 
   @Option(
@@ -81,12 +80,13 @@ public final class ImportCommand extends RemoteCommand {
 
   @Override
   protected int run(NodeClient client) throws IOException {
-    if (skipMissingBlobs && allowMissingBlobs) {
-      throw usage("--skip-missing-blobs and --allow-missing-blobs exclude each other");
-    }
-    if (!oldStoragePath.isAbsolute()) {
-      throw usage("--old-storage-path: " + oldStoragePath + " is not an absolute path");
-    }
+    require(
+        !(skipMissingBlobs && allowMissingBlobs),
+        "--skip-missing-blobs and --allow-missing-blobs exclude each other");
+    require(
+        oldStoragePath.isAbsolute(),
+        "--old-storage-path: %s is not an absolute path",
+        oldStoragePath);
     if (report != null
         && Files.exists(report)
         && Files.exists(file)
@@ -159,10 +159,10 @@ public final class ImportCommand extends RemoteCommand {
   private static void row(Table table, String name, ImportCounts counts) {
     table.add(
         name,
-        Long.toString(counts.getRead()),
-        Long.toString(counts.getImported()),
-        Long.toString(counts.getUnchanged()),
-        Long.toString(counts.getLeftOut()),
-        Long.toString(counts.getSkipped()));
+        counts.getRead(),
+        counts.getImported(),
+        counts.getUnchanged(),
+        counts.getLeftOut(),
+        counts.getSkipped());
   }
 }

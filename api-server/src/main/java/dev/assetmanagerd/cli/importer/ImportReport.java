@@ -78,7 +78,7 @@ final class ImportReport implements AutoCloseable {
 
   /** Adds the result of a row, from a node or from reading the database. */
   void add(String kind, String id, ImportResult result) {
-    String verdict = lower(result.getVerdict().name(), "VERDICT_");
+    String verdict = shortName(result.getVerdict().name(), "VERDICT_");
     ImportCounts.Builder count = counts.computeIfAbsent(kind, k -> ImportCounts.newBuilder());
     count.setRead(count.getRead() + 1);
     switch (result.getVerdict()) {
@@ -90,11 +90,11 @@ final class ImportReport implements AutoCloseable {
           throw new IllegalStateException("the node sent an unknown verdict: " + result);
     }
     boolean plain = result.getReason() == ImportResult.Reason.REASON_UNSPECIFIED;
-    String reason = plain ? "" : lower(result.getReason().name(), "REASON_");
+    String reason = plain ? "" : shortName(result.getReason().name(), "REASON_");
     write(kind, id, verdict, reason, result.getMessage());
   }
 
-  private static String lower(String name, String prefix) {
+  private static String shortName(String name, String prefix) {
     return name.substring(prefix.length()).toLowerCase(Locale.ROOT);
   }
 

@@ -3,29 +3,22 @@ package dev.assetmanagerd.cli.lease;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.ReleaseAssetRequest;
-import dev.assetmanagerd.api.v1.ReleaseAssetResponse;
 import dev.assetmanagerd.cli.base.ChangeCommand;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.PagedCommand;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.Table;
-import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.lease.v1.AcquireLeasesRequest;
-import dev.assetmanagerd.lease.v1.AcquireLeasesResponse;
 import dev.assetmanagerd.lease.v1.GetLeaseRequest;
-import dev.assetmanagerd.lease.v1.GetLeaseResponse;
 import dev.assetmanagerd.lease.v1.Lease;
 import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
-import dev.assetmanagerd.lease.v1.LeaseServiceGrpc.LeaseServiceBlockingStub;
 import dev.assetmanagerd.lease.v1.ListLeasesRequest;
-import dev.assetmanagerd.lease.v1.ListLeasesResponse;
 import dev.assetmanagerd.lease.v1.ReleaseHolderRequest;
-import dev.assetmanagerd.lease.v1.ReleaseHolderResponse;
 import dev.assetmanagerd.lease.v1.RenewLeasesRequest;
-import dev.assetmanagerd.lease.v1.RenewLeasesResponse;
 import io.grpc.Channel;
-import java.io.PrintWriter;
+import io.grpc.Status;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -70,17 +63,11 @@ public final class LeaseCommands {
     return table;
   }
 
-  /**
-   * Prints an error if leases were not found.
-   *
-   * @return the exit code
-   */
-  static int notFound(List<String> leaseIds, PrintWriter err) {
-    if (leaseIds.isEmpty()) {
-      return ExitCodes.OK;
+  static void requireAllFound(List<String> missingIds) {
+    if (!missingIds.isEmpty()) {
+      throw new CallFailedException(
+          Status.Code.NOT_FOUND, "there is no lease " + String.join(", ", missingIds));
     }
-    err.println("error: not_found: there is no lease " + String.join(", ", leaseIds));
-    return ExitCodes.NOT_FOUND;
   }
 
   /** Options for a new lease: its holder, and how long it lives. */
@@ -95,7 +82,6 @@ public final class LeaseCommands {
     @Option(
         names = "--ttl",
         paramLabel = "DURATION",
-        converter = Values.Durations.class,
         description =
             "How long the lease lives, in whole seconds. Default: the TTL that the node configures.")
     public Duration ttl = Duration.ZERO;
@@ -128,25 +114,23 @@ public final class LeaseCommands {
 
     @Override
     protected int run(NodeClient client) {
-      AcquireLeasesRequest request =
+      var request =
           AcquireLeasesRequest.newBuilder()
               .addAllAssetIds(ids)
               .setAcquiredBy(terms.acquiredBy)
               .setTtlSeconds(seconds("--ttl", terms.ttl))
               .setSessionId(terms.session.id)
               .build();
-      AcquireLeasesResponse response =
-          change(client, channel -> leases(channel).acquireLeases(request));
+      var response = change(client, LeaseServiceGrpc.getAcquireLeasesMethod(), request);
       return print(response, table(response.getLeasesList()));
     }
   }
 
   @Command(
       name = "renew",
-      description = {
-        "Restarts the TTL of leases. If some of them do not exist, the others are renewed and the exit"
-            + " code is 4."
-      })
+      description =
+          "Restarts the TTL of leases. If some of them do not exist, the others are renewed and the exit"
+              + " code is 4.")
   static final class RenewCommand extends ChangeCommand {
     @Parameters(arity = "1..*", paramLabel = "LEASE-ID", description = "Ids of the leases.")
     private List<String> ids = new ArrayList<>();
@@ -154,21 +138,20 @@ public final class LeaseCommands {
     @Option(
         names = "--ttl",
         paramLabel = "DURATION",
-        converter = Values.Durations.class,
         description = "A new TTL, in whole seconds. Default: the TTL that each lease has.")
     private Duration ttl = Duration.ZERO;
 
     @Override
     protected int run(NodeClient client) {
-      RenewLeasesRequest request =
+      var request =
           RenewLeasesRequest.newBuilder()
               .addAllLeaseIds(ids)
               .setTtlSeconds(seconds("--ttl", ttl))
               .build();
-      RenewLeasesResponse response =
-          change(client, channel -> leases(channel).renewLeases(request));
+      var response = change(client, LeaseServiceGrpc.getRenewLeasesMethod(), request);
       print(response, table(response.getRenewedList()));
-      return notFound(response.getNotFoundIdsList(), err());
+      requireAllFound(response.getNotFoundIdsList());
+      return ExitCodes.OK;
     }
   }
 
@@ -189,23 +172,21 @@ public final class LeaseCommands {
     @Option(
         names = "--expiring-within",
         paramLabel = "DURATION",
-        converter = Values.Durations.class,
         description = "Only leases that end within this time unless renewed, in whole seconds.")
     private @Nullable Duration expiring;
 
     @Override
     protected Page page(NodeClient client, int size, String token) {
-      ListLeasesRequest request =
+      var request =
           ListLeasesRequest.newBuilder()
               .setAssetId(assetId)
               .setAcquiredBy(holder)
               .setSessionId(sessionId)
-              .setExpiringWithinSeconds(
-                  expiring == null ? 0 : positiveSeconds("--expiring-within", expiring))
+              .setExpiringWithinSeconds(positiveSeconds("--expiring-within", expiring))
               .setPageSize(size)
               .setPageToken(token)
               .build();
-      ListLeasesResponse page = client.read(channel -> leases(channel).listLeases(request));
+      var page = client.read(LeaseServiceGrpc.getListLeasesMethod(), request);
       List<Lease> leases = page.getLeasesList();
       return new Page("leases", leases, table(leases), page.getNextPageToken());
     }
@@ -218,8 +199,8 @@ public final class LeaseCommands {
 
     @Override
     protected int run(NodeClient client) {
-      GetLeaseRequest request = GetLeaseRequest.newBuilder().setLeaseId(id).build();
-      GetLeaseResponse response = client.read(channel -> leases(channel).getLease(request));
+      var request = GetLeaseRequest.newBuilder().setLeaseId(id).build();
+      var response = client.read(LeaseServiceGrpc.getGetLeaseMethod(), request);
       return print(response, table(List.of(response.getLease())));
     }
   }
@@ -231,11 +212,8 @@ public final class LeaseCommands {
 
     @Override
     protected int run(NodeClient client) {
-      ReleaseAssetRequest request = ReleaseAssetRequest.newBuilder().setLeaseId(id).build();
-      ReleaseAssetResponse response =
-          change(
-              client,
-              channel -> AssetManagerServiceGrpc.newBlockingStub(channel).releaseAsset(request));
+      var request = ReleaseAssetRequest.newBuilder().setLeaseId(id).build();
+      var response = change(client, AssetManagerServiceGrpc.getReleaseAssetMethod(), request);
       Asset asset = response.getAsset();
       return print(
           response,
@@ -253,15 +231,9 @@ public final class LeaseCommands {
 
     @Override
     protected int run(NodeClient client) {
-      ReleaseHolderRequest request =
-          ReleaseHolderRequest.newBuilder().setAcquiredBy(holder).build();
-      ReleaseHolderResponse response =
-          change(client, channel -> leases(channel).releaseHolder(request));
+      var request = ReleaseHolderRequest.newBuilder().setAcquiredBy(holder).build();
+      var response = change(client, LeaseServiceGrpc.getReleaseHolderMethod(), request);
       return print(response, "released " + response.getReleased());
     }
-  }
-
-  private static LeaseServiceBlockingStub leases(Channel channel) {
-    return LeaseServiceGrpc.newBlockingStub(channel);
   }
 }

@@ -2,31 +2,23 @@ package dev.assetmanagerd.cli.lease;
 
 import com.google.common.base.Splitter;
 import dev.assetmanagerd.cli.base.ChangeCommand;
+import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.PagedCommand;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.ShortIds;
 import dev.assetmanagerd.cli.base.Table;
-import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.lease.v1.AttachLeasesRequest;
-import dev.assetmanagerd.lease.v1.AttachLeasesResponse;
 import dev.assetmanagerd.lease.v1.CloseSessionRequest;
-import dev.assetmanagerd.lease.v1.CloseSessionResponse;
 import dev.assetmanagerd.lease.v1.KeepSessionRequest;
-import dev.assetmanagerd.lease.v1.KeepSessionResponse;
 import dev.assetmanagerd.lease.v1.Lease;
 import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
-import dev.assetmanagerd.lease.v1.LeaseServiceGrpc.LeaseServiceBlockingStub;
 import dev.assetmanagerd.lease.v1.ListSessionsRequest;
-import dev.assetmanagerd.lease.v1.ListSessionsResponse;
 import dev.assetmanagerd.lease.v1.OpenSessionRequest;
-import dev.assetmanagerd.lease.v1.OpenSessionResponse;
 import dev.assetmanagerd.lease.v1.ReconcileSessionRequest;
 import dev.assetmanagerd.lease.v1.ReconcileSessionRequest.RunningVm;
-import dev.assetmanagerd.lease.v1.ReconcileSessionResponse;
 import dev.assetmanagerd.lease.v1.ReconcileSessionResponse.Missing;
 import dev.assetmanagerd.lease.v1.Session;
-import io.grpc.Channel;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -39,9 +31,8 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "session",
     mixinStandardHelpOptions = true,
-    description = {
-      "Opens, keeps, lists and closes sessions of hosts. Leases in a session live as long as it does."
-    },
+    description =
+        "Opens, keeps, lists and closes sessions of hosts. Leases in a session live as long as it does.",
     subcommands = {
       SessionCommands.OpenCommand.class,
       SessionCommands.KeepCommand.class,
@@ -65,7 +56,7 @@ public final class SessionCommands {
           Table.span(Duration.ofMillis(session.getTtlMillis())),
           Table.span(Duration.ofMillis(session.getGraceMillis())),
           Table.span(Duration.ofMillis(session.getExpiresInMillis())),
-          Integer.toString(session.getLeaseCount()));
+          session.getLeaseCount());
     }
     return table;
   }
@@ -86,7 +77,6 @@ public final class SessionCommands {
     @Option(
         names = "--ttl",
         paramLabel = "DURATION",
-        converter = Values.Durations.class,
         description = {
           "How long the session lives unless it is kept, in whole seconds.",
           "Default: the TTL that the node configures."
@@ -96,7 +86,6 @@ public final class SessionCommands {
     @Option(
         names = "--grace",
         paramLabel = "DURATION",
-        converter = Values.Durations.class,
         description = {
           "How long its leases outlive the session, in whole seconds.",
           "Default: the time that the node configures."
@@ -105,7 +94,7 @@ public final class SessionCommands {
 
     @Override
     protected int run(NodeClient client) {
-      OpenSessionRequest.Builder request =
+      var request =
           OpenSessionRequest.newBuilder()
               .setHost(host)
               .setSessionId(id)
@@ -113,8 +102,7 @@ public final class SessionCommands {
       if (grace != null) {
         request.setGraceSeconds(seconds("--grace", grace));
       }
-      OpenSessionResponse response =
-          change(client, channel -> leases(channel).openSession(request.build()));
+      var response = change(client, LeaseServiceGrpc.getOpenSessionMethod(), request.build());
       return print(response, table(List.of(response.getSession())));
     }
   }
@@ -126,19 +114,17 @@ public final class SessionCommands {
 
     @Override
     protected int run(NodeClient client) {
-      KeepSessionRequest request = KeepSessionRequest.newBuilder().setSessionId(id).build();
-      KeepSessionResponse response =
-          change(client, channel -> leases(channel).keepSession(request));
+      var request = KeepSessionRequest.newBuilder().setSessionId(id).build();
+      var response = change(client, LeaseServiceGrpc.getKeepSessionMethod(), request);
       return print(response, table(List.of(response.getSession())));
     }
   }
 
   @Command(
       name = "attach",
-      description = {
-        "Moves leases into a session. If some of them do not exist, the others are attached and the"
-            + " exit code is 4."
-      })
+      description =
+          "Moves leases into a session. If some of them do not exist, the others are attached and the"
+              + " exit code is 4.")
   static final class AttachCommand extends ChangeCommand {
     @Parameters(index = "0", paramLabel = "SESSION-ID", description = "Id of the session.")
     private String sessionId = "";
@@ -152,12 +138,12 @@ public final class SessionCommands {
 
     @Override
     protected int run(NodeClient client) {
-      AttachLeasesRequest request =
+      var request =
           AttachLeasesRequest.newBuilder().setSessionId(sessionId).addAllLeaseIds(leaseIds).build();
-      AttachLeasesResponse response =
-          change(client, channel -> leases(channel).attachLeases(request));
+      var response = change(client, LeaseServiceGrpc.getAttachLeasesMethod(), request);
       print(response, LeaseCommands.table(response.getAttachedList()));
-      return LeaseCommands.notFound(response.getNotFoundIdsList(), err());
+      LeaseCommands.requireAllFound(response.getNotFoundIdsList());
+      return ExitCodes.OK;
     }
   }
 
@@ -179,13 +165,12 @@ public final class SessionCommands {
 
     @Override
     protected int run(NodeClient client) {
-      ReconcileSessionRequest request =
+      var request =
           ReconcileSessionRequest.newBuilder()
               .setSessionId(sessionId)
               .addAllRunning(running.stream().map(text -> vm(text, client)).toList())
               .build();
-      ReconcileSessionResponse response =
-          client.read(channel -> leases(channel).reconcileSession(request));
+      var response = client.read(LeaseServiceGrpc.getReconcileSessionMethod(), request);
       Table table = new Table("DIFFERENCE", "VM", "ASSET", "LEASE").ids("ASSET", "LEASE").cut("VM");
       for (Missing missing : response.getMissingList()) {
         table.add("missing", missing.getAcquiredBy(), missing.getAssetId(), "");
@@ -220,9 +205,8 @@ public final class SessionCommands {
   static final class ListCommand extends PagedCommand {
     @Override
     protected Page page(NodeClient client, int size, String token) {
-      ListSessionsRequest request =
-          ListSessionsRequest.newBuilder().setPageSize(size).setPageToken(token).build();
-      ListSessionsResponse page = client.read(channel -> leases(channel).listSessions(request));
+      var request = ListSessionsRequest.newBuilder().setPageSize(size).setPageToken(token).build();
+      var page = client.read(LeaseServiceGrpc.getListSessionsMethod(), request);
       List<Session> sessions = page.getSessionsList();
       return new Page("sessions", sessions, table(sessions), page.getNextPageToken());
     }
@@ -235,14 +219,9 @@ public final class SessionCommands {
 
     @Override
     protected int run(NodeClient client) {
-      CloseSessionRequest request = CloseSessionRequest.newBuilder().setSessionId(id).build();
-      CloseSessionResponse response =
-          change(client, channel -> leases(channel).closeSession(request));
+      var request = CloseSessionRequest.newBuilder().setSessionId(id).build();
+      var response = change(client, LeaseServiceGrpc.getCloseSessionMethod(), request);
       return print(response, "closed; " + response.getLeasesEnded() + " leases ended");
     }
-  }
-
-  private static LeaseServiceBlockingStub leases(Channel channel) {
-    return LeaseServiceGrpc.newBlockingStub(channel);
   }
 }

@@ -81,8 +81,7 @@ final class AssetReader {
           byte[] id = Columns.key(assets, 1);
           dangling(labels, id);
           if (before != null && Arrays.equals(before, id)) {
-            rows.broken(
-                Kind.ASSET, Columns.shown(id), Reason.REASON_DUPLICATE, "id: is there twice");
+            rows.broken(Kind.ASSET, Columns.shown(id), Reason.REASON_DUPLICATE, "id: occurs twice");
           } else {
             one(assets, id, labels, leaseCount(leases, id));
           }
@@ -124,7 +123,7 @@ final class AssetReader {
           Kind.LABEL,
           Columns.shown(Columns.key(labels.row, 1)),
           Reason.REASON_ASSET_NOT_FOUND,
-          "asset_id: no asset has it");
+          "asset_id: no asset has this id");
       labels.next();
     }
   }
@@ -188,7 +187,7 @@ final class AssetReader {
           String value = Columns.text(labels.row, 3, "labels[\"" + key + "\"]");
           bytes += key.length() + value.length();
           if (asset.containsLabels(key)) {
-            broken = "labels[\"" + key + "\"]: is there twice";
+            broken = "labels[\"" + key + "\"]: occurs twice";
           }
           asset.putLabels(key, value);
         } catch (BrokenRowException e) {
@@ -198,7 +197,7 @@ final class AssetReader {
       labels.next();
     }
     return broken.isEmpty() && (count > MAX_LABELS || bytes > MAX_LABEL_BYTES)
-        ? "labels: has " + count + " of them, which is more than any asset may have"
+        ? "labels: has " + count + " entries; they are too many or too large for an asset"
         : broken;
   }
 }

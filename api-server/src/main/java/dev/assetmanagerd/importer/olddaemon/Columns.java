@@ -41,7 +41,7 @@ final class Columns {
     if (value instanceof byte[] bytes) {
       return bytes;
     }
-    throw new SQLException("a text was selected and is none");
+    throw new SQLException("the selected column is not text");
   }
 
   /** Returns a text; empty if it is null. */
@@ -96,7 +96,7 @@ final class Columns {
       throws SQLException, BrokenRowException {
     long value = integer(row, column, name);
     if (value != (int) value) {
-      throw new BrokenRowException(name + ": is " + value + ", which is no number of its kind");
+      throw new BrokenRowException(name + ": is " + value + ", which does not fit into 32 bits");
     }
     return (int) value;
   }

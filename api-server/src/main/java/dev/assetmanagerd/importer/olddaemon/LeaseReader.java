@@ -38,7 +38,7 @@ final class LeaseReader {
       while (leases.next()) {
         byte[] id = Columns.key(leases, 1);
         if (before != null && Arrays.equals(before, id)) {
-          rows.broken(Kind.LEASE, Columns.shown(id), Reason.REASON_DUPLICATE, "id: is there twice");
+          rows.broken(Kind.LEASE, Columns.shown(id), Reason.REASON_DUPLICATE, "id: occurs twice");
         } else {
           one(leases, id);
         }

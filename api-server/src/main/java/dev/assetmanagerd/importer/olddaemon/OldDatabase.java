@@ -108,7 +108,7 @@ public final class OldDatabase implements AutoCloseable {
     String encoding = text(connection, "PRAGMA encoding");
     if (!encoding.equals("UTF-8")) {
       throw new OldDatabaseException(
-          file + " has its texts in " + encoding + ", where the old daemon writes UTF-8");
+          file + " is encoded in " + encoding + ", but the old daemon writes UTF-8");
     }
     String answer = text(connection, "PRAGMA integrity_check(1)");
     if (!answer.equals("ok")) {
@@ -211,7 +211,7 @@ public final class OldDatabase implements AutoCloseable {
       plan.setString(1, assetId);
       plan.executeUpdate();
     } catch (SQLException e) {
-      throw new OldDatabaseException("the temporary file failed: " + e.getMessage(), e);
+      throw new OldDatabaseException("cannot write the temporary file:  " + e.getMessage(), e);
     }
   }
 

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.importer.olddaemon;
 
+import dev.assetmanagerd.base.DurableFiles;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -112,14 +113,8 @@ final class SourceFiles implements AutoCloseable {
 
   @Override
   public void close() throws IOException {
-    if (copy.isEmpty()) {
-      return;
+    if (copy.isPresent()) {
+      DurableFiles.deleteRecursively(copy.get());
     }
-    try (var files = Files.newDirectoryStream(copy.get())) {
-      for (Path left : files) {
-        Files.delete(left);
-      }
-    }
-    Files.delete(copy.get());
   }
 }
