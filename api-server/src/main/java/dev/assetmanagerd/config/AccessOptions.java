@@ -5,62 +5,55 @@ import java.nio.file.Path;
 import java.util.List;
 
 /** The options for callers and their roles. */
-final class AccessOptions {
-  static final Option<AccessPolicy> ACCESS_POLICY =
-      Option.of(
-          "ACCESS_POLICY",
-          OptionTypes.ACCESS_POLICY,
-          AccessPolicy.DEFAULT,
-          "Roles of callers with certificates: `NAME=ROLE+ROLE,…`. A name is a URI such as a SPIFFE"
-              + " ID (its path is enough in this node's own trust domain), a DNS name, or `CN=…`."
-              + " All other certificates are refused.");
-  static final Option<Path> ACCESS_POLICY_FILE =
-      Option.of(
-          "ACCESS_POLICY_FILE",
-          OptionTypes.PATH,
-          null,
-          "File that replaces ACCESS_POLICY, with one entry per line. The node reads it again when"
-              + " it changes.");
+public final class AccessOptions {
+  public static final OptionGroup ALL = new OptionGroup("Who may call what");
 
-  static final Option<Path> ACCESS_TOKENS_FILE =
-      Option.of(
-          "ACCESS_TOKENS_FILE",
-          OptionTypes.PATH,
-          null,
-          "File with the hashes and roles of tokens, for callers without a certificate."
-              + " `assetmanagerd token create` prints its lines. The node reads it again when it"
-              + " changes. Not set: there are no tokens.");
+  public static final Option<AccessPolicy> ACCESS_POLICY =
+      ALL.add("ACCESS_POLICY", OptionTypes.ACCESS_POLICY, AccessPolicy.DEFAULT)
+          .help(
+              "Roles of callers with certificates: `NAME=ROLE+ROLE,…`. A name is a URI such as a"
+                  + " SPIFFE ID (its path is enough in this node's own trust domain), a DNS name,"
+                  + " or `CN=…`. All other certificates are refused.");
 
-  static final Option<Boolean> ALLOW_ANONYMOUS =
-      Option.of(
-          "ALLOW_ANONYMOUS",
-          OptionTypes.BOOL,
-          "false",
-          "Whether callers over TLS may have neither a certificate nor a token. They get the roles"
-              + " of `anonymous` in the policy. A node that is alone then needs no TLS_CA_FILE.");
-  static final Option<List<String>> CORS_ORIGINS =
-      Option.of(
-          "CORS_ORIGINS",
-          OptionTypes.ORIGINS,
-          "none",
-          "Origins of web pages whose scripts may call the API, such as"
-              + " `https://console.example.com`, separated by commas. `none`: no page may.");
+  public static final Option<Path> ACCESS_POLICY_FILE =
+      ALL.add("ACCESS_POLICY_FILE", OptionTypes.PATH)
+          .help(
+              "File that replaces ACCESS_POLICY, with one entry per line. The node reads it again"
+                  + " when it changes.");
 
-  static final Option<Boolean> CONSOLE_ENABLED =
-      Option.of(
-          "CONSOLE_ENABLED",
-          OptionTypes.BOOL,
-          "true",
-          "Whether the node serves the web console at `/console/` on the port of the API.");
+  public static final Option<Path> ACCESS_TOKENS_FILE =
+      ALL.add("ACCESS_TOKENS_FILE", OptionTypes.PATH)
+          .help(
+              "File with the hashes and roles of tokens, for callers without a certificate."
+                  + " `assetmanagerd token create` prints its lines. The node reads it again when"
+                  + " it changes. Not set: there are no tokens.");
 
-  static final List<Option<?>> ALL =
-      List.of(
-          ACCESS_POLICY,
-          ACCESS_POLICY_FILE,
-          ACCESS_TOKENS_FILE,
-          ALLOW_ANONYMOUS,
-          CORS_ORIGINS,
-          CONSOLE_ENABLED);
+  public static final Option<Boolean> ALLOW_ANONYMOUS =
+      ALL.add("ALLOW_ANONYMOUS", OptionTypes.BOOL, "false")
+          .help(
+              "Whether callers over TLS may have neither a certificate nor a token. They get the"
+                  + " roles of `anonymous` in the policy. A node that is alone then needs no"
+                  + " TLS_CA_FILE.");
+
+  public static final Option<List<String>> CORS_ORIGINS =
+      ALL.add("CORS_ORIGINS", OptionTypes.ORIGINS, "none")
+          .help(
+              "Origins of web pages whose scripts may call the API, such as"
+                  + " `https://console.example.com`, separated by commas. `none`: no page may.");
+
+  public static final Option<Boolean> CONSOLE_ENABLED =
+      ALL.add("CONSOLE_ENABLED", OptionTypes.BOOL, "true")
+          .help("Whether the node serves the web console at `/console/` on the port of the API.");
 
   private AccessOptions() {}
+
+  static NodeConfig.Access read(Values values) {
+    return new NodeConfig.Access(
+        values.get(ACCESS_POLICY),
+        values.find(ACCESS_POLICY_FILE),
+        values.find(ACCESS_TOKENS_FILE),
+        values.get(ALLOW_ANONYMOUS),
+        values.get(CORS_ORIGINS),
+        values.get(CONSOLE_ENABLED));
+  }
 }

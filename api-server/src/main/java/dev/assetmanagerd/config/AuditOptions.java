@@ -1,26 +1,28 @@
 package dev.assetmanagerd.config;
 
+import dev.assetmanagerd.registry.AuditPolicy;
 import java.time.Duration;
-import java.util.List;
 
 /** The options for the audit trail. */
-final class AuditOptions {
-  static final Option<Duration> AUDIT_RETENTION =
-      Option.of(
-          "AUDIT_RETENTION",
-          Durations.ZERO_OR_MORE,
-          "168h",
-          "How long the record of a change is kept. `0s`: nothing is recorded, and older records"
-              + " are deleted. The leader's value applies, so set the same on all nodes.");
-  static final Option<Integer> AUDIT_MAX_EVENTS =
-      Option.of(
-          "AUDIT_MAX_EVENTS",
-          OptionTypes.integer("number", 1, 100_000_000),
-          "1000000",
-          "Most changes that are kept. Above it, the oldest records are deleted even before"
-              + " AUDIT_RETENTION has passed. A million take about 250 MB on every node.");
+public final class AuditOptions {
+  public static final OptionGroup ALL = new OptionGroup("Audit trail");
 
-  static final List<Option<?>> ALL = List.of(AUDIT_RETENTION, AUDIT_MAX_EVENTS);
+  public static final Option<Duration> AUDIT_RETENTION =
+      ALL.add("AUDIT_RETENTION", OptionTypes.DURATION_OR_ZERO, "168h")
+          .help(
+              "How long the record of a change is kept. `0s`: nothing is recorded, and older"
+                  + " records are deleted. The leader's value applies, so set the same on all"
+                  + " nodes.");
+
+  public static final Option<Integer> AUDIT_MAX_EVENTS =
+      ALL.add("AUDIT_MAX_EVENTS", OptionTypes.integer(1, 100_000_000), "1000000")
+          .help(
+              "Most changes that are kept. Above it, the oldest records are deleted even before"
+                  + " AUDIT_RETENTION has passed. A million take about 250 MB on every node.");
 
   private AuditOptions() {}
+
+  static AuditPolicy read(Values values) {
+    return new AuditPolicy(values.get(AUDIT_RETENTION).toMillis(), values.get(AUDIT_MAX_EVENTS));
+  }
 }

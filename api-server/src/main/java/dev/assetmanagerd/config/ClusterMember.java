@@ -11,25 +11,13 @@ import java.util.List;
  * @param api address of its API
  */
 public record ClusterMember(String id, HostPort raft, HostPort api) {
-  static List<ClusterMember> parseList(String text) {
-    List<ClusterMember> members =
-        Splitter.on(',')
-            .trimResults()
-            .omitEmptyStrings()
-            .splitToStream(text)
-            .map(ClusterMember::parse)
-            .toList();
-    OptionTypes.require(!members.isEmpty());
-    return members;
-  }
-
-  private static ClusterMember parse(String text) {
+  static ClusterMember parse(String text) {
     List<String> idAndAddresses = Splitter.on('=').limit(2).splitToList(text);
     OptionTypes.require(idAndAddresses.size() == 2);
     List<String> addresses = Splitter.on('/').splitToList(idAndAddresses.get(1));
     OptionTypes.require(addresses.size() == 2);
     return new ClusterMember(
-        OptionTypes.IDENTIFIER_TYPE.parse(idAndAddresses.get(0)),
+        OptionTypes.NAME.parse(idAndAddresses.get(0)),
         HostPort.parse(addresses.get(0)),
         HostPort.parse(addresses.get(1)));
   }

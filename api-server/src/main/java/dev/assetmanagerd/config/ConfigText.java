@@ -31,10 +31,10 @@ public final class ConfigText {
             *`assetmanagerd config reference` writes this page from the table of options in the code. Edit that table, not this page.*
             """
                 .formatted(Option.PREFIX));
-    for (Options.OptionGroup group : Options.GROUPS) {
+    for (OptionGroup group : NodeConfig.GROUPS) {
       page.append("\n## ").append(group.title()).append("\n\n");
       page.append("| variable | type | default | meaning |\n|---|---|---|---|\n");
-      group.options().forEach(option -> page.append(row(option)));
+      OptionGroup.optionsOf(List.of(group)).forEach(option -> page.append(row(option)));
     }
     return page.toString();
   }
@@ -45,10 +45,9 @@ public final class ConfigText {
    * @throws ConfigurationException with all problems at once
    */
   public static String print(Map<String, String> environment) throws ConfigurationException {
-    NodeConfig.read(environment);
-    Values values = Values.read(environment);
+    Values values = NodeConfig.read(environment).values();
     StringBuilder text = new StringBuilder();
-    for (Option<?> option : Options.all()) {
+    for (Option<?> option : OptionGroup.optionsOf(NodeConfig.GROUPS)) {
       text.append(option.variable()).append('=').append(shown(values, option));
       String origin = values.origin(option).orElse("default");
       text.append(origin.equals(option.variable()) ? "" : "  # " + origin).append('\n');
@@ -58,15 +57,12 @@ public final class ConfigText {
 
   /** A sentence for each option that is set but has no effect. */
   public static List<String> withoutEffect(Map<String, String> environment) {
-    Values values = Values.read(environment);
+    Values values = Values.read(environment, NodeConfig.GROUPS);
     List<String> sentences = new ArrayList<>(UnknownVariable.ignored(environment));
-    if (values.find(Options.TLS_MODE).filter(mode -> mode != TlsMode.FILE).isPresent()) {
-      TlsRules.FILES.stream()
+    if (values.find(TlsOptions.TLS_MODE).filter(mode -> mode != TlsMode.FILE).isPresent()) {
+      TlsOptions.files().stream()
           .flatMap(file -> values.origin(file).stream())
-          .map(
-              variable ->
-                  "%s has no effect unless %s is file"
-                      .formatted(variable, Options.TLS_MODE.variable()))
+          .map(variable -> variable + " has no effect unless " + TlsOptions.TLS_MODE + " is file")
           .forEach(sentences::add);
     }
     return sentences;
@@ -85,7 +81,7 @@ public final class ConfigText {
             names,
             option.type().label(),
             option.defaultText() == null ? "" : code(option.defaultText()),
-            option.description());
+            option.help());
   }
 
   private static String code(String text) {
@@ -93,16 +89,16 @@ public final class ConfigText {
   }
 
   private static String shown(Values values, Option<?> option) {
-    if (option.equals(Options.CLUSTER_PEERS)) {
-      return format(Derived.members(values));
+    if (option.equals(ClusterOptions.CLUSTER_PEERS)) {
+      return format(ClusterOptions.members(values));
     }
-    if (option.equals(Options.DATA_DIR)) {
-      return Derived.dataDirectory(values).toString();
+    if (option.equals(ClusterOptions.DATA_DIR)) {
+      return ClusterOptions.dataDirectory(values).toString();
     }
     return values.find(option).map(ConfigText::format).orElse("");
   }
 
-  private static String format(Object value) {
+  static String format(Object value) {
     if (value instanceof Duration duration) {
       return DurationText.format(duration);
     }

@@ -1,70 +1,63 @@
 package dev.assetmanagerd.config;
 
 import java.time.Duration;
-import java.util.List;
 
 /** The options that limit connections, calls and writes. */
-final class LimitOptions {
-  static final Option<Integer> MAX_CONNECTIONS =
-      Option.of(
-          "MAX_CONNECTIONS",
-          OptionTypes.integer("number", 1, 1_000_000),
-          "10000",
-          "Most connections to the API. The node closes further ones at once.");
-  static final Option<Integer> MAX_CLIENT_CONNECTIONS =
-      Option.of(
-          "MAX_CLIENT_CONNECTIONS",
-          OptionTypes.integer("number", 1, 1_000_000),
-          "1000",
-          "Most connections to the API from one address.");
-  static final Option<Duration> IDLE_TIMEOUT =
-      Option.of(
-          "IDLE_TIMEOUT",
-          Durations.POSITIVE,
-          "2m",
-          "How long a connection may stay open without a call, and how long the headers of a"
-              + " request may take to arrive.");
-  static final Option<Integer> MAX_CLIENT_CALLS =
-      Option.of(
-          "MAX_CLIENT_CALLS",
-          OptionTypes.integer("number", 1, 1_000_000),
-          "2048",
-          "Most calls that one client may have in flight, including calls that wait for builds."
-              + " Calls with the same name in their certificate or token come from one client;"
-              + " without a name, calls from the same address do.");
-  static final Option<Integer> MAX_CLIENT_RATE =
-      Option.of(
-          "MAX_CLIENT_RATE",
-          OptionTypes.integer("number", 0, 1_000_000),
-          "0",
-          "Most calls per second of one client in the long run. After a pause, a client may make"
-              + " ten times as many at once. `0`: no limit.");
-  static final Option<Integer> MIN_REQUEST_RATE =
-      Option.of(
-          "MIN_REQUEST_RATE",
-          OptionTypes.integer("number", 0, 1 << 30),
-          "1024",
-          "Fewest bytes per second at which a request, such as an upload, may arrive. A slower"
-              + " request is cut off after two minutes; only the time that the node waits for the"
-              + " client counts. `0`: only silent clients are cut off.");
-  static final Option<Duration> MAX_WRITE_WAIT =
-      Option.of(
-          "MAX_WRITE_WAIT",
-          Durations.POSITIVE,
-          "1s",
-          "Longest time that writes may take on average. Above it, the node refuses some of the"
-              + " writes that begin something new, until the average is low enough again. It never"
-              + " refuses writes that continue or end something, or the nodes' own writes.");
+public final class LimitOptions {
+  public static final OptionGroup ALL = new OptionGroup("Limits");
 
-  static final List<Option<?>> ALL =
-      List.of(
-          MAX_CONNECTIONS,
-          MAX_CLIENT_CONNECTIONS,
-          IDLE_TIMEOUT,
-          MAX_CLIENT_CALLS,
-          MAX_CLIENT_RATE,
-          MIN_REQUEST_RATE,
-          MAX_WRITE_WAIT);
+  public static final Option<Integer> MAX_CONNECTIONS =
+      ALL.add("MAX_CONNECTIONS", OptionTypes.integer(1, 1_000_000), "10000")
+          .help("Most connections to the API. The node closes further ones at once.");
+
+  public static final Option<Integer> MAX_CLIENT_CONNECTIONS =
+      ALL.add("MAX_CLIENT_CONNECTIONS", OptionTypes.integer(1, 1_000_000), "1000")
+          .help("Most connections to the API from one address.");
+
+  public static final Option<Duration> IDLE_TIMEOUT =
+      ALL.add("IDLE_TIMEOUT", OptionTypes.DURATION, "2m")
+          .help(
+              "How long a connection may stay open without a call, and how long the headers of a"
+                  + " request may take to arrive.");
+
+  public static final Option<Integer> MAX_CLIENT_CALLS =
+      ALL.add("MAX_CLIENT_CALLS", OptionTypes.integer(1, 1_000_000), "2048")
+          .help(
+              "Most calls that one client may have in flight, including calls that wait for"
+                  + " builds. Calls with the same name in their certificate or token come from one"
+                  + " client; without a name, calls from the same address do.");
+
+  public static final Option<Integer> MAX_CLIENT_RATE =
+      ALL.add("MAX_CLIENT_RATE", OptionTypes.integer(0, 1_000_000), "0")
+          .help(
+              "Most calls per second of one client in the long run. After a pause, a client may"
+                  + " make ten times as many at once. `0`: no limit.");
+
+  public static final Option<Integer> MIN_REQUEST_RATE =
+      ALL.add("MIN_REQUEST_RATE", OptionTypes.integer(0, 1 << 30), "1024")
+          .help(
+              "Fewest bytes per second at which a request, such as an upload, may arrive. A slower"
+                  + " request is cut off after two minutes; only the time that the node waits for"
+                  + " the client counts. `0`: only silent clients are cut off.");
+
+  public static final Option<Duration> MAX_WRITE_WAIT =
+      ALL.add("MAX_WRITE_WAIT", OptionTypes.DURATION, "1s")
+          .help(
+              "Longest time that writes may take on average. Above it, the node refuses some of"
+                  + " the writes that begin something new, until the average is low enough again."
+                  + " It never refuses writes that continue or end something, or the nodes' own"
+                  + " writes.");
 
   private LimitOptions() {}
+
+  public static NodeConfig.Limits read(Values values) {
+    return new NodeConfig.Limits(
+        values.get(MAX_CONNECTIONS),
+        values.get(MAX_CLIENT_CONNECTIONS),
+        values.get(IDLE_TIMEOUT),
+        values.get(MAX_CLIENT_CALLS),
+        values.get(MAX_CLIENT_RATE),
+        values.get(MIN_REQUEST_RATE),
+        values.get(MAX_WRITE_WAIT));
+  }
 }

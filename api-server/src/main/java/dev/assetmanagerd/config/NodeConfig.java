@@ -6,7 +6,6 @@ import dev.assetmanagerd.build.BuildSettings;
 import dev.assetmanagerd.garbage.GarbageOptions;
 import dev.assetmanagerd.lease.LeaseLimits;
 import dev.assetmanagerd.prefetch.PrefetchOptions;
-import dev.assetmanagerd.prepare.PrepareOptions;
 import dev.assetmanagerd.registry.AuditPolicy;
 import dev.assetmanagerd.storage.cache.BlobCacheOptions;
 import dev.assetmanagerd.storage.http.HttpSourceOptions;
@@ -41,6 +40,7 @@ import java.util.Optional;
  * @param builderd how images are built
  * @param tracing where traces are sent; empty: they are not exported
  * @param metrics address of the metrics page; empty if there is none
+ * @param values all options; an option needs no component above to be read from here
  */
 public record NodeConfig(
     HostPort api,
@@ -51,7 +51,7 @@ public record NodeConfig(
     Cluster cluster,
     Storage storage,
     List<Path> prepareRoots,
-    PrepareOptions prepare,
+    dev.assetmanagerd.prepare.PrepareOptions prepare,
     LeaseLimits leases,
     GarbageOptions garbage,
     Rollouts rollouts,
@@ -60,7 +60,27 @@ public record NodeConfig(
     Security security,
     BuildSettings builderd,
     Optional<Tracing.Settings> tracing,
-    Optional<HostPort> metrics) {
+    Optional<HostPort> metrics,
+    Values values) {
+  /** The options of a node, in the order of the reference page. */
+  static final List<OptionGroup> GROUPS =
+      List.of(
+          ServerOptions.ALL,
+          LogOptions.ALL,
+          LimitOptions.ALL,
+          ClusterOptions.ALL,
+          StorageOptions.ALL,
+          S3Options.ALL,
+          PrepareOptions.ALL,
+          LeaseOptions.ALL,
+          GcOptions.ALL,
+          RolloutOptions.ALL,
+          BackupOptions.ALL,
+          AuditOptions.ALL,
+          TlsOptions.ALL,
+          AccessOptions.ALL,
+          BuilderdOptions.ALL,
+          TelemetryOptions.ALL);
 
   /**
    * The log.
@@ -290,10 +310,36 @@ public record NodeConfig(
    * @throws ConfigurationException with all problems at once
    */
   public static NodeConfig read(Map<String, String> environment) throws ConfigurationException {
-    return NodeConfigReader.read(environment);
+    Values values = Values.read(environment, GROUPS);
+    TlsOptions.check(values);
+    StorageOptions.check(values);
+    ClusterOptions.check(values);
+    LeaseOptions.check(values);
+    Overlaps.checkDirectories(values);
+    values.requireValid();
+    return new NodeConfig(
+        ServerOptions.api(values),
+        values.get(ServerOptions.SHUTDOWN_DELAY),
+        values.get(ServerOptions.SHUTDOWN_TIMEOUT),
+        LogOptions.read(values),
+        LimitOptions.read(values),
+        ClusterOptions.read(values),
+        StorageOptions.read(values),
+        values.get(PrepareOptions.PREPARE_ROOTS),
+        PrepareOptions.read(values),
+        LeaseOptions.read(values),
+        GcOptions.read(values),
+        RolloutOptions.read(values),
+        BackupOptions.read(values),
+        AuditOptions.read(values),
+        TlsOptions.read(values),
+        BuilderdOptions.read(values),
+        TelemetryOptions.tracing(values),
+        TelemetryOptions.metrics(values),
+        values);
   }
 
-  /** Returns a copy with another part in the cluster. */
+  /** Returns a copy with other cluster settings. */
   public NodeConfig withCluster(Cluster other) {
     return new NodeConfig(
         api,
@@ -313,7 +359,8 @@ public record NodeConfig(
         security,
         builderd,
         tracing,
-        metrics);
+        metrics,
+        values);
   }
 
   /** This node's own entry of the member list. */

@@ -3,16 +3,21 @@ package dev.assetmanagerd.config;
 import com.google.common.base.Splitter;
 import com.google.common.net.InetAddresses;
 import dev.assetmanagerd.access.AccessPolicy;
+import dev.assetmanagerd.prefetch.HostSelector;
 import dev.assetmanagerd.storage.place.FileOwner;
+import dev.assetmanagerd.text.DurationText;
 import dev.assetmanagerd.text.SizeText;
 import dev.assetmanagerd.tls.PeerNames;
 import java.net.URI;
-import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
+import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -49,8 +54,8 @@ final class OptionTypes {
       new OptionType<>(
           "addresses",
           "one or more host:port, separated by commas, with ports from 1 to 65535",
-          OptionTypes::hostPorts);
-  static final OptionType<String> IDENTIFIER_TYPE =
+          text -> list(text, HostPort::parse));
+  static final OptionType<String> NAME =
       new OptionType<>(
           "name",
           "1 to 63 letters, digits, dots, underscores or hyphens, the first a letter or digit",
@@ -65,7 +70,9 @@ final class OptionTypes {
       new OptionType<>("path", "an absolute path", OptionTypes::absolutePath);
   static final OptionType<List<Path>> PATHS =
       new OptionType<>(
-          "paths", "one or more absolute paths, separated by commas", OptionTypes::paths);
+          "paths",
+          "one or more absolute paths, separated by commas",
+          text -> list(text, OptionTypes::absolutePath));
   static final OptionType<Optional<String>> LOCATION_OR_NONE =
       new OptionType<>(
           "location",
@@ -79,19 +86,19 @@ final class OptionTypes {
           "origins",
           "http://host or https://host, with :PORT unless it is the default port, separated by"
               + " commas, or none",
-          OptionTypes::origins);
+          text -> text.equals("none") ? List.of() : list(text, item -> matching(ORIGIN, item)));
   static final OptionType<List<ClusterMember>> MEMBERS =
       new OptionType<>(
           "members",
           "id=raftHost:raftPort/apiHost:apiPort for each member, separated by commas",
-          ClusterMember::parseList);
+          text -> list(text, ClusterMember::parse));
 
   static final OptionType<List<String>> HOST_PATTERNS =
       new OptionType<>(
           "host names",
           "host names or *.name, each followed by :PORT or :* if needed, separated by commas, or"
               + " none",
-          OptionTypes::hostPatterns);
+          text -> text.equals("none") ? List.of() : list(text, OptionTypes::hostPattern));
   static final OptionType<String> KEY_PREFIX =
       new OptionType<>(
           "prefix",
@@ -113,7 +120,7 @@ final class OptionTypes {
       new OptionType<>(
           "names",
           "DNS names or *.name, IP addresses, or URIs, which may end in /*, separated by commas",
-          OptionTypes::peerNames);
+          text -> list(text, item -> checked(item, PeerNames::isName)));
   static final OptionType<String> TLS_VERSION =
       new OptionType<>("1.2 or 1.3", "1.2 or 1.3", text -> matching(TLS_VERSIONS, text));
 
@@ -124,26 +131,50 @@ final class OptionTypes {
               + " reader, consumer, producer and operator",
           AccessPolicy::parse);
 
+  static final OptionType<Map<String, String>> LABELS =
+      new OptionType<>("labels", "a list of labels such as zone=a,rack=7", OptionTypes::labels);
+
+  static final OptionType<Long> BYTE_RATE = size("bytes per second", 0, Long.MAX_VALUE);
+
+  static final OptionType<Long> ENTRIES =
+      new OptionType<>(
+          "entries",
+          "a whole number, at least 1",
+          text -> checked(Long.parseLong(text), n -> n >= 1));
+
+  static final OptionType<Double> FRACTION =
+      new OptionType<>(
+          "fraction",
+          "a number from 0 to 1",
+          text -> checked(Double.parseDouble(text), value -> value >= 0 && value <= 1));
+
+  static final OptionType<Duration> DURATION =
+      new OptionType<>(
+          "duration",
+          "a duration above zero such as 1500ms, 30s, 5m or 168h",
+          text -> checked(DurationText.parse(text), duration -> !duration.isZero()));
+
+  static final OptionType<Duration> DURATION_OR_ZERO =
+      new OptionType<>(
+          "duration", "a duration such as 0s, 1500ms, 5m or 168h", DurationText::parse);
+
+  static final OptionType<Duration> WHOLE_SECONDS =
+      new OptionType<>(
+          "duration",
+          "a duration of whole seconds such as 0s, 90s, 5m or 168h",
+          text -> checked(DurationText.parse(text), duration -> duration.toMillisPart() == 0));
+
   private OptionTypes() {}
 
-  static OptionType<Integer> integer(String label, int min, int max) {
-    OptionType<Long> number = number(label, min, max);
-    return new OptionType<>(label, number.rule(), text -> Math.toIntExact(number.parse(text)));
+  static OptionType<Integer> integer(int min, int max) {
+    return integer("number", min, max);
   }
 
-  static OptionType<Long> number(String label, long min, long max) {
-    String rule =
-        max == Long.MAX_VALUE
-            ? "a whole number, at least " + min
-            : "a whole number from " + min + " to " + max;
+  private static OptionType<Integer> integer(String label, int min, int max) {
     return new OptionType<>(
         label,
-        rule,
-        text -> {
-          long value = Long.parseLong(text);
-          require(value >= min && value <= max);
-          return value;
-        });
+        "a whole number from " + min + " to " + max,
+        text -> checked(Integer.parseInt(text), value -> value >= min && value <= max));
   }
 
   static OptionType<Long> size(String label, long min, long max) {
@@ -151,23 +182,7 @@ final class OptionTypes {
     return new OptionType<>(
         label,
         "a size such as 4096, 64MiB or 10 GB, in bytes " + range,
-        text -> {
-          long value = SizeText.parse(text);
-          require(value >= min && value <= max);
-          return value;
-        });
-  }
-
-  /** A fraction from 0 to 1. */
-  static OptionType<Double> fraction() {
-    return new OptionType<>(
-        "fraction",
-        "a number from 0 to 1",
-        text -> {
-          double value = Double.parseDouble(text);
-          require(value >= 0 && value <= 1);
-          return value;
-        });
+        text -> checked(SizeText.parse(text), value -> value >= min && value <= max));
   }
 
   static <E extends Enum<E>> OptionType<E> choice(Class<E> type) {
@@ -221,48 +236,28 @@ final class OptionTypes {
   }
 
   private static Path absolutePath(String text) {
-    try {
-      Path path = Path.of(text);
-      require(path.isAbsolute());
-      return path.normalize();
-    } catch (InvalidPathException e) {
-      throw new IllegalArgumentException(e);
-    }
+    return checked(Path.of(text), Path::isAbsolute).normalize();
   }
 
   private static String location(String text) {
-    try {
-      Path path = Path.of(printable(text));
-      require(!path.isAbsolute() && path.equals(path.normalize()) && !path.toString().isEmpty());
-      require(!path.startsWith(".."));
-      return path.toString();
-    } catch (InvalidPathException e) {
-      throw new IllegalArgumentException(e);
-    }
+    Path path = Path.of(printable(text));
+    require(!path.isAbsolute() && path.equals(path.normalize()) && !path.toString().isEmpty());
+    require(!path.startsWith(".."));
+    return path.toString();
   }
 
-  private static List<Path> paths(String text) {
-    List<Path> paths =
-        Splitter.on(',')
-            .trimResults()
-            .omitEmptyStrings()
-            .splitToStream(text)
-            .map(OptionTypes::absolutePath)
-            .toList();
-    require(!paths.isEmpty());
-    return paths;
+  /** Reads one or more items, separated by commas. */
+  private static <T> List<T> list(String text, Function<String, T> item) {
+    List<T> items =
+        Splitter.on(',').trimResults().omitEmptyStrings().splitToStream(text).map(item).toList();
+    require(!items.isEmpty());
+    return items;
   }
 
-  private static List<HostPort> hostPorts(String text) {
-    List<HostPort> addresses =
-        Splitter.on(',')
-            .trimResults()
-            .omitEmptyStrings()
-            .splitToStream(text)
-            .map(HostPort::parse)
-            .toList();
-    require(!addresses.isEmpty());
-    return addresses;
+  private static Map<String, String> labels(String text) {
+    HostSelector selector = HostSelector.parse(text);
+    require(selector.nodeIds().isEmpty());
+    return selector.labels();
   }
 
   private static URI url(String text) {
@@ -272,44 +267,13 @@ final class OptionTypes {
     return uri;
   }
 
-  private static List<String> origins(String text) {
-    if (text.equals("none")) {
-      return List.of();
-    }
-    List<String> origins =
-        Splitter.on(',').trimResults().omitEmptyStrings().splitToStream(text).toList();
-    require(!origins.isEmpty() && origins.stream().allMatch(ORIGIN.asMatchPredicate()));
-    return origins;
-  }
-
-  private static List<String> hostPatterns(String text) {
-    if (text.equals("none")) {
-      return List.of();
-    }
-    List<String> patterns =
-        Splitter.on(',')
-            .trimResults()
-            .omitEmptyStrings()
-            .splitToStream(text.toLowerCase(Locale.ROOT))
-            .toList();
-    require(!patterns.isEmpty() && patterns.stream().allMatch(OptionTypes::isHostPattern));
-    return patterns;
-  }
-
-  private static boolean isHostPattern(String text) {
+  private static String hostPattern(String typed) {
+    String text = typed.toLowerCase(Locale.ROOT);
     Matcher matcher = HOST_PATTERN.matcher(text);
-    if (!matcher.matches()) {
-      return false;
-    }
+    require(matcher.matches());
     String port = matcher.group("port");
-    return port == null || Integer.parseInt(port) <= MAX_PORT;
-  }
-
-  private static List<String> peerNames(String text) {
-    List<String> names =
-        Splitter.on(',').trimResults().omitEmptyStrings().splitToStream(text).toList();
-    require(!names.isEmpty() && names.stream().allMatch(PeerNames::isName));
-    return names;
+    require(port == null || Integer.parseInt(port) <= MAX_PORT);
+    return text;
   }
 
   private static String keyPrefix(String text) {
@@ -337,6 +301,11 @@ final class OptionTypes {
     int mode = Integer.parseInt(text, 8);
     require((mode & 0600) == 0600 && (mode & 0111) == 0);
     return mode;
+  }
+
+  private static <T> T checked(T value, Predicate<T> rule) {
+    require(rule.test(value));
+    return value;
   }
 
   static void require(boolean condition) {

@@ -25,8 +25,8 @@ public final class ProcessEnvironment {
     settings.forEach(
         (name, value) -> {
           Option<?> option =
-              Options.all().stream()
-                  .filter(candidate -> candidate.name().equals(name))
+              OptionGroup.optionsOf(NodeConfig.GROUPS).stream()
+                  .filter(candidate -> candidate.variable().equals(Option.PREFIX + name))
                   .findFirst()
                   .orElseThrow(() -> new IllegalArgumentException("no option is called " + name));
           option.variables().forEach(result::remove);

@@ -1,96 +1,182 @@
 package dev.assetmanagerd.config;
 
-import static dev.assetmanagerd.config.OptionTypes.BOOL;
-import static dev.assetmanagerd.config.OptionTypes.PATH;
-import static dev.assetmanagerd.config.OptionTypes.TEXT;
-
 import dev.assetmanagerd.storage.s3.S3Checksums;
+import dev.assetmanagerd.storage.s3.S3Credentials;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.URI;
 import java.nio.file.Path;
-import java.util.List;
+import java.util.Optional;
 
 /** The options for the object store. */
-final class S3Options {
-  static final Option<String> S3_BUCKET =
-      Option.of("S3_BUCKET", TEXT, null, "Bucket of the blobs. Required with STORAGE_BACKEND=s3.");
-  static final Option<String> S3_PREFIX =
-      Option.of(
-          "S3_PREFIX",
-          OptionTypes.KEY_PREFIX,
-          "none",
-          "Prefix of all keys in the bucket, such as `vm/assets`. `none`: no prefix.");
-  static final Option<String> S3_REGION =
-      Option.of("S3_REGION", TEXT, "us-east-1", "Region of the bucket.");
-  static final Option<URI> S3_ENDPOINT =
-      Option.of(
-          "S3_ENDPOINT",
-          OptionTypes.URL,
-          null,
-          "URL of an S3-compatible server. Not set: the AWS endpoint of the region.");
-  static final Option<PathStyle> S3_PATH_STYLE =
-      Option.of(
-          "S3_PATH_STYLE",
-          OptionTypes.choice(PathStyle.class),
-          "auto",
-          "Whether requests name the bucket in their path instead of the host name. `auto`: only if"
-              + " S3_ENDPOINT is set.");
-  static final Option<Secret> S3_ACCESS_KEY_ID =
-      Option.of(
-              "S3_ACCESS_KEY_ID",
-              OptionTypes.SECRET,
-              null,
-              "Access key for the bucket. If neither this nor its file is set, the AWS SDK looks in"
-                  + " its usual places.")
-          .secret();
-  static final Option<Secret> S3_SECRET_ACCESS_KEY =
-      Option.of("S3_SECRET_ACCESS_KEY", OptionTypes.SECRET, null, "Secret of the access key.")
-          .secret();
-  static final Option<Path> S3_ACCESS_KEY_ID_FILE =
-      Option.of(
-          "S3_ACCESS_KEY_ID_FILE",
-          PATH,
-          null,
-          "File with the access key, instead of S3_ACCESS_KEY_ID.");
-  static final Option<Path> S3_SECRET_ACCESS_KEY_FILE =
-      Option.of(
-          "S3_SECRET_ACCESS_KEY_FILE",
-          PATH,
-          null,
-          "File with its secret, instead of S3_SECRET_ACCESS_KEY.");
-  static final Option<S3Checksums> S3_CHECKSUMS =
-      Option.of(
-          "S3_CHECKSUMS",
-          OptionTypes.choice(S3Checksums.class),
-          "when_supported",
-          "When requests carry checksums. Set `when_required` for older servers that do not support"
-              + " them.");
-  static final Option<Boolean> S3_CHUNKED_ENCODING =
-      Option.of(
-          "S3_CHUNKED_ENCODING",
-          BOOL,
-          "true",
-          "Whether bodies are signed in chunks. Set `false` for servers that do not support it.");
-  static final Option<Long> S3_PART_SIZE =
-      Option.of(
-          "S3_PART_SIZE",
-          OptionTypes.size("bytes", 5 << 20, 1 << 30),
-          "16777216",
-          "Size in bytes of the parts in which larger blobs are stored and fetched.");
+public final class S3Options {
+  public static final OptionGroup ALL = new OptionGroup("S3");
 
-  static final List<Option<?>> ALL =
-      List.of(
-          S3_BUCKET,
-          S3_PREFIX,
-          S3_REGION,
-          S3_ENDPOINT,
-          S3_PATH_STYLE,
-          S3_ACCESS_KEY_ID,
-          S3_SECRET_ACCESS_KEY,
-          S3_ACCESS_KEY_ID_FILE,
-          S3_SECRET_ACCESS_KEY_FILE,
-          S3_CHECKSUMS,
-          S3_CHUNKED_ENCODING,
-          S3_PART_SIZE);
+  public static final Option<String> S3_BUCKET =
+      ALL.add("S3_BUCKET", OptionTypes.TEXT)
+          .help("Bucket of the blobs. Required with STORAGE_BACKEND=s3.");
+
+  public static final Option<String> S3_PREFIX =
+      ALL.add("S3_PREFIX", OptionTypes.KEY_PREFIX, "none")
+          .help("Prefix of all keys in the bucket, such as `vm/assets`. `none`: no prefix.");
+
+  public static final Option<String> S3_REGION =
+      ALL.add("S3_REGION", OptionTypes.TEXT, "us-east-1").help("Region of the bucket.");
+
+  public static final Option<URI> S3_ENDPOINT =
+      ALL.add("S3_ENDPOINT", OptionTypes.URL)
+          .help("URL of an S3-compatible server. Not set: the AWS endpoint of the region.");
+
+  public static final Option<PathStyle> S3_PATH_STYLE =
+      ALL.add("S3_PATH_STYLE", OptionTypes.choice(PathStyle.class), "auto")
+          .help(
+              "Whether requests name the bucket in their path instead of the host name. `auto`:"
+                  + " only if S3_ENDPOINT is set.");
+
+  public static final Option<Secret> S3_ACCESS_KEY_ID =
+      ALL.add("S3_ACCESS_KEY_ID", OptionTypes.SECRET)
+          .help(
+              "Access key for the bucket. If neither this nor its file is set, the AWS SDK looks"
+                  + " in its usual places.");
+
+  public static final Option<Secret> S3_SECRET_ACCESS_KEY =
+      ALL.add("S3_SECRET_ACCESS_KEY", OptionTypes.SECRET).help("Secret of the access key.");
+
+  public static final Option<Path> S3_ACCESS_KEY_ID_FILE =
+      ALL.add("S3_ACCESS_KEY_ID_FILE", OptionTypes.PATH)
+          .help("File with the access key, instead of S3_ACCESS_KEY_ID.");
+
+  public static final Option<Path> S3_SECRET_ACCESS_KEY_FILE =
+      ALL.add("S3_SECRET_ACCESS_KEY_FILE", OptionTypes.PATH)
+          .help("File with its secret, instead of S3_SECRET_ACCESS_KEY.");
+
+  public static final Option<S3Checksums> S3_CHECKSUMS =
+      ALL.add("S3_CHECKSUMS", OptionTypes.choice(S3Checksums.class), "when_supported")
+          .help(
+              "When requests carry checksums. Set `when_required` for older servers that do not"
+                  + " support them.");
+
+  public static final Option<Boolean> S3_CHUNKED_ENCODING =
+      ALL.add("S3_CHUNKED_ENCODING", OptionTypes.BOOL, "true")
+          .help(
+              "Whether bodies are signed in chunks. Set `false` for servers that do not support"
+                  + " it.");
+
+  public static final Option<Long> S3_PART_SIZE =
+      ALL.add("S3_PART_SIZE", OptionTypes.size("bytes", 5 << 20, 1 << 30), "16777216")
+          .help("Size in bytes of the parts in which larger blobs are stored and fetched.");
 
   private S3Options() {}
+
+  static NodeConfig.S3 read(Values values) {
+    return new NodeConfig.S3(
+        values.find(S3_BUCKET),
+        values.get(S3_PREFIX),
+        values.get(S3_REGION),
+        values.find(S3_ENDPOINT),
+        pathStyle(values),
+        credentials(values),
+        values.get(S3_CHECKSUMS),
+        values.get(S3_CHUNKED_ENCODING),
+        values.get(S3_PART_SIZE));
+  }
+
+  private static boolean pathStyle(Values values) {
+    return switch (values.get(S3_PATH_STYLE)) {
+      case AUTO -> values.find(S3_ENDPOINT).isPresent();
+      case TRUE -> true;
+      case FALSE -> false;
+    };
+  }
+
+  /** Whether blobs or backups are in an object store. */
+  private static boolean isUsed(Values values) {
+    return values.get(StorageOptions.STORAGE_BACKEND) == StorageKind.S3
+        || values.find(BackupOptions.BACKUP_LOCATION).flatMap(BackupLocation::bucket).isPresent();
+  }
+
+  private static S3Credentials credentials(Values values) {
+    Optional<Secret> key = secret(values, S3_ACCESS_KEY_ID, S3_ACCESS_KEY_ID_FILE);
+    Optional<Secret> secret = secret(values, S3_SECRET_ACCESS_KEY, S3_SECRET_ACCESS_KEY_FILE);
+    return key.isPresent() && secret.isPresent()
+        ? new S3Credentials.Key(key.get().reveal(), secret.get().reveal())
+        : new S3Credentials.DefaultChain();
+  }
+
+  /** The value of an option, or the content of its file. Unused files are not read. */
+  private static Optional<Secret> secret(Values values, Option<Secret> text, Option<Path> file) {
+    Optional<Path> path = values.find(file);
+    try {
+      return path.isPresent() && isUsed(values)
+          ? Optional.of(Secret.read(path.get()))
+          : values.find(text);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e); // check() has just read the file
+    }
+  }
+
+  static void check(Values values) {
+    if (values.valid(BackupOptions.BACKUP_LOCATION) && isUsed(values)) {
+      checkKeys(values);
+    }
+    if (values.get(StorageOptions.STORAGE_BACKEND) == StorageKind.S3
+        && values.valid(S3_BUCKET, S3_PREFIX)) {
+      values.find(BackupOptions.BACKUP_LOCATION).ifPresent(backups -> checkApart(values, backups));
+    }
+  }
+
+  /** Both halves of a key must be set. With only one, the SDK would silently use another key. */
+  private static void checkKeys(Values values) {
+    if (!values.valid(
+        S3_ACCESS_KEY_ID, S3_SECRET_ACCESS_KEY, S3_ACCESS_KEY_ID_FILE, S3_SECRET_ACCESS_KEY_FILE)) {
+      return;
+    }
+    boolean id = checkKey(values, S3_ACCESS_KEY_ID, S3_ACCESS_KEY_ID_FILE);
+    boolean secret = checkKey(values, S3_SECRET_ACCESS_KEY, S3_SECRET_ACCESS_KEY_FILE);
+    if (id != secret) {
+      values.refuse(
+          "%s, or its file, is set, which needs %s, or its file",
+          id ? S3_ACCESS_KEY_ID : S3_SECRET_ACCESS_KEY,
+          id ? S3_SECRET_ACCESS_KEY : S3_ACCESS_KEY_ID);
+    }
+  }
+
+  /** Returns whether this half of the key is set. */
+  private static boolean checkKey(Values values, Option<Secret> text, Option<Path> file) {
+    Optional<Path> path = values.find(file);
+    if (path.isEmpty()) {
+      return values.find(text).isPresent();
+    }
+    if (values.find(text).isPresent()) {
+      values.refuse("%s and %s are both set", text, file);
+    }
+    try {
+      var unused = Secret.read(path.get());
+    } catch (IOException e) {
+      values.refuse("%s cannot be used: %s", values.describe(file), e);
+    }
+    return true;
+  }
+
+  /**
+   * Backups must not lie below the prefix of the store. Clients can register every object there as
+   * an asset, and then read or delete it.
+   */
+  private static void checkApart(Values values, BackupLocation backups) {
+    String prefix = values.get(S3_PREFIX);
+    if (backups.bucket().equals(values.find(S3_BUCKET))
+        && (contains(prefix, backups.key()) || contains(backups.key(), prefix))) {
+      values.refuse(
+          "%s has to be in another bucket than the blobs, or under another prefix: %s is %s, %s is %s",
+          values.describe(BackupOptions.BACKUP_LOCATION),
+          S3_BUCKET,
+          values.find(S3_BUCKET).orElse(""),
+          S3_PREFIX,
+          prefix.isEmpty() ? "none, so the blobs use the whole bucket" : prefix);
+    }
+  }
+
+  private static boolean contains(String prefix, String other) {
+    return prefix.isEmpty() || (other + "/").startsWith(prefix + "/");
+  }
 }

@@ -43,7 +43,7 @@ final class UnknownVariable {
   /** Returns a sentence for each variable that is ignored, but looks as if it were an option. */
   static List<String> ignored(Map<String, String> environment) {
     Set<String> options =
-        Options.all().stream()
+        OptionGroup.optionsOf(NodeConfig.GROUPS).stream()
             .flatMap(option -> option.variables().stream())
             .collect(Collectors.toSet());
     List<String> sentences = new ArrayList<>();
@@ -72,20 +72,20 @@ final class UnknownVariable {
         || (FORMER.containsKey(variable) && (text.isEmpty() || ZERO.matcher(text).matches()));
   }
 
-  static String problem(String variable) {
+  static String problem(String variable, List<Option<?>> options) {
     String instead = FORMER.get(variable);
     if (instead != null) {
       return variable + " was an option of the single-node daemon; here, " + instead;
     }
     return variable
         + " is not an option"
-        + closest(variable).map(name -> "; did you mean " + name + "?").orElse("");
+        + closest(variable, options).map(name -> "; did you mean " + name + "?").orElse("");
   }
 
-  private static Optional<String> closest(String variable) {
+  private static Optional<String> closest(String variable, List<Option<?>> options) {
     String name = variable.substring(Option.PREFIX.length());
     int tolerated = Math.max(2, name.length() / 3);
-    return Options.all().stream()
+    return options.stream()
         .flatMap(option -> option.variables().stream())
         .map(candidate -> candidate.substring(Option.PREFIX.length()))
         .min(Comparator.comparingInt(candidate -> distance(name, candidate)))

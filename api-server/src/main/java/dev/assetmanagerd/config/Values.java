@@ -1,8 +1,10 @@
 package dev.assetmanagerd.config;
 
+import com.google.errorprone.annotations.FormatMethod;
 import dev.assetmanagerd.text.AmbiguousTextException;
 import dev.assetmanagerd.tls.SpiffeEndpoint;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -11,18 +13,23 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 
-/** The values of all options in an environment, and the problems found while reading them. */
-final class Values {
-  private final Map<Option<?>, Object> values = new HashMap<>();
-  private final Map<Option<?>, String> origins = new HashMap<>();
-  private final Set<Option<?>> broken = new HashSet<>();
-  private final Set<Option<?>> empty = new HashSet<>();
+/**
+ * The values of some groups of options in an environment, and their problems. Options of other
+ * groups have their defaults. Call {@link #requireValid} before using the values; after that, they
+ * do not change.
+ */
+public final class Values {
+  // The keys are variables, because hashing a record would slow down the start.
+  private final Map<String, Object> values = new HashMap<>();
+  private final Map<String, String> origins = new HashMap<>();
+  private final Set<String> refused = new HashSet<>();
+  private final Set<String> empty = new HashSet<>();
   private final List<String> problems = new ArrayList<>();
 
   private Values() {}
 
-  /** Reads all options. An empty variable counts as not set. */
-  static Values read(Map<String, String> environment) {
+  /** Reads the options of these groups. Any other variable with the prefix is a problem. */
+  public static Values read(Map<String, String> environment, List<OptionGroup> groups) {
     Map<String, String> own = new TreeMap<>();
     environment.forEach(
         (variable, text) -> {
@@ -31,107 +38,118 @@ final class Values {
           }
         });
     Values values = new Values();
-    for (Option<?> option : Options.all()) {
-      values.read(option, own);
+    List<Option<?>> options = OptionGroup.optionsOf(groups);
+    options.forEach(option -> values.take(option, own));
+    if (groups.contains(TlsOptions.ALL)) {
+      values.fallBackTo(environment.getOrDefault(SpiffeEndpoint.VARIABLE, "").strip());
     }
-    values.fallBackTo(environment.getOrDefault(SpiffeEndpoint.VARIABLE, "").strip());
     own.entrySet()
         .removeIf(entry -> UnknownVariable.isWithoutEffect(entry.getKey(), entry.getValue()));
-    own.keySet().stream().map(UnknownVariable::problem).forEach(values.problems::add);
+    own.keySet()
+        .forEach(variable -> values.problems.add(UnknownVariable.problem(variable, options)));
     return values;
   }
 
   private void fallBackTo(String spiffeEndpoint) {
+    String socket = TlsOptions.SPIFFE_SOCKET.variable();
     if (spiffeEndpoint.isEmpty()
-        || origins.containsKey(Options.SPIFFE_SOCKET)
-        || values.get(Options.TLS_MODE) != TlsMode.SPIFFE) {
+        || origins.containsKey(socket)
+        || find(TlsOptions.TLS_MODE).orElse(null) != TlsMode.SPIFFE) {
       return;
     }
     try {
-      values.put(Options.SPIFFE_SOCKET, SpiffeEndpoint.socket(spiffeEndpoint));
-      origins.put(Options.SPIFFE_SOCKET, SpiffeEndpoint.VARIABLE);
+      values.put(socket, SpiffeEndpoint.socket(spiffeEndpoint));
+      origins.put(socket, SpiffeEndpoint.VARIABLE);
     } catch (IllegalArgumentException e) {
       problems.add(e.getMessage());
     }
   }
 
-  /** Whether the option's variable is there, but has no text. */
-  boolean isEmpty(Option<?> option) {
-    return empty.contains(option);
-  }
-
   /** The value of an option that has a default. */
-  <T> T get(Option<T> option) {
-    return find(option)
-        .orElseThrow(() -> new IllegalStateException(option.variable() + " has no value"));
+  public <T> T get(Option<T> option) {
+    return find(option).orElseThrow(() -> new IllegalStateException(option + " has no value"));
   }
 
-  /**
-   * The value of an option; empty if it is not set and has no default, or if its text was refused.
-   */
-  @SuppressWarnings("unchecked") // read() stores only values of the option's type
-  <T> Optional<T> find(Option<T> option) {
-    return Optional.ofNullable((T) values.get(option));
+  /** The value of an option; empty if it is not set and has no default, or if it was refused. */
+  @SuppressWarnings("unchecked") // parse() stores only values of the option's type
+  public <T> Optional<T> find(Option<T> option) {
+    T value = (T) values.get(option.variable());
+    if (value != null || !valid(option)) {
+      return Optional.ofNullable(value);
+    }
+    String text = option.defaultText();
+    return text == null ? Optional.empty() : Optional.of(option.type().parse(text));
+  }
+
+  /** The variable of an option and its value, for messages. */
+  public String describe(Option<?> option) {
+    return option + " (" + ConfigText.format(get(option)) + ")";
   }
 
   /** The variable that set the option; empty if the default applies. */
   Optional<String> origin(Option<?> option) {
-    return Optional.ofNullable(origins.get(option));
+    return Optional.ofNullable(origins.get(option.variable()));
   }
 
-  /** Whether the text of any of these options was refused. */
-  boolean broken(List<Option<?>> options) {
-    return options.stream().anyMatch(broken::contains);
+  /** Whether the option's variable is there, but has no text. It then counts as not set. */
+  boolean isEmpty(Option<?> option) {
+    return empty.contains(option.variable());
   }
 
-  List<String> problems() {
-    return problems;
+  /** Whether the option is not set and has no default. */
+  boolean isMissing(Option<?> option) {
+    return valid(option) && find(option).isEmpty();
+  }
+
+  /** Whether none of these options was refused, so that a rule about them can be checked. */
+  boolean valid(Option<?>... options) {
+    return refused.isEmpty()
+        || Arrays.stream(options).map(Option::variable).noneMatch(refused::contains);
+  }
+
+  /** Records a problem. Checking goes on, so that the user sees all problems at once. */
+  @FormatMethod
+  void refuse(String format, Object... arguments) {
+    problems.add(String.format(format, arguments));
+  }
+
+  public void requireValid() throws ConfigurationException {
+    if (!problems.isEmpty()) {
+      throw new ConfigurationException(problems);
+    }
   }
 
   /** Takes the option's variables out of {@code own} and reads them. */
-  private void read(Option<?> option, Map<String, String> own) {
+  private void take(Option<?> option, Map<String, String> own) {
     Map<String, String> given = new TreeMap<>();
     for (String variable : option.variables()) {
       String text = own.remove(variable);
       if (text != null && !text.isEmpty()) {
         given.put(variable, text);
+        origins.putIfAbsent(option.variable(), variable);
       } else if (text != null) {
-        empty.add(option);
+        empty.add(option.variable());
       }
     }
-    if (Set.copyOf(given.values()).size() > 1) {
-      broken.add(option);
-      problems.add(
-          String.join(" and ", given.keySet())
-              + " name the same option and are set to different values; set only "
-              + option.variable());
-      return;
-    }
-    for (String variable : option.variables()) {
-      if (given.containsKey(variable)) {
-        parse(option, variable, given.get(variable));
-        return;
-      }
-    }
-    if (option.defaultText() != null) {
-      values.put(option, option.type().parse(option.defaultText()));
+    Set<String> texts = Set.copyOf(given.values());
+    if (texts.size() > 1) {
+      refused.add(option.variable());
+      refuse(
+          "%s name the same option and are set to different values; set only %s",
+          String.join(" and ", given.keySet()), option);
+    } else {
+      texts.forEach(text -> parse(option, text));
     }
   }
 
-  private void parse(Option<?> option, String variable, String text) {
-    origins.put(option, variable);
+  private void parse(Option<?> option, String text) {
     try {
-      values.put(option, option.type().parse(text));
+      values.put(option.variable(), option.type().parse(text));
     } catch (IllegalArgumentException | ArithmeticException e) {
-      broken.add(option);
-      String shown = option.is(Option.Trait.SECRET) ? "" : " \"" + text + "\"";
-      problems.add(
-          variable
-              + ": the value"
-              + shown
-              + " is not "
-              + option.type().rule()
-              + AmbiguousTextException.advice(e));
+      refused.add(option.variable());
+      String shown = option.type().equals(OptionTypes.SECRET) ? "" : " \"" + text + "\"";
+      String rule = option.type().rule() + AmbiguousTextException.advice(e);
+      refuse("%s: the value%s is not %s", origin(option).orElseThrow(), shown, rule);
     }
   }
 }

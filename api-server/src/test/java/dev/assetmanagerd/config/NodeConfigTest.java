@@ -187,9 +187,9 @@ class NodeConfigTest {
     all.put("OTEL_PROMETHEUS_PORT", "9900");
     all.put("OTEL_PROMETHEUS_INTERFACE", "0.0.0.0");
     assertThat(
-            Options.all().stream()
+            OptionGroup.optionsOf(NodeConfig.GROUPS).stream()
                 .filter(option -> option.variables().stream().noneMatch(prefixed(all)::containsKey))
-                .map(Option::name))
+                .map(Option::variable))
         .as("options that this test forgot")
         .isEmpty();
 
@@ -326,7 +326,8 @@ class NodeConfigTest {
                 Optional.of(
                     new Tracing.Settings(
                         URI.create("http://otel:4318/v1/traces"), "am", "9", "b", "prod", 0.25)),
-                Optional.of(new HostPort("0.0.0.0", 9900))));
+                Optional.of(new HostPort("0.0.0.0", 9900)),
+                config.values()));
     assertThat(config.self().api()).isEqualTo(h2Api);
     assertThat(config.toString()).doesNotContain("key-secret").doesNotContain("key-id");
   }
@@ -441,6 +442,30 @@ class NodeConfigTest {
             problem -> assertThat(problem).contains("PORT: the value \"x\""),
             problem -> assertThat(problem).contains("GC_INTERVAL: the value \"y\""),
             problem -> assertThat(problem).contains("PROT is not an option"));
+  }
+
+  @Test
+  void anyRefusedValueIsReportedAndCrashesNoRule() {
+    for (Option<?> option : OptionGroup.optionsOf(NodeConfig.GROUPS)) {
+      Map<String, String> environment =
+          Map.of(option.variable(), "a\u0007b", "SPIFFE_ENDPOINT_SOCKET", "unix:///agent.sock");
+      assertThat(problemsOf(environment)).singleElement().asString().startsWith(option + ": ");
+    }
+  }
+
+  @Test
+  void groupsOfOptionsCanBeReadOnTheirOwn() throws Exception {
+    List<OptionGroup> groups = List.of(ServerOptions.ALL, StorageOptions.ALL, TlsOptions.ALL);
+    Values values = Values.read(environment("PORT", "9001", "LOCAL_PATH", "/x"), groups);
+    StorageOptions.check(values);
+    TlsOptions.check(values);
+    values.requireValid();
+
+    assertThat(ServerOptions.api(values).port()).isEqualTo(9001);
+    assertThat(StorageOptions.read(values).root()).contains(Path.of("/x"));
+    assertThat(TlsOptions.read(values).mode()).isEqualTo(TlsMode.SPIFFE);
+    assertThatThrownBy(Values.read(environment("GC_ENABLED", "true"), groups)::requireValid)
+        .hasMessageContaining("GC_ENABLED is not an option");
   }
 
   @Test
