@@ -80,9 +80,8 @@ public final class AccessControl implements ServerInterceptor {
     if (known.isEmpty() || passedOn || !rule.changes()) {
       return Contexts.interceptCall(context, call, headers, next);
     }
-    AuditedCall<Q, S> audited =
-        new AuditedCall<>(call, RequestId.HEADER, described(call, headers, caller.name()));
-    return audited.noting(Contexts.interceptCall(context, audited, headers, next));
+    AuditedCall<Q, S> audited = new AuditedCall<>(call, described(call, headers, caller.name()));
+    return audited.collectingIds(Contexts.interceptCall(context, audited, headers, next));
   }
 
   /** Identifies the caller. Empty without TLS and without a token. */

@@ -13,28 +13,24 @@ import java.util.concurrent.atomic.AtomicBoolean;
  * response.
  */
 final class AuditedCall<Q, S> extends SimpleForwardingServerCall<Q, S> {
-  private final Metadata.Key<String> requestIdKey;
+
   private final AuditLog.Call call;
   private final Ids ids = new Ids();
   private final AtomicBoolean asked = new AtomicBoolean();
   private final AtomicBoolean answered = new AtomicBoolean();
   private final AtomicBoolean ended = new AtomicBoolean();
 
-  /**
-   * @param requestIdKey response header for the id of the call
-   */
-  AuditedCall(ServerCall<Q, S> delegate, Metadata.Key<String> requestIdKey, AuditLog.Call call) {
+  AuditedCall(ServerCall<Q, S> delegate, AuditLog.Call call) {
     super(delegate);
-    this.requestIdKey = requestIdKey;
     this.call = call;
   }
 
   /** Returns a listener that also collects the ids in the request. */
-  ServerCall.Listener<Q> noting(ServerCall.Listener<Q> listener) {
+  ServerCall.Listener<Q> collectingIds(ServerCall.Listener<Q> listener) {
     return new SimpleForwardingServerCallListener<>(listener) {
       @Override
       public void onMessage(Q message) {
-        note(asked, message);
+        collectIds(asked, message);
         super.onMessage(message);
       }
 
@@ -48,14 +44,14 @@ final class AuditedCall<Q, S> extends SimpleForwardingServerCall<Q, S> {
 
   @Override
   public void sendHeaders(Metadata headers) {
-    headers.discardAll(requestIdKey);
-    headers.put(requestIdKey, call.requestId());
+    headers.discardAll(RequestId.HEADER);
+    headers.put(RequestId.HEADER, call.requestId());
     super.sendHeaders(headers);
   }
 
   @Override
   public void sendMessage(S message) {
-    note(answered, message);
+    collectIds(answered, message);
     super.sendMessage(message);
   }
 
@@ -65,8 +61,8 @@ final class AuditedCall<Q, S> extends SimpleForwardingServerCall<Q, S> {
     super.close(status, trailers);
   }
 
-  private void note(AtomicBoolean noted, Object message) {
-    if (message instanceof Message known && noted.compareAndSet(false, true)) {
+  private void collectIds(AtomicBoolean done, Object message) {
+    if (message instanceof Message known && done.compareAndSet(false, true)) {
       ids.addFrom(known);
     }
   }

@@ -15,20 +15,20 @@ import javax.net.ssl.X509ExtendedTrustManager;
 public final class RefusedCertificates extends X509ExtendedTrustManager {
   private static final int LINES_PER_MINUTE = 600;
 
-  private final X509ExtendedTrustManager judge;
+  private final X509ExtendedTrustManager delegate;
   private final LineLimit lines =
       new LineLimit(LINES_PER_MINUTE, Duration.ofMinutes(1), System::nanoTime);
 
-  /** Passes all checks on to {@code judge}. */
-  public RefusedCertificates(X509ExtendedTrustManager judge) {
-    this.judge = judge;
+  /** Passes all checks on to {@code delegate}. */
+  public RefusedCertificates(X509ExtendedTrustManager delegate) {
+    this.delegate = delegate;
   }
 
   private interface Check {
     void run() throws CertificateException;
   }
 
-  private void noting(X509Certificate[] chain, Check check) throws CertificateException {
+  private void logRefusal(X509Certificate[] chain, Check check) throws CertificateException {
     try {
       check.run();
     } catch (CertificateException e) {
@@ -46,41 +46,41 @@ public final class RefusedCertificates extends X509ExtendedTrustManager {
   @Override
   public void checkClientTrusted(X509Certificate[] chain, String authType, SSLEngine engine)
       throws CertificateException {
-    noting(chain, () -> judge.checkClientTrusted(chain, authType, engine));
+    logRefusal(chain, () -> delegate.checkClientTrusted(chain, authType, engine));
   }
 
   @Override
   public void checkClientTrusted(X509Certificate[] chain, String authType, Socket socket)
       throws CertificateException {
-    noting(chain, () -> judge.checkClientTrusted(chain, authType, socket));
+    logRefusal(chain, () -> delegate.checkClientTrusted(chain, authType, socket));
   }
 
   @Override
   public void checkClientTrusted(X509Certificate[] chain, String authType)
       throws CertificateException {
-    noting(chain, () -> judge.checkClientTrusted(chain, authType));
+    logRefusal(chain, () -> delegate.checkClientTrusted(chain, authType));
   }
 
   @Override
   public void checkServerTrusted(X509Certificate[] chain, String authType, SSLEngine engine)
       throws CertificateException {
-    judge.checkServerTrusted(chain, authType, engine);
+    delegate.checkServerTrusted(chain, authType, engine);
   }
 
   @Override
   public void checkServerTrusted(X509Certificate[] chain, String authType, Socket socket)
       throws CertificateException {
-    judge.checkServerTrusted(chain, authType, socket);
+    delegate.checkServerTrusted(chain, authType, socket);
   }
 
   @Override
   public void checkServerTrusted(X509Certificate[] chain, String authType)
       throws CertificateException {
-    judge.checkServerTrusted(chain, authType);
+    delegate.checkServerTrusted(chain, authType);
   }
 
   @Override
   public X509Certificate[] getAcceptedIssuers() {
-    return judge.getAcceptedIssuers();
+    return delegate.getAcceptedIssuers();
   }
 }

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.access;
 
-import com.google.common.util.concurrent.ThreadFactoryBuilder;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.text.FileText;
 import java.io.IOException;
 import java.io.InputStream;
@@ -9,9 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
 import java.time.Duration;
-import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
@@ -31,13 +29,11 @@ public final class WatchedFile<T> implements Supplier<T>, AutoCloseable {
   private final String option;
   private final Path path;
   private final Function<String, T> parser;
-  private final ScheduledExecutorService thread =
-      Executors.newSingleThreadScheduledExecutor(
-          new ThreadFactoryBuilder().setNameFormat("access-file").setDaemon(true).build());
+  private final ScheduledExecutorService thread = Threads.timer("access-file");
   private volatile T current;
 
   @GuardedBy("this")
-  private String taken;
+  private String loaded;
 
   @GuardedBy("this")
   private String problem = "";
@@ -46,8 +42,8 @@ public final class WatchedFile<T> implements Supplier<T>, AutoCloseable {
     this.option = option;
     this.path = path;
     this.parser = parser;
-    this.taken = read();
-    this.current = parse(taken);
+    this.loaded = read();
+    this.current = parse(loaded);
   }
 
   /**
@@ -61,9 +57,7 @@ public final class WatchedFile<T> implements Supplier<T>, AutoCloseable {
   public static <T> WatchedFile<T> open(String option, Path path, Function<String, T> parser)
       throws IOException {
     WatchedFile<T> file = new WatchedFile<>(option, path, parser);
-    var unused =
-        file.thread.scheduleWithFixedDelay(
-            file::look, INTERVAL.toMillis(), INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
+    Threads.repeat(file.thread, INTERVAL, INTERVAL, file::poll);
     return file;
   }
 
@@ -73,12 +67,12 @@ public final class WatchedFile<T> implements Supplier<T>, AutoCloseable {
   }
 
   /** Checks the file now. */
-  synchronized void look() {
+  synchronized void poll() {
     try {
       String content = read();
-      if (!content.equals(taken)) {
+      if (!content.equals(loaded)) {
         current = parse(content);
-        taken = content;
+        loaded = content;
         log.info("{} ({}) has changed; the new content is in use", option, path);
       }
       problem = "";

@@ -19,7 +19,8 @@ final class UnknownVariable {
    */
   private static final Map<String, String> FORMER =
       Map.of(
-          Option.PREFIX + "ASSET_TTL", "assets end when nobody has used them for GC_MAX_AGE",
+          Option.PREFIX + "ASSET_TTL",
+              "assets are deleted when nobody has used them for GC_MAX_AGE",
           Option.PREFIX + "GC_MIN_REFERENCES", "an asset with a lease is never garbage");
 
   /**

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.dev;
 
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.registry.FormatLevels;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -14,13 +15,12 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
 /** The processes of a development cluster. Used by one thread. */
 final class DevCluster implements AutoCloseable {
-  private static final Duration ASK_INTERVAL = Duration.ofMillis(100);
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
   private static final Duration LEVEL_TIMEOUT = Duration.ofSeconds(10);
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(40);
   private static final Duration KILL_TIMEOUT = Duration.ofSeconds(5);
@@ -89,7 +89,7 @@ final class DevCluster implements AutoCloseable {
       if (waiting.isEmpty() || hopeless || nanoClock.getAsLong() > deadline) {
         return waiting;
       }
-      TimeUnit.MILLISECONDS.sleep(ASK_INTERVAL.toMillis());
+      TimeUnit.MILLISECONDS.sleep(POLL_INTERVAL.toMillis());
     }
   }
 
@@ -98,7 +98,7 @@ final class DevCluster implements AutoCloseable {
     long deadline = nanoClock.getAsLong() + LEVEL_TIMEOUT.toNanos();
     int level = processes.get(0).formatLevel(http);
     while (level <= FormatLevels.BASE && nanoClock.getAsLong() < deadline) {
-      TimeUnit.MILLISECONDS.sleep(ASK_INTERVAL.toMillis());
+      TimeUnit.MILLISECONDS.sleep(POLL_INTERVAL.toMillis());
       level = processes.get(0).formatLevel(http);
     }
     return level;
@@ -121,7 +121,7 @@ final class DevCluster implements AutoCloseable {
   public void close() {
     stopping = true;
     processes.forEach(process -> process.process().destroy());
-    if (endWithin(STOP_TIMEOUT)) {
+    if (Await.failure(allEnded(), STOP_TIMEOUT).isEmpty()) {
       return;
     }
     processes.stream()
@@ -132,21 +132,7 @@ final class DevCluster implements AutoCloseable {
               err.flush();
               process.process().destroyForcibly();
             });
-    var unused = endWithin(KILL_TIMEOUT);
-  }
-
-  private boolean endWithin(Duration timeout) {
-    try {
-      allEnded().get(timeout.toMillis(), TimeUnit.MILLISECONDS);
-      return true;
-    } catch (TimeoutException e) {
-      return false;
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      return false;
-    } catch (java.util.concurrent.ExecutionException e) {
-      throw new IllegalStateException("waiting for a process failed", e);
-    }
+    Await.failure(allEnded(), KILL_TIMEOUT);
   }
 
   private void report(DevProcess ended) {

@@ -49,7 +49,7 @@ public final class DevCommand implements Callable<Integer> {
       description = "Where the cluster keeps everything. Default: ${DEFAULT-VALUE}.")
   private Path directory = Path.of(".dev");
 
-  @Option(names = "--fresh", description = "Deletes what an earlier cluster left there first.")
+  @Option(names = "--fresh", description = "Deletes the data of an earlier cluster first.")
   private boolean fresh;
 
   @Option(
@@ -119,7 +119,7 @@ public final class DevCommand implements Callable<Integer> {
     List<String> notReady =
         running.awaitReady(Duration.ofSeconds(readyTimeoutSeconds), signal::isDone);
     if (!notReady.isEmpty() && !signal.isDone()) {
-      return failed("the cluster did not get ready: " + String.join("; ", notReady));
+      return failed("the cluster did not become ready: " + String.join("; ", notReady));
     }
     if (notReady.isEmpty()) {
       int level = running.awaitFormatLevel();
@@ -131,7 +131,7 @@ public final class DevCommand implements Callable<Integer> {
       CompletableFuture.anyOf(signal, running.allEnded()).join();
     }
     if (!signal.isDone()) {
-      return failed("no node is left");
+      return failed("all nodes have ended");
     }
     out().println("stopping");
     out().flush();
@@ -164,7 +164,7 @@ public final class DevCommand implements Callable<Integer> {
     Path cluster = members.get(0).cluster();
     if (fresh && Files.exists(cluster)) {
       if (!looksLikeOurs(cluster)) {
-        err().println(cluster + " holds something else than a development cluster; not deleted");
+        err().println(cluster + " does not hold a development cluster; not deleted");
         return false;
       }
       MoreFiles.deleteRecursively(cluster, RecursiveDeleteOption.ALLOW_INSECURE);

@@ -22,7 +22,7 @@ import java.util.Optional;
 
 /** A node of a development cluster as a process. */
 final class DevProcess {
-  private static final Duration ASK_TIMEOUT = Duration.ofSeconds(2);
+  private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(2);
   private static final int LOG_TAIL_BYTES = 4000;
 
   /** The system property in which the launcher passes the JVM flags of nodes. */
@@ -103,7 +103,7 @@ final class DevProcess {
   private HttpResponse<String> get(HttpClient http, String path)
       throws IOException, InterruptedException {
     return http.send(
-        HttpRequest.newBuilder(URI.create(node.apiUrl() + path)).timeout(ASK_TIMEOUT).build(),
+        HttpRequest.newBuilder(URI.create(node.apiUrl() + path)).timeout(REQUEST_TIMEOUT).build(),
         BodyHandlers.ofString());
   }
 

@@ -45,7 +45,7 @@ final class DependentUnits {
     } catch (IOException e) {
       return Finding.warning(
           CHECK,
-          "systemd could not be asked: " + e.getMessage(),
+          "systemctl failed: " + e.getMessage(),
           "run as root: systemctl show --property=" + STOPS + " assetmanagerd.service");
     }
   }

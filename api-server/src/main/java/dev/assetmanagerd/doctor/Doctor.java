@@ -1,6 +1,6 @@
 package dev.assetmanagerd.doctor;
 
-import com.google.common.util.concurrent.ThreadFactoryBuilder;
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.cli.base.Finding;
 import dev.assetmanagerd.setup.StartException;
 import java.time.Duration;
@@ -19,10 +19,8 @@ import java.util.concurrent.TimeoutException;
  * on a daemon thread.
  */
 final class Doctor implements AutoCloseable {
-  private final Duration patience;
-  private final ExecutorService threads =
-      Executors.newCachedThreadPool(
-          new ThreadFactoryBuilder().setNameFormat("doctor-%d").setDaemon(true).build());
+  private final Duration timeout;
+  private final ExecutorService threads = Executors.newCachedThreadPool(Threads.named("doctor-%d"));
 
   /**
    * One check.
@@ -32,10 +30,10 @@ final class Doctor implements AutoCloseable {
   record Check(String name, Callable<Finding> work) {}
 
   /**
-   * @param patience how long one call may take, however many checks it runs
+   * @param timeout how long one call may take, however many checks it runs
    */
-  Doctor(Duration patience) {
-    this.patience = patience;
+  Doctor(Duration timeout) {
+    this.timeout = timeout;
   }
 
   /** Runs one check alone, so that others do not disturb it. */
@@ -45,7 +43,7 @@ final class Doctor implements AutoCloseable {
 
   /** Runs checks in parallel, and returns their findings in the same order. */
   List<Finding> examine(List<Check> checks) {
-    long end = System.nanoTime() + patience.toNanos();
+    long end = System.nanoTime() + timeout.toNanos();
     List<Future<Finding>> begun =
         checks.stream().map(check -> threads.submit(check.work())).toList();
     List<Finding> findings = new ArrayList<>();
@@ -62,14 +60,14 @@ final class Doctor implements AutoCloseable {
       work.cancel(true);
       return Finding.problem(
           name,
-          "nothing was found out within %d s".formatted(patience.toSeconds()),
-          "see what hangs: a disk, a mount, or a server that does not answer");
+          "the check did not finish within %d s".formatted(timeout.toSeconds()),
+          "look for a disk, a mount or a server that hangs");
     } catch (ExecutionException e) {
       Throwable cause = e.getCause() == null ? e : e.getCause();
       return Finding.problem(
           name,
           cause instanceof StartException ? String.valueOf(cause.getMessage()) : cause.toString(),
-          "this could not be examined; put right what it says");
+          "the check failed; fix this error and run it again");
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       return Finding.problem(name, "interrupted", "run it again");

@@ -38,12 +38,12 @@ import picocli.CommandLine.Spec;
     mixinStandardHelpOptions = true,
     usageHelpAutoWidth = true,
     description = {
-      "Examines this host as its node needs it: disks, clock, TLS, blob store, ports, other nodes.",
-      "Configured like \"serve\". The node may run or not; nothing that stays is changed."
+      "Checks what a node needs on this host: disks, clock, TLS, blob store, ports, other nodes.",
+      "Configured like \"serve\". The node may be running. Nothing is left changed."
     })
 public final class DoctorCommand implements Callable<Integer> {
   private static final int PROBLEM = 5;
-  private static final Duration PATIENCE = Duration.ofSeconds(20);
+  private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
   /** The system property in which the launcher passes the JVM flags of nodes. */
   private static final String NODE_JVM = "assetmanagerd.node.jvm";
@@ -95,7 +95,7 @@ public final class DoctorCommand implements Callable<Integer> {
 
   private Findings examine(NodeConfig config, Map<String, String> environment) {
     AtomicReference<@Nullable NodeSecurity> opened = new AtomicReference<>();
-    try (Doctor doctor = new Doctor(PATIENCE)) {
+    try (Doctor doctor = new Doctor(TIMEOUT)) {
       List<Finding> all = new ArrayList<>();
       List<String> ignored = ConfigText.withoutEffect(environment);
       if (!ignored.isEmpty()) {
@@ -149,7 +149,7 @@ public final class DoctorCommand implements Callable<Integer> {
     if (noAgent.isPresent()) {
       return Finding.problem("tls", "the SPIFFE socket does not exist", noAgent.get());
     }
-    NodeSecurity security = NodeSecurity.open(config, PATIENCE.dividedBy(2));
+    NodeSecurity security = NodeSecurity.open(config, TIMEOUT.dividedBy(2));
     opened.set(security);
     return NodeChecks.tls(config, security, clock.instant());
   }

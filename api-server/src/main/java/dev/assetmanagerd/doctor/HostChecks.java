@@ -58,16 +58,17 @@ final class HostChecks {
     if (!Files.isDirectory(directory)) {
       return Finding.warning(
           "user",
-          "DATA_DIR (%s) does not exist; this is %s".formatted(directory, self),
-          "the node makes it at its start, if it may");
+          "DATA_DIR (%s) does not exist; the current user is %s".formatted(directory, self),
+          "the node creates it at its start, if it has permission");
     }
     String owner = Files.getOwner(directory).getName();
     return owner.equals(self)
         ? Finding.ok("user", self)
         : Finding.warning(
             "user",
-            "this is %s, and DATA_DIR (%s) belongs to %s".formatted(self, directory, owner),
-            "run this as " + owner + ", or it may do what the node may not");
+            "the current user is %s, but DATA_DIR (%s) belongs to %s"
+                .formatted(self, directory, owner),
+            "run this as " + owner + ", to check with the permissions of the node");
   }
 
   /**
@@ -90,7 +91,7 @@ final class HostChecks {
       return Finding.ok("disk-sync", found);
     }
     String advice =
-        "above 10 and 50 ms all writes of the cluster suffer; give DATA_DIR a local SSD";
+        "p50 above 10 ms or p99 above 50 ms slows all writes; put DATA_DIR on a local SSD";
     return p99 <= P99_MILLIS_BAD
         ? Finding.warning("disk-sync", found, advice)
         : Finding.problem("disk-sync", found, advice);
@@ -141,7 +142,7 @@ final class HostChecks {
       }
     }
     String text = String.join(", ", found);
-    String advice = "make room, or move the directory to a larger disk";
+    String advice = "free some space, or move the directory to a larger disk";
     if (least >= FREE_LOW) {
       return Finding.ok("disk-space", text);
     }
@@ -162,14 +163,14 @@ final class HostChecks {
     Optional<KernelClock> clock = KernelClock.ask();
     if (clock.isEmpty()) {
       return Finding.warning(
-          "clock", "the kernel does not say whether it is kept right", "see timedatectl");
+          "clock", "the kernel does not say whether the clock is synchronised", "see timedatectl");
     }
     return clock.get().synchronised()
         ? Finding.ok(
             "clock", "synchronised, within %d ms".formatted(clock.get().error().toMillis()))
         : Finding.warning(
             "clock",
-            "nothing keeps it right",
+            "not synchronised",
             "run chrony or systemd-timesyncd; certificates and S3 need the right time");
   }
 
@@ -192,7 +193,7 @@ final class HostChecks {
     long needed = heap.get() + last(BUFFERS, arguments).orElse(heap.get()) + BESIDE_HEAP;
     long limit = memoryLimit();
     String found =
-        "a node may take %d MiB (-Xmx %d MiB), and there are %d MiB"
+        "a node may take %d MiB (-Xmx %d MiB); the limit is %d MiB"
             .formatted(needed / MIB, heap.get() / MIB, limit / MIB);
     return needed <= limit
         ? Finding.ok("memory", found)

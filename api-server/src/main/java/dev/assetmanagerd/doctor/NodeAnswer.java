@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * @param error why it did not answer; empty if it did
  */
 record NodeAnswer(Optional<Foundation> node, Duration behind, String error) {
-  private static final int ANSWER_SECONDS = 5;
+  private static final int TIMEOUT_SECONDS = 5;
   private static final Metadata.Key<String> DATE =
       Metadata.Key.of("date", Metadata.ASCII_STRING_MARSHALLER);
 
@@ -45,7 +45,7 @@ record NodeAnswer(Optional<Foundation> node, Duration behind, String error) {
           NodeServiceGrpc.newBlockingStub(channel)
               .withInterceptors(
                   MetadataUtils.newCaptureMetadataInterceptor(headers, new AtomicReference<>()))
-              .withDeadlineAfter(ANSWER_SECONDS, TimeUnit.SECONDS)
+              .withDeadlineAfter(TIMEOUT_SECONDS, TimeUnit.SECONDS)
               .getFoundation(GetFoundationRequest.getDefaultInstance());
       return new NodeAnswer(Optional.of(node), behind(headers.get(), asked, clock.instant()), "");
     } catch (StatusRuntimeException e) {
@@ -66,7 +66,7 @@ record NodeAnswer(Optional<Foundation> node, Duration behind, String error) {
     try {
       return Optional.of(
           NodeServiceGrpc.newBlockingStub(channel)
-              .withDeadlineAfter(ANSWER_SECONDS, TimeUnit.SECONDS)
+              .withDeadlineAfter(TIMEOUT_SECONDS, TimeUnit.SECONDS)
               .getNodeStatus(GetNodeStatusRequest.getDefaultInstance()));
     } catch (StatusRuntimeException e) {
       return Optional.empty();
@@ -84,16 +84,16 @@ record NodeAnswer(Optional<Foundation> node, Duration behind, String error) {
     if (date == null) {
       return Duration.ZERO;
     }
-    Instant told;
+    Instant reported;
     try {
-      told = Instant.from(DateTimeFormatter.RFC_1123_DATE_TIME.parse(date));
+      reported = Instant.from(DateTimeFormatter.RFC_1123_DATE_TIME.parse(date));
     } catch (DateTimeException e) {
       return Duration.ZERO;
     }
     Instant earliest = asked.minusSeconds(1);
-    if (told.isBefore(earliest)) {
-      return Duration.between(told, earliest);
+    if (reported.isBefore(earliest)) {
+      return Duration.between(reported, earliest);
     }
-    return told.isAfter(answered) ? Duration.between(told, answered) : Duration.ZERO;
+    return reported.isAfter(answered) ? Duration.between(reported, answered) : Duration.ZERO;
   }
 }

@@ -52,14 +52,14 @@ public final class NodeChecks {
     Optional<TlsIdentity> identity = security.identity();
     if (identity.isEmpty()) {
       return Finding.warning(
-          "tls", "disabled", "set TLS_MODE, unless nobody else reaches this node's ports");
+          "tls", "disabled", "set TLS_MODE, unless only trusted callers can reach this node");
     }
     Optional<String> objection = security.objection();
     if (objection.isPresent()) {
       return Finding.problem(
           "tls",
           "other nodes refuse this node's certificate: " + objection.get(),
-          "have it issued by an authority of theirs, with a name of TLS_PEER_NAMES");
+          "get one from an authority that they trust, with a name from TLS_PEER_NAMES");
     }
     List<String> unnamed = unnamed(config, identity.get());
     if (!unnamed.isEmpty()) {
@@ -67,7 +67,7 @@ public final class NodeChecks {
           "tls",
           "the certificate is not for %s, where others call this node"
               .formatted(String.join(" and ", unnamed)),
-          "have one issued with these as alternative names");
+          "get one with these as alternative names");
     }
     return expiry(identity.get(), now);
   }
@@ -96,7 +96,7 @@ public final class NodeChecks {
                 left.toDays() > 1 ? left.toDays() + " days" : left.toMinutes() + " minutes");
     return left.compareTo(quarter.compareTo(RENEWAL_MAX) < 0 ? quarter : RENEWAL_MAX) >= 0
         ? Finding.ok("tls", found)
-        : Finding.warning("tls", found, "it should have been renewed by now; see what does that");
+        : Finding.warning("tls", found, "its renewal is overdue; check the tool that renews it");
   }
 
   /** Checks that the node's ports are free, or used by the node itself. */
@@ -107,16 +107,16 @@ public final class NodeChecks {
     config.metrics().ifPresent(own::add);
     List<String> taken = own.stream().flatMap(port -> unusable(port).stream()).toList();
     if (taken.isEmpty()) {
-      return Finding.ok("ports", "free, since the node does not run: " + own);
+      return Finding.ok("ports", "free; the node is not running: " + own);
     }
     Optional<Foundation> self =
         security.flatMap(ours -> NodeAnswer.ask(config.self().api(), ours.toNodes(), clock).node());
     return self.filter(this::isThisNode).isPresent()
-        ? Finding.ok("ports", "%s runs, and has them".formatted(config.cluster().nodeId()))
+        ? Finding.ok("ports", "%s runs and uses them".formatted(config.cluster().nodeId()))
         : Finding.problem(
             "ports",
             String.join(", ", taken) + ", and this node does not answer",
-            "see who has them (ss -ltnp), or whether the address is one of this host");
+            "check which process uses them (ss -ltnp), and that this host has the address");
   }
 
   private boolean isThisNode(Foundation node) {
@@ -176,30 +176,32 @@ public final class NodeChecks {
     if (noApi.isPresent()) {
       return noRaft.isPresent() || raft.isEmpty()
           ? Finding.warning(
-              name, noApi.get(), "start it; if it runs, see what is in the way: firewall, routes")
+              name, noApi.get(), "start it; if it is running, check firewalls and routes")
           : Finding.problem(
               name,
               "%s, but %s can be reached".formatted(noApi.get(), raft.get()),
               "let this host reach both ports");
     }
     if (security.isEmpty()) {
-      return Finding.warning(name, api + " can be reached", "it is asked more when TLS works");
+      return Finding.warning(name, api + " can be reached", "further checks need working TLS");
     }
     NodeAnswer answer = NodeAnswer.ask(api, security.get().toNodes(), clock);
     if (answer.node().isEmpty()) {
       return Finding.problem(
-          name, api + ": " + answer.error(), "see its log; both need certificates that fit");
+          name,
+          api + ": " + answer.error(),
+          "see its log; the nodes must accept each other's certificates");
     }
-    return judged(name, api, answer.node().get(), noRaft, answer.behind());
+    return evaluate(name, api, answer.node().get(), noRaft, answer.behind());
   }
 
-  private Finding judged(
+  private Finding evaluate(
       String name, HostPort api, Foundation node, Optional<String> noRaft, Duration behind) {
     if (!node.getClusterId().equals(config.cluster().clusterId())) {
       return Finding.problem(
           name,
-          "%s is of cluster \"%s\"".formatted(api, node.getClusterId()),
-          "see CLUSTER_ID and CLUSTER_PEERS here and there");
+          "%s is a node of cluster \"%s\"".formatted(api, node.getClusterId()),
+          "compare CLUSTER_ID and CLUSTER_PEERS on both hosts");
     }
     if (noRaft.isPresent() && node.getState() == Foundation.State.STATE_BEGUN) {
       return Finding.problem(
@@ -212,7 +214,7 @@ public final class NodeChecks {
 
   private static Finding clocks(String name, HostPort api, Duration behind) {
     String found = "%s answers; its clock is %s".formatted(api, clocks(behind));
-    String advice = "see what keeps the clocks of both hosts right";
+    String advice = "check the time synchronisation of both hosts";
     if (behind.abs().compareTo(CLOCKS_APART_MAX) <= 0) {
       return Finding.ok(name, found);
     }
@@ -223,7 +225,7 @@ public final class NodeChecks {
 
   private static String clocks(Duration behind) {
     return behind.abs().compareTo(CLOCKS_APART_MAX) <= 0
-        ? "right, to " + CLOCKS_APART_MAX.toSeconds() + " s"
+        ? "within " + CLOCKS_APART_MAX.toSeconds() + " s of this one"
         : "%d s %s this one"
             .formatted(behind.abs().toSeconds(), behind.isNegative() ? "ahead of" : "behind");
   }

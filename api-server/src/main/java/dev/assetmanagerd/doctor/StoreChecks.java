@@ -22,7 +22,6 @@ import java.time.Clock;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
-import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.stream.Collectors;
@@ -48,7 +47,7 @@ final class StoreChecks {
           BlobStores.options(config, s3.bucket().orElseThrow(), s3.prefix()).spoolingIn(spool));
     } catch (IOException e) {
       return Finding.problem(
-          STORE, String.valueOf(e.getMessage()), "see the S3_ options; a node does not start so");
+          STORE, String.valueOf(e.getMessage()), "see the S3_ options; a node would not start");
     } finally {
       Files.deleteIfExists(spool);
     }
@@ -62,20 +61,20 @@ final class StoreChecks {
     boolean settingAside = store.canSetAside(0, true);
     store.close();
     String found =
-        "%s: an object was stored, read and deleted, in %d ms in all"
+        "%s: an object was stored, read and deleted, in %d ms"
             .formatted(options.storeName(), millis);
     if (!settingAside) {
       return Finding.warning(
           STORE,
-          found + "; it does not know If-Match of deletions",
-          "scrubbing sets no wrong blobs aside there; it replaces those that a node has a copy of");
+          found + "; it does not support If-Match for deletions",
+          "scrubbing cannot set damaged blobs aside; it only replaces those that a node has cached");
     }
     return conditional
-        ? judged(found, millis)
+        ? rateSpeed(found, millis)
         : Finding.warning(
             STORE,
-            found + "; it does not know If-None-Match",
-            "nodes look first, which is safe, and takes a request more");
+            found + "; it does not support If-None-Match",
+            "nodes check before they write, which is safe but costs one more request");
   }
 
   private static Finding directory(NodeConfig config) {
@@ -88,40 +87,37 @@ final class StoreChecks {
         return Finding.problem(
             STORE,
             "%s is on a %s".formatted(root, mount.description()),
-            "mount the export there; a node does not start so");
+            "mount the export there; a node would not start");
       }
       return Files.isDirectory(root)
-          ? tried(config, root, mount)
+          ? probe(config, root, mount)
           : Finding.warning(
-              STORE, root + " does not exist", "the node makes it at its start, if it may");
+              STORE,
+              root + " does not exist",
+              "the node creates it at its start, if it has permission");
     } catch (IOException e) {
       return Finding.problem(
-          STORE, root + ": " + e.getMessage(), "put that right; a node does not start so");
+          STORE, root + ": " + e.getMessage(), "fix this error; a node would not start");
     }
   }
 
-  private static Finding tried(NodeConfig config, Path root, Mount mount) throws IOException {
+  private static Finding probe(NodeConfig config, Path root, Mount mount) throws IOException {
     long start = System.nanoTime();
-    StoreTrial.run(
-        root,
-        config.cluster().nodeId(),
-        config.storage().kind() == StorageKind.NFS
-            ? Optional.of(config.cluster().clusterId())
-            : Optional.empty());
+    StoreTrial.run(root, config.cluster().nodeId(), BlobStores.owner(config));
     long millis = millisSince(start);
     String found =
-        "%s on a %s: a file was written, renamed and read, in %d ms in all"
+        "%s on a %s: a file was written, renamed and read, in %d ms"
             .formatted(root, mount.description(), millis);
     List<String> doubts = MountCheck.doubts(mount);
     return doubts.isEmpty()
-        ? judged(found, millis)
+        ? rateSpeed(found, millis)
         : Finding.warning(STORE, found, String.join("; ", doubts));
   }
 
-  private static Finding judged(String found, long millis) {
+  private static Finding rateSpeed(String found, long millis) {
     return millis <= SLOW_MILLIS
         ? Finding.ok(STORE, found)
-        : Finding.warning(STORE, found, "that is slow; see its server, and the way there");
+        : Finding.warning(STORE, found, "that is slow; check the server and the network");
   }
 
   /** Checks how files can be placed in each of the roots. */
@@ -133,8 +129,8 @@ final class StoreChecks {
     if (!Files.isDirectory(source)) {
       return Finding.warning(
           PLACEMENT,
-          source + ", from where files are placed, does not exist",
-          "run this again when the node has made it");
+          "the source directory " + source + " does not exist",
+          "run this again when the node has created it");
     }
     List<Finding> roots =
         new Placement(config.prepareRoots(), Clock.systemUTC())
@@ -178,10 +174,10 @@ final class StoreChecks {
       String found = unusable.root() + ": " + unusable.problem();
       return unusable.reason() == Reason.OWNER_REFUSED || unusable.reason() == Reason.IN_THE_WAY
           ? Finding.problem(
-              PLACEMENT, found, "see PREPARE_ROOTS and PREPARE_OWNER; a node does not start so")
+              PLACEMENT, found, "see PREPARE_ROOTS and PREPARE_OWNER; a node would not start")
           : Finding.warning(PLACEMENT, found, "let the node's user write to " + unusable.root());
     }
-    return Finding.ok(PLACEMENT, report.root() + " does not exist; it is made when first used");
+    return Finding.ok(PLACEMENT, report.root() + " does not exist; it is created at first use");
   }
 
   private static String text(PlacementMethod method) {

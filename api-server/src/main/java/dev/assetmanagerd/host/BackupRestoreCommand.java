@@ -36,9 +36,9 @@ import picocli.CommandLine.Spec;
     mixinStandardHelpOptions = true,
     usageHelpAutoWidth = true,
     description = {
-      "Lays out this node's empty data directory from a backup, so that the nodes on which the same",
-      "backup is restored found the cluster anew. Needs the node's environment variables, and no",
-      "running node. Restore on all members before any of them is started."
+      "Fills this node's empty data directory from a backup. The nodes that restore the same backup",
+      "form a new cluster. Needs the node's environment variables; the node must be stopped.",
+      "Restore on all members before you start any of them."
     })
 final class BackupRestoreCommand implements Callable<Integer> {
   @Spec private CommandSpec spec = CommandSpec.create();
@@ -55,12 +55,12 @@ final class BackupRestoreCommand implements Callable<Integer> {
 
   @Option(
       names = "--check-blobs",
-      description = "Refuses unless all blobs that it refers to are in the configured store.")
+      description = "Fails unless all blobs of the backup are in the configured store.")
   private boolean checkBlobs;
 
   @Option(
       names = "--other-cluster",
-      description = "Restores a backup of a cluster of another name than is configured here.")
+      description = "Allows a backup of a cluster with another CLUSTER_ID.")
   private boolean otherCluster;
 
   /** Why nothing was restored. */
@@ -125,7 +125,7 @@ final class BackupRestoreCommand implements Callable<Integer> {
       if (!manifest.clusterId().equals(clusterId) && !otherCluster) {
         throw new Refusal(
             ExitCodes.CONFLICT,
-            "the backup is of cluster \"%s\", but this node is configured for \"%s\"; where that is meant, say --other-cluster"
+            "the backup is of cluster \"%s\", but this node is configured for \"%s\"; to restore it anyway, pass --other-cluster"
                 .formatted(manifest.clusterId(), clusterId));
       }
       if (checkBlobs) {

@@ -5,7 +5,6 @@ import dev.assetmanagerd.config.ConfigText;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.TlsMode;
-import dev.assetmanagerd.setup.Closing;
 import dev.assetmanagerd.setup.EnvironmentOption;
 import dev.assetmanagerd.setup.NodeAccess;
 import dev.assetmanagerd.setup.NodeSecurity;
@@ -38,7 +37,7 @@ final class ConfigCommand implements Runnable {
   @Command(
       name = "print",
       mixinStandardHelpOptions = true,
-      description = "Prints the values that hold and where each comes from; secrets are masked.")
+      description = "Prints the values in use and where each comes from; secrets are masked.")
   int print(@Mixin EnvironmentOption variables) {
     try {
       out().print(ConfigText.print(variables.read()));
@@ -66,9 +65,7 @@ final class ConfigCommand implements Runnable {
         NodeSecurity.checkPlainText(config);
       }
       new NodeAccess(config.security().access(), Optional.empty()).close();
-      try (Closing parts = new Closing()) {
-        var unused = SignaturePolicies.open(config, parts);
-      }
+      var unused = SignaturePolicies.check(config);
       out().println("the configuration is valid");
       out().flush();
       return 0;

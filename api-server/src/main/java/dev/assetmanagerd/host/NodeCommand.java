@@ -13,7 +13,6 @@ import dev.assetmanagerd.setup.StartException;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.time.Clock;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -67,8 +66,8 @@ final class NodeCommand implements Runnable {
       name = "rebuild",
       mixinStandardHelpOptions = true,
       description = {
-        "Lets this node come back from the others when its data are damaged or lost.",
-        "The node must not run. Its membership is ended, its data are set aside, and its next start"
+        "Rebuilds this node from the others if its data are damaged or lost.",
+        "Stop the node first. It leaves the cluster, its data are set aside, and at its next start it"
             + " joins the cluster again. Needs a majority of the other members."
       })
   int rebuild(
@@ -77,14 +76,14 @@ final class NodeCommand implements Runnable {
               paramLabel = "HOST:PORT",
               converter = Address.class,
               description =
-                  "API of a member to ask, beside those of CLUSTER_JOIN and CLUSTER_PEERS; may be"
+                  "API of a member to ask, besides those in CLUSTER_JOIN and CLUSTER_PEERS; may be"
                       + " repeated.")
           @Nullable List<HostPort> members,
       @Option(
               names = "--as",
               paramLabel = "ROLE",
               description =
-                  "What the node is to be: ${COMPLETION-CANDIDATES}. Default: what it was.")
+                  "The node's new role: ${COMPLETION-CANDIDATES}. Default: its former role.")
           @Nullable Role role) {
     NodeConfig config;
     try {
@@ -98,7 +97,7 @@ final class NodeCommand implements Runnable {
       lock.requireHeld();
       new NodeRebuild(config, security.toNodes(), Clock.systemUTC(), out()::println)
           .run(
-              members == null ? List.of() : new ArrayList<>(members),
+              members == null ? List.of() : members,
               Optional.ofNullable(role).map(chosen -> chosen.as));
       out().flush();
       return 0;

@@ -5,8 +5,8 @@ import java.io.PrintWriter;
 import java.security.SecureRandom;
 import java.time.Clock;
 import java.time.Duration;
+import java.time.Instant;
 import java.time.temporal.ChronoUnit;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -36,11 +36,11 @@ final class TokenCommand implements Runnable {
       name = "create",
       mixinStandardHelpOptions = true,
       description = {
-        "Prints a new token, and on a second line what the file that ACCESS_TOKENS_FILE names has"
-            + " to say of it. The token is kept nowhere, and cannot be printed again."
+        "Prints a new token and, on a second line, its entry for ACCESS_TOKENS_FILE. The token is not"
+            + " stored, and cannot be printed again."
       })
   int create(
-      @Parameters(paramLabel = "NAME", description = "Whose it is, for refusals and the audit.")
+      @Parameters(paramLabel = "NAME", description = "Its owner, for errors and the audit trail.")
           String name,
       @Option(
               names = "--role",
@@ -51,26 +51,17 @@ final class TokenCommand implements Runnable {
       @Option(
               names = "--days",
               paramLabel = "DAYS",
-              description = "How long it is valid. Default: until its line is taken out.")
+              description = "How long it is valid. Default: until its entry is removed.")
           @Nullable Integer days) {
     if (days != null && days < 1) {
       throw new ParameterException(spec.commandLine(), "--days: at least 1");
     }
     String token = AccessTokens.generate(new SecureRandom());
+    Instant now = Clock.systemUTC().instant().truncatedTo(ChronoUnit.SECONDS);
+    Optional<Instant> expiry = Optional.ofNullable(days).map(Duration::ofDays).map(now::plus);
     String line;
     try {
-      line =
-          AccessTokens.line(
-              name,
-              token,
-              String.join("+", new ArrayList<>(roles)),
-              Optional.ofNullable(days)
-                  .map(
-                      count ->
-                          Clock.systemUTC()
-                              .instant()
-                              .truncatedTo(ChronoUnit.SECONDS)
-                              .plus(Duration.ofDays(count))));
+      line = AccessTokens.line(name, token, String.join("+", roles), expiry);
     } catch (IllegalArgumentException e) {
       throw new ParameterException(spec.commandLine(), String.valueOf(e.getMessage()), e);
     }

@@ -1,8 +1,7 @@
 package dev.assetmanagerd.process;
 
+import dev.assetmanagerd.base.DurableFiles;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -32,7 +31,7 @@ final class DirectoryFailPoints implements FailPoints {
   private static final Duration PAUSE_MAX = Duration.ofMinutes(10);
 
   /** File events may be lost, so the file is also checked this often. */
-  private static final Duration LOOK_INTERVAL = Duration.ofMillis(500);
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
 
   private final Path directory;
   private final Runnable halt;
@@ -108,14 +107,9 @@ final class DirectoryFailPoints implements FailPoints {
 
   private void mark(FailPoint point, Action action) throws IOException {
     Path mark = directory.resolve(point.id() + MARK);
-    try (FileChannel channel =
-        FileChannel.open(mark, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
-      channel.write(ByteBuffer.wrap(action.name().getBytes(StandardCharsets.UTF_8)));
-      channel.force(true);
-    }
-    try (FileChannel channel = FileChannel.open(directory, StandardOpenOption.READ)) {
-      channel.force(true);
-    }
+    Files.writeString(mark, action.name(), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+    DurableFiles.syncFile(mark);
+    DurableFiles.syncDirectory(directory);
   }
 
   private void awaitGone(FailPoint point, Path file) throws IOException {
@@ -126,7 +120,7 @@ final class DirectoryFailPoints implements FailPoints {
         if (System.nanoTime() - start > pauseMax.toNanos()) {
           throw new FailPointException(point, "paused for " + pauseMax + " and was not cleared");
         }
-        WatchKey key = watch.poll(LOOK_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
+        WatchKey key = watch.poll(POLL_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
         if (key != null) {
           key.pollEvents();
           key.reset();

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 /** Sets the levels of the libraries' loggers to match the chosen level. Not thread-safe. */
 final class LevelRules {
   /** Their INFO messages interest only their own developers. */
-  private static final List<String> TALKATIVE =
+  private static final List<String> NOISY =
       List.of("org.apache.ratis", "com.linecorp.armeria", "io.grpc", "io.netty");
 
   /**
@@ -28,7 +28,7 @@ final class LevelRules {
   private static final String SILENT = "io.opentelemetry";
 
   /** Below INFO, these log network traffic, including tokens and signatures. */
-  private static final List<String> EAVESDROPPING =
+  private static final List<String> SENSITIVE =
       List.of(
           "com.linecorp.armeria.logging.traffic",
           "io.grpc.netty",
@@ -49,7 +49,7 @@ final class LevelRules {
 
   /** Whether the level of a logger cannot be changed. */
   static boolean isFixed(String logger) {
-    return Stream.concat(EAVESDROPPING.stream(), Stream.of(AUDIT, SILENT))
+    return Stream.concat(SENSITIVE.stream(), Stream.of(AUDIT, SILENT))
         .anyMatch(name -> logger.equals(name) || logger.startsWith(name + "."));
   }
 
@@ -68,12 +68,12 @@ final class LevelRules {
     Level root = Level.valueOf(others.getOrDefault(Logger.ROOT_LOGGER_NAME, level));
     context.getLogger(Logger.ROOT_LOGGER_NAME).setLevel(root);
     boolean quiet = root.isGreaterOrEqual(Level.INFO);
-    TALKATIVE.forEach(name -> set(name, quiet ? atLeast(Level.WARN, root) : null));
+    NOISY.forEach(name -> set(name, quiet ? atLeast(Level.WARN, root) : null));
     REPETITIVE.forEach(name -> set(name, quiet ? atLeast(Level.ERROR, root) : null));
     set(SILENT, Level.OFF);
     others.forEach((name, other) -> context.getLogger(name).setLevel(Level.valueOf(other)));
-    EAVESDROPPING.forEach(name -> set(name, null));
-    for (String name : EAVESDROPPING) {
+    SENSITIVE.forEach(name -> set(name, null));
+    for (String name : SENSITIVE) {
       if (!context.getLogger(name).getEffectiveLevel().isGreaterOrEqual(Level.INFO)) {
         set(name, Level.INFO);
       }

@@ -3,8 +3,8 @@ package dev.assetmanagerd.process;
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.LoggerContext;
-import com.google.common.util.concurrent.ThreadFactoryBuilder;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.assetmanagerd.base.Threads;
 import java.time.Duration;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
@@ -49,9 +49,7 @@ public final class LogLevels implements AutoCloseable {
   private final LongSupplier nanoClock;
   private final LevelRules rules =
       new LevelRules((LoggerContext) LoggerFactory.getILoggerFactory());
-  private final ScheduledThreadPoolExecutor timer =
-      new ScheduledThreadPoolExecutor(
-          1, new ThreadFactoryBuilder().setNameFormat("log-levels").setDaemon(true).build());
+  private final ScheduledThreadPoolExecutor timer = Threads.timer("log-levels");
 
   @GuardedBy("this")
   private final Map<String, Held> changes = new LinkedHashMap<>();
@@ -64,7 +62,6 @@ public final class LogLevels implements AutoCloseable {
   public LogLevels(String configured, LongSupplier nanoClock) {
     this.configured = configured;
     this.nanoClock = nanoClock;
-    timer.setRemoveOnCancelPolicy(true);
   }
 
   /**

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.setup;
 
+import com.google.common.io.CountingInputStream;
 import dev.assetmanagerd.backup.BackupManifest;
 import dev.assetmanagerd.backup.BackupPlace;
 import dev.assetmanagerd.backup.BackupReader;
@@ -10,9 +11,11 @@ import dev.assetmanagerd.backup.S3Place;
 import dev.assetmanagerd.backup.UnpackedBackup;
 import dev.assetmanagerd.backup.v1.Backup;
 import dev.assetmanagerd.backup.v1.VerifyBackupResponse;
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.cli.backup.BackupFiles;
 import dev.assetmanagerd.cli.base.BadFileException;
 import dev.assetmanagerd.config.BackupLocation;
+import dev.assetmanagerd.config.BackupOptions;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.ProcessEnvironment;
@@ -26,19 +29,16 @@ import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
 import java.security.DigestInputStream;
 import java.security.MessageDigest;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Opens and reads backups with this host's configuration. */
 public final class Backups {
   private static final Logger log = LoggerFactory.getLogger(Backups.class);
-  private static final String LOCATION = "UNKEY_ASSETMANAGERD_BACKUP_LOCATION";
 
-  /** Enough to make a backup, verify one and look after the older ones at the same time. */
+  /** Enough to make a backup, verify one and delete older ones at the same time. */
   private static final int PLACE_THREADS = 4;
 
   private Backups() {}
@@ -72,7 +72,7 @@ public final class Backups {
     try {
       place.check();
     } catch (IOException e) {
-      String problem = "%s (%s): %s".formatted(LOCATION, where, reason(e));
+      String problem = "%s (%s): %s".formatted(BackupOptions.BACKUP_LOCATION, where, reason(e));
       if (!place.isSilence(e)) {
         throw new StartException(problem, e);
       }
@@ -109,15 +109,16 @@ public final class Backups {
     Path work = Files.createTempDirectory("assetmanagerd-backup");
     MessageDigest digest = Hashing.newSha256();
     try (InputStream in = openAnywhere(location);
-        CountedInput counted = new CountedInput(new DigestInputStream(in, digest))) {
+        var counted = new CountingInputStream(new DigestInputStream(in, digest))) {
       UnpackedBackup found = BackupReader.read(counted, work);
       String sha256 = Hashing.finish(digest).hex();
-      BlobCheck blobs = checkBlobs ? checkBlobs(found) : new BlobCheck(0, 0, List.of());
-      return contents(location, found.manifest(), counted.count, sha256, blobs);
+      BlobCheck blobs =
+          checkBlobs ? checkBlobs(configured(), found) : new BlobCheck(0, 0, List.of());
+      return contents(location, found.manifest(), counted.getCount(), sha256, blobs);
     } catch (BadBackupException e) {
       throw new BadFileException(location + ": " + e.getMessage(), e);
     } finally {
-      delete(work);
+      DurableFiles.deleteRecursively(work);
     }
   }
 
@@ -142,10 +143,6 @@ public final class Backups {
             .addAllMissingLocations(blobs.locations())
             .build();
     return new BackupFiles.Contents(summary, manifest.position().term());
-  }
-
-  private static BlobCheck checkBlobs(UnpackedBackup found) throws IOException {
-    return checkBlobs(configured(), found);
   }
 
   /** Checks that the blobs of a backup are in this node's store. The node may be running. */
@@ -203,39 +200,6 @@ public final class Backups {
           "the node's environment variables are needed for this: "
               + String.join("; ", e.problems()),
           e);
-    }
-  }
-
-  private static void delete(Path root) throws IOException {
-    List<Path> all;
-    try (Stream<Path> files = Files.walk(root)) {
-      all = files.sorted(Comparator.reverseOrder()).toList();
-    }
-    for (Path file : all) {
-      Files.deleteIfExists(file);
-    }
-  }
-
-  /** Counts the bytes that are read. */
-  private static final class CountedInput extends FilterInputStream {
-    private long count;
-
-    CountedInput(InputStream in) {
-      super(in);
-    }
-
-    @Override
-    public int read() throws IOException {
-      int b = in.read();
-      count += b < 0 ? 0 : 1;
-      return b;
-    }
-
-    @Override
-    public int read(byte[] bytes, int offset, int length) throws IOException {
-      int n = in.read(bytes, offset, length);
-      count += Math.max(0, n);
-      return n;
     }
   }
 }

@@ -2,6 +2,7 @@ package dev.assetmanagerd.setup;
 
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.StorageKind;
+import dev.assetmanagerd.config.StorageOptions;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.blob.SharedDirectoryBlobStore;
 import dev.assetmanagerd.storage.bounded.BoundedBlobStore;
@@ -20,10 +21,6 @@ import org.slf4j.LoggerFactory;
 public final class BlobStores {
   private static final int PARTS_IN_FLIGHT = 4;
   private static final long MIN_BYTES_PER_SECOND = 64 * 1024;
-
-  private static final String LOCAL_STORAGE_PATH = "UNKEY_ASSETMANAGERD_LOCAL_STORAGE_PATH";
-  private static final String NFS_PATH = "UNKEY_ASSETMANAGERD_NFS_PATH";
-  private static final String NFS_REQUIRE_MOUNT = "UNKEY_ASSETMANAGERD_NFS_REQUIRE_MOUNT";
 
   private static final Logger log = LoggerFactory.getLogger(BlobStores.class);
 
@@ -66,7 +63,7 @@ public final class BlobStores {
   }
 
   /** The cluster to which the directory must belong. Only shared directories are marked. */
-  private static Optional<String> owner(NodeConfig config) {
+  public static Optional<String> owner(NodeConfig config) {
     return config.storage().kind() == StorageKind.NFS
         ? Optional.of(config.cluster().clusterId())
         : Optional.empty();
@@ -92,13 +89,7 @@ public final class BlobStores {
           bounded, bounded.parts(), Optional.empty(), Optional.of(steps), () -> 0, steps::close);
     } catch (IOException e) {
       steps.close();
-      throw new StartException(
-          "%s (%s): %s"
-              .formatted(
-                  config.storage().kind() == StorageKind.NFS ? NFS_PATH : LOCAL_STORAGE_PATH,
-                  root,
-                  reason(e)),
-          e);
+      throw new StartException(describeRoot(config) + ": " + reason(e), e);
     } catch (StartException e) {
       steps.close();
       throw e;
@@ -107,14 +98,19 @@ public final class BlobStores {
 
   private static void checkMount(NodeConfig config, Path root, BoundedSteps steps)
       throws IOException, StartException {
+    String name = describeRoot(config);
     Mount mount = steps.run("find its mount", () -> MountCheck.of(root));
     if (config.storage().requireMount() && !mount.isNfs()) {
       throw new StartException(
-          "%s (%s) has to be on an NFS mount and is on a %s; mount it, or set %s=false"
-              .formatted(NFS_PATH, root, mount.description(), NFS_REQUIRE_MOUNT));
+          "%s has to be on an NFS mount and is on a %s; mount it, or set %s=false"
+              .formatted(name, mount.description(), StorageOptions.NFS_REQUIRE_MOUNT));
     }
-    log.info("{} ({}) is on a {}", NFS_PATH, root, mount.description());
-    MountCheck.doubts(mount).forEach(doubt -> log.warn("{} ({}): {}", NFS_PATH, root, doubt));
+    log.info("{} is on a {}", name, mount.description());
+    MountCheck.doubts(mount).forEach(doubt -> log.warn("{}: {}", name, doubt));
+  }
+
+  private static String describeRoot(NodeConfig config) {
+    return config.values().describe(StorageOptions.root(config.values()).orElseThrow());
   }
 
   private static Path root(NodeConfig config) {

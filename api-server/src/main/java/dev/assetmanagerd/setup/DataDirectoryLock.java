@@ -1,5 +1,6 @@
 package dev.assetmanagerd.setup;
 
+import dev.assetmanagerd.config.ClusterOptions;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.storage.file.LockFile;
 import java.io.IOException;
@@ -13,7 +14,6 @@ import java.nio.file.Path;
  * it is killed.
  */
 public final class DataDirectoryLock implements AutoCloseable {
-  private static final String VARIABLE = "UNKEY_ASSETMANAGERD_DATA_DIR";
 
   private final LockFile lock;
 
@@ -35,14 +35,14 @@ public final class DataDirectoryLock implements AutoCloseable {
       Files.createDirectories(directory);
       return new DataDirectoryLock(locked(directory));
     } catch (IOException e) {
-      throw new StartException("%s (%s): %s".formatted(VARIABLE, directory, e), e);
+      throw new StartException("%s (%s): %s".formatted(ClusterOptions.DATA_DIR, directory, e), e);
     }
   }
 
   /** Guards steps that are only safe under the lock. */
   public void requireHeld() {
     if (!lock.isHeld()) {
-      throw new IllegalStateException("the lock of the data directory has been given back");
+      throw new IllegalStateException("the lock of the data directory has been released");
     }
   }
 
@@ -56,7 +56,7 @@ public final class DataDirectoryLock implements AutoCloseable {
         .orElseThrow(
             () ->
                 new StartException(
-                    "%s (%s) is in use: another process runs this node, or one of the same directory"
-                        .formatted(VARIABLE, directory)));
+                    "%s (%s) is in use: another process runs this node, or a node with the same directory"
+                        .formatted(ClusterOptions.DATA_DIR, directory)));
   }
 }

@@ -6,8 +6,9 @@ import dev.assetmanagerd.access.AccessTokens;
 import dev.assetmanagerd.access.Callers;
 import dev.assetmanagerd.access.TokenCallers;
 import dev.assetmanagerd.access.WatchedFile;
-import dev.assetmanagerd.config.ConfigText;
+import dev.assetmanagerd.config.AccessOptions;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.Option;
 import dev.assetmanagerd.tls.NodeTls;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -33,7 +34,8 @@ public final class NodeAccess implements AutoCloseable {
     AccessPolicy inline = config.policy();
     Supplier<AccessPolicy> policy =
         config.policyFile().isPresent()
-            ? watched("ACCESS_POLICY_FILE", config.policyFile().get(), AccessPolicy::parse)
+            ? watched(
+                AccessOptions.ACCESS_POLICY_FILE, config.policyFile().get(), AccessPolicy::parse)
             : () -> inline;
     Callers callers =
         new Callers(
@@ -41,28 +43,26 @@ public final class NodeAccess implements AutoCloseable {
             policy,
             () -> tls.orElseThrow().identity().certificate(),
             config.anonymous());
-    Optional<Supplier<AccessTokens>> tokens = Optional.empty();
-    if (config.tokensFile().isPresent()) {
-      tokens =
-          Optional.of(
-              watched("ACCESS_TOKENS_FILE", config.tokensFile().get(), AccessTokens::parse));
-    }
-    Optional<Supplier<AccessTokens>> taken = tokens;
-
+    Optional<Path> tokensFile = config.tokensFile();
+    Optional<Supplier<AccessTokens>> tokens =
+        tokensFile.isEmpty()
+            ? Optional.empty()
+            : Optional.of(
+                watched(AccessOptions.ACCESS_TOKENS_FILE, tokensFile.get(), AccessTokens::parse));
     this.control =
         new AccessControl(
-            callers, new TokenCallers(() -> taken.map(Supplier::get), Clock.systemUTC()));
+            callers, new TokenCallers(() -> tokens.map(Supplier::get), Clock.systemUTC()));
     if (tls.isPresent() && policy.get().needsTrustDomain() && !callers.haveTrustDomain()) {
       log.warn(
           "this node's certificate has no SPIFFE ID, so the paths in {} match no caller",
-          ConfigText.variable("ACCESS_POLICY"));
+          AccessOptions.ACCESS_POLICY);
     }
   }
 
-  private <T> WatchedFile<T> watched(String option, Path path, Function<String, T> parser)
+  private <T> WatchedFile<T> watched(Option<Path> option, Path path, Function<String, T> parser)
       throws StartException {
     try {
-      return files.add(WatchedFile.open(ConfigText.variable(option), path, parser));
+      return files.add(WatchedFile.open(option.variable(), path, parser));
     } catch (IOException e) {
       files.close();
       throw new StartException(String.valueOf(e.getMessage()), e);

@@ -29,26 +29,26 @@ import java.util.stream.Stream;
  */
 public final class NodeRebuild {
   /** If data are damaged twice within this time, that is no coincidence. */
-  private static final Duration AGAIN = Duration.ofHours(24);
+  private static final Duration MIN_INTERVAL = Duration.ofHours(24);
 
   private static final Duration SILENCE_MIN = Duration.ofSeconds(3);
 
   private final NodeConfig config;
   private final ChannelSecurity security;
   private final Clock clock;
-  private final Consumer<String> say;
+  private final Consumer<String> progress;
 
   /**
    * @param security of the connections to the other nodes
    * @param clock dates the data that are set aside
-   * @param say receives a message after each step
+   * @param progress receives a message after each step
    */
   public NodeRebuild(
-      NodeConfig config, ChannelSecurity security, Clock clock, Consumer<String> say) {
+      NodeConfig config, ChannelSecurity security, Clock clock, Consumer<String> progress) {
     this.config = config;
     this.security = security;
     this.clock = clock;
-    this.say = say;
+    this.progress = progress;
   }
 
   /**
@@ -66,7 +66,7 @@ public final class NodeRebuild {
     Standing standing = cluster.standing();
     if (standing.otherVoters() == 0) {
       throw new IOException(
-          "there is no other voting member to come back from; restore a backup instead");
+          "there is no other voting member to rebuild from; restore a backup instead");
     }
     if (standing.voter().isPresent()) {
       cluster.requireSilent(silence());
@@ -76,12 +76,12 @@ public final class NodeRebuild {
         .write(directory);
     if (standing.voter().isPresent()) {
       cluster.leave();
-      say.accept("the cluster goes on without %s".formatted(config.cluster().nodeId()));
+      progress.accept("%s was removed from the cluster".formatted(config.cluster().nodeId()));
     } else {
-      say.accept("%s is no member of the cluster".formatted(config.cluster().nodeId()));
+      progress.accept("%s is not a member of the cluster".formatted(config.cluster().nodeId()));
     }
     setAside(directory);
-    say.accept("started again, the node joins and catches up");
+    progress.accept("at its next start, the node joins and catches up");
   }
 
   /**
@@ -97,18 +97,18 @@ public final class NodeRebuild {
       return; // the start reports damaged data itself
     }
     Optional<Instant> last = SetAside.last(directory);
-    boolean begun = noted().isPresent();
-    if (!begun && last.filter(clock.instant().minus(AGAIN)::isBefore).isPresent()) {
+    boolean begun = marker().isPresent();
+    if (!begun && last.filter(clock.instant().minus(MIN_INTERVAL)::isBefore).isPresent()) {
       throw new IOException(
-          "%s; this node was rebuilt at %s and is not rebuilt again by itself: suspect its disk and memory, then run \"assetmanagerd node rebuild\""
+          "%s; this node was rebuilt at %s and is not rebuilt again automatically: check its disk and memory, then run \"assetmanagerd node rebuild\""
               .formatted(damage.get(), last.get()));
     }
-    say.accept("this node is rebuilt from the others, because " + damage.get());
+    progress.accept("this node is rebuilt from the others, because " + damage.get());
     try {
       run(List.of(), Optional.empty());
     } catch (IOException e) {
       throw new IOException(
-          "%s; it was not rebuilt by itself: %s".formatted(damage.get(), e.getMessage()), e);
+          "%s; the automatic rebuild failed: %s".formatted(damage.get(), e.getMessage()), e);
     }
   }
 
@@ -123,24 +123,24 @@ public final class NodeRebuild {
         standing
             .voter()
             .map(voter -> voter ? JoinAs.VOTER : JoinAs.LISTENER)
-            .or(() -> noted().map(RejoinMarker::as));
+            .or(() -> marker().map(RejoinMarker::as));
     return wanted
         .or(() -> was)
         .orElseThrow(
             () ->
                 new IOException(
-                    "the cluster has no member %s, so nobody knows what it was; say --as voter, or --as listener"
+                    "the cluster has no member %s, so its former role is unknown; pass --as voter or --as listener"
                         .formatted(config.cluster().nodeId())));
   }
 
   /**
    * Reads the file that an interrupted rebuild left; empty if there is none or it is unreadable.
    */
-  private Optional<RejoinMarker> noted() {
+  private Optional<RejoinMarker> marker() {
     try {
       return RejoinMarker.find(config.cluster().dataDirectory());
     } catch (IOException e) {
-      say.accept(String.valueOf(e.getMessage()));
+      progress.accept(String.valueOf(e.getMessage()));
       return Optional.empty();
     }
   }
@@ -153,7 +153,7 @@ public final class NodeRebuild {
     String self = config.cluster().nodeId();
     List<HostPort> configured = new ArrayList<>(more);
     configured.addAll(config.cluster().join().members());
-    noted().map(RejoinMarker::members).ifPresent(configured::addAll);
+    marker().map(RejoinMarker::members).ifPresent(configured::addAll);
     Stream<String> known =
         new NodeData(config.cluster().dataDirectory()).otherMembers(self).stream();
     Stream<String> founders =
@@ -169,12 +169,12 @@ public final class NodeRebuild {
   private void setAside(Path directory) throws IOException {
     NodeData data = new NodeData(directory);
     if (data.isEmpty()) {
-      say.accept("there are no data in %s".formatted(directory));
+      progress.accept("there are no data in %s".formatted(directory));
       return;
     }
     String aside = SetAside.name(clock.instant());
     data.setAside(aside);
     data.forget(SetAside.PREFIX, aside);
-    say.accept("the former data are in %s".formatted(directory.resolve(aside)));
+    progress.accept("the old data were moved to %s".formatted(directory.resolve(aside)));
   }
 }

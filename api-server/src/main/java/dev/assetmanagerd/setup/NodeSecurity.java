@@ -4,9 +4,11 @@ import com.google.common.net.InetAddresses;
 import com.linecorp.armeria.client.ClientFactory;
 import com.linecorp.armeria.client.ClientTlsConfig;
 import dev.assetmanagerd.access.AccessControl;
-import dev.assetmanagerd.config.ConfigText;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.Option;
+import dev.assetmanagerd.config.ServerOptions;
 import dev.assetmanagerd.config.TlsMode;
+import dev.assetmanagerd.config.TlsOptions;
 import dev.assetmanagerd.raft.RaftTls;
 import dev.assetmanagerd.tls.ChannelSecurity;
 import dev.assetmanagerd.tls.FileTlsIdentity;
@@ -65,11 +67,11 @@ public final class NodeSecurity implements AutoCloseable {
   /**
    * Opens the identity and the access rules of a node.
    *
-   * @param patience how long to wait for a SPIFFE agent
+   * @param timeout how long to wait for a SPIFFE agent
    */
-  public static NodeSecurity open(NodeConfig config, Duration patience) throws StartException {
+  public static NodeSecurity open(NodeConfig config, Duration timeout) throws StartException {
     Optional<NodeTls> tls =
-        source(config.security(), patience).map(source -> secured(config.security(), source));
+        source(config.security(), timeout).map(source -> secured(config.security(), source));
     if (tls.isEmpty()) {
       checkPlainText(config);
     }
@@ -93,21 +95,23 @@ public final class NodeSecurity implements AutoCloseable {
         : PeerRules.byHost(new PeerNames(security.peerNames()));
   }
 
-  private static Optional<TlsIdentitySource> source(NodeConfig.Security security, Duration patience)
+  private static Optional<TlsIdentitySource> source(NodeConfig.Security security, Duration timeout)
       throws StartException {
     return switch (security.mode()) {
       case DISABLED -> Optional.empty();
       case FILE -> Optional.of(files(security));
-      case SPIFFE -> Optional.of(workloadApi(security, patience));
+      case SPIFFE -> Optional.of(workloadApi(security, timeout));
     };
   }
 
-  private static TlsIdentitySource workloadApi(NodeConfig.Security security, Duration patience)
+  private static TlsIdentitySource workloadApi(NodeConfig.Security security, Duration timeout)
       throws StartException {
     missingAgent(security).ifPresent(log::warn);
     try {
       return SpiffeIdentity.open(
-          file("SPIFFE_SOCKET", Optional.of(security.spiffeSocket())), patience, Clock.systemUTC());
+          file(TlsOptions.SPIFFE_SOCKET, Optional.of(security.spiffeSocket())),
+          timeout,
+          Clock.systemUTC());
     } catch (WorkloadApiException e) {
       throw new StartException(
           e.getMessage() + missingAgent(security).map(advice -> "; " + advice).orElse(""), e);
@@ -119,30 +123,27 @@ public final class NodeSecurity implements AutoCloseable {
     return security.mode() == TlsMode.SPIFFE && Files.notExists(security.spiffeSocket())
         ? Optional.of(
             ("the SPIFFE socket %s does not exist: start the agent, or set %s or %s;"
-                    + " \"assetmanagerd dev\" runs a cluster to try out")
-                .formatted(
-                    security.spiffeSocket(),
-                    ConfigText.variable("SPIFFE_SOCKET"),
-                    ConfigText.variable("TLS_MODE")))
+                    + " \"assetmanagerd dev\" runs a test cluster")
+                .formatted(security.spiffeSocket(), TlsOptions.SPIFFE_SOCKET, TlsOptions.TLS_MODE))
         : Optional.empty();
   }
 
   private static TlsIdentitySource files(NodeConfig.Security security) throws StartException {
-    TlsFiles.Source own = file("TLS_CERT_FILE", security.certFile());
+    TlsFiles.Source own = file(TlsOptions.TLS_CERT_FILE, security.certFile());
     try {
       return FileTlsIdentity.open(
           new TlsFiles(
               own,
-              file("TLS_KEY_FILE", security.keyFile()),
-              security.caFile().isEmpty() ? own : file("TLS_CA_FILE", security.caFile())),
+              file(TlsOptions.TLS_KEY_FILE, security.keyFile()),
+              security.caFile().isEmpty() ? own : file(TlsOptions.TLS_CA_FILE, security.caFile())),
           Clock.systemUTC());
     } catch (TlsFileException e) {
       throw new StartException(String.valueOf(e.getMessage()), e);
     }
   }
 
-  private static TlsFiles.Source file(String option, Optional<Path> path) {
-    return new TlsFiles.Source(ConfigText.variable(option), path.orElseThrow());
+  private static TlsFiles.Source file(Option<Path> option, Optional<Path> path) {
+    return new TlsFiles.Source(option.variable(), path.orElseThrow());
   }
 
   /** Prevents a node from serving a network without encryption by mistake. */
@@ -156,13 +157,12 @@ public final class NodeSecurity implements AutoCloseable {
       return;
     }
     String danger =
-        "%s is disabled: whoever reaches %s can read and change everything, unseen"
-            .formatted(ConfigText.variable("TLS_MODE"), String.join(" or ", hosts));
+        "%s is disabled: whoever reaches %s can read and change everything without authentication"
+            .formatted(TlsOptions.TLS_MODE, String.join(" or ", hosts));
     if (!config.security().plainTextAllowed()) {
       throw new StartException(
-          "%s; set up TLS, listen on 127.0.0.1 alone (%s), or say %s=true if that is meant"
-              .formatted(
-                  danger, ConfigText.variable("ADDRESS"), ConfigText.variable("ALLOW_PLAIN_TEXT")));
+          "%s; set up TLS, listen only on 127.0.0.1 (%s), or set %s=true to allow it"
+              .formatted(danger, ServerOptions.ADDRESS, TlsOptions.ALLOW_PLAIN_TEXT));
     }
     log.warn("{}", danger);
   }

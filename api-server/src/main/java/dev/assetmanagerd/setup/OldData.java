@@ -14,7 +14,7 @@ public final class OldData {
     NodeConfig.OldDaemon old = config.storage().oldDaemon();
     return Files.isRegularFile(old.database())
         ? Optional.of(
-            ("%s has data of a single-node daemon; to take them over, run on that host:"
+            ("%s has data of a single-node daemon; to import them, run on that host:"
                     + " assetmanagerd import %s --old-storage-path %s")
                 .formatted(old.database(), quoted(old.database()), quoted(old.files())))
         : Optional.empty();

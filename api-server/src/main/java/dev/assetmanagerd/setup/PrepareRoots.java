@@ -35,9 +35,9 @@ public final class PrepareRoots {
     for (Path sourceDirectory : sourceDirectories) {
       for (RootReport report : placement.probe(sourceDirectory, access)) {
         if (report instanceof RootReport.Usable usable) {
-          say(usable, sourceDirectory, options.ahead());
+          logMethods(usable, sourceDirectory, options.ahead());
         } else if (report instanceof RootReport.Missing missing) {
-          log.info("PREPARE_ROOTS: {} does not exist; it is made when first used", missing.root());
+          log.info("PREPARE_ROOTS: {} does not exist; it is created at first use", missing.root());
         } else if (report instanceof RootReport.Unusable unusable) {
           stopOrWarn(unusable, access);
         }
@@ -45,7 +45,7 @@ public final class PrepareRoots {
     }
   }
 
-  private static void say(RootReport.Usable root, Path sourceDirectory, int ahead) {
+  private static void logMethods(RootReport.Usable root, Path sourceDirectory, int ahead) {
     log.info(
         "PREPARE_ROOTS: {}: read-only files from {} are {}, writable ones {}",
         root.root(),

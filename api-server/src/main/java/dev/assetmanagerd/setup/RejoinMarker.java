@@ -1,23 +1,18 @@
 package dev.assetmanagerd.setup;
 
-import com.google.gson.JsonArray;
-import com.google.gson.JsonObject;
+import com.google.gson.Gson;
 import com.google.gson.JsonParseException;
-import com.google.gson.JsonParser;
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.config.HostPort;
 import dev.assetmanagerd.config.JoinAs;
 import dev.assetmanagerd.config.NodeConfig;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
-import java.util.stream.StreamSupport;
 
 /**
  * A file in the data directory that tells a node under rebuild how to rejoin its cluster. It
@@ -28,6 +23,9 @@ import java.util.stream.StreamSupport;
  */
 public record RejoinMarker(JoinAs as, List<HostPort> members) {
   private static final String FILE = "rebuild.json";
+
+  /** The JSON in the file. Gson leaves missing fields null. */
+  private record Stored(String as, List<String> members) {}
 
   public RejoinMarker {
     members = List.copyOf(members);
@@ -44,38 +42,21 @@ public record RejoinMarker(JoinAs as, List<HostPort> members) {
       return Optional.empty();
     }
     try {
-      JsonObject json = JsonParser.parseString(Files.readString(file)).getAsJsonObject();
+      Stored stored = new Gson().fromJson(Files.readString(file), Stored.class);
+      JoinAs as = JoinAs.valueOf(stored.as().toUpperCase(Locale.ROOT));
       return Optional.of(
-          new RejoinMarker(
-              JoinAs.valueOf(json.get("as").getAsString().toUpperCase(Locale.ROOT)),
-              StreamSupport.stream(json.getAsJsonArray("members").spliterator(), false)
-                  .map(member -> HostPort.parse(member.getAsString()))
-                  .toList()));
-    } catch (JsonParseException
-        | IllegalStateException
-        | IllegalArgumentException
-        | NullPointerException e) {
+          new RejoinMarker(as, stored.members().stream().map(HostPort::parse).toList()));
+    } catch (JsonParseException | IllegalArgumentException | NullPointerException e) {
       throw new IOException(
-          file + " cannot be read; \"assetmanagerd node rebuild\" makes it anew", e);
+          file + " cannot be read; \"assetmanagerd node rebuild\" writes it again", e);
     }
   }
 
   /** Writes the file and flushes it to disk. */
   void write(Path dataDirectory) throws IOException {
-    JsonArray addresses = new JsonArray();
-    members.forEach(member -> addresses.add(member.toString()));
-    JsonObject json = new JsonObject();
-    json.addProperty("as", as.name().toLowerCase(Locale.ROOT));
-    json.add("members", addresses);
-    Path incoming = dataDirectory.resolve(FILE + ".tmp");
-    Files.writeString(incoming, json + "\n");
-    sync(incoming);
-    Files.move(
-        incoming,
-        dataDirectory.resolve(FILE),
-        StandardCopyOption.ATOMIC_MOVE,
-        StandardCopyOption.REPLACE_EXISTING);
-    sync(dataDirectory);
+    List<String> addresses = members.stream().map(HostPort::toString).toList();
+    Stored stored = new Stored(as.name().toLowerCase(Locale.ROOT), addresses);
+    DurableFiles.write(dataDirectory.resolve(FILE), new Gson().toJson(stored) + "\n");
   }
 
   /** Deletes the file, once the node has rejoined. */
@@ -100,11 +81,5 @@ public record RejoinMarker(JoinAs as, List<HostPort> members) {
             cluster.snapshotThreshold(),
             cluster.replicaCheckInterval(),
             new NodeConfig.Join(asked, as, cluster.join().rebuild())));
-  }
-
-  private static void sync(Path path) throws IOException {
-    try (FileChannel channel = FileChannel.open(path, StandardOpenOption.READ)) {
-      channel.force(true);
-    }
   }
 }

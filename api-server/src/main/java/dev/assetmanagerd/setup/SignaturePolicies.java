@@ -3,8 +3,8 @@ package dev.assetmanagerd.setup;
 import dev.assetmanagerd.access.WatchedFile;
 import dev.assetmanagerd.asset.SignatureCheck;
 import dev.assetmanagerd.cli.base.Finding;
-import dev.assetmanagerd.config.ConfigText;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.RolloutOptions;
 import dev.assetmanagerd.signature.SignaturePolicy;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -28,7 +28,7 @@ public final class SignaturePolicies {
       return new SignatureCheck(
           parts.add(
               WatchedFile.open(
-                  ConfigText.variable("SIGNATURE_POLICY_FILE"),
+                  RolloutOptions.SIGNATURE_POLICY_FILE.variable(),
                   file.get(),
                   text -> parse(text, file.get()))));
     } catch (IOException e) {
@@ -36,7 +36,7 @@ public final class SignaturePolicies {
     }
   }
 
-  /** For {@code doctor}: whether the node would start with the configured file. */
+  /** Checks that the node would start with the configured file. */
   public static Finding check(NodeConfig config) throws StartException {
     try (Closing parts = new Closing()) {
       var unused = open(config, parts);

@@ -82,7 +82,8 @@ final class BundleReader {
       return object;
     } catch (IOException | JsonParseException e) {
       throw new IllegalArgumentException(
-          "is not valid JSON of at most " + MAX_DEPTH + " levels, so it is no Sigstore bundle", e);
+          "is not valid JSON of at most " + MAX_DEPTH + " levels, so it is not a Sigstore bundle",
+          e);
     }
   }
 

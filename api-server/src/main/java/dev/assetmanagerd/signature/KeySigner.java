@@ -60,7 +60,7 @@ final class KeySigner implements Signer {
     ByteString der =
         keys.isEmpty() ? ByteString.EMPTY : SignatureFormat.base64(keys.get(0).group(1));
     if (der.isEmpty()) {
-      throw new IllegalArgumentException("is no public key in PEM format (BEGIN PUBLIC KEY)");
+      throw new IllegalArgumentException("is not a public key in PEM format (BEGIN PUBLIC KEY)");
     }
     return der;
   }

@@ -73,7 +73,7 @@ final class KeylessSigner implements Signer {
       }
       return KeylessVerifier.builder().trustedRootProvider(() -> root).build();
     } catch (SigstoreConfigurationException | GeneralSecurityException | RuntimeException e) {
-      throw new IllegalArgumentException("is no usable Sigstore trusted root: " + reason(e), e);
+      throw new IllegalArgumentException("is not a usable Sigstore trusted root: " + reason(e), e);
     }
   }
 

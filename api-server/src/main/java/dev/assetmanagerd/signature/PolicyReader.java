@@ -65,7 +65,9 @@ final class PolicyReader {
     String name = String.join(" ", values);
     if (!NAME.matcher(name).matches()) {
       throw new IllegalArgumentException(
-          "\"" + name + "\" is no name for a rule; use up to 64 letters, digits, '.', '_' and '-'");
+          "\""
+              + name
+              + "\" is not a valid rule name; use up to 64 letters, digits, '.', '_' and '-'");
     }
     if (rules.stream().anyMatch(rule -> rule.name().equals(name))) {
       throw new IllegalArgumentException("there is a rule \"" + name + "\" already");

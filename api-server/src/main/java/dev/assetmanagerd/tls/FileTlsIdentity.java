@@ -1,15 +1,13 @@
 package dev.assetmanagerd.tls;
 
 import com.google.common.hash.HashCode;
-import com.google.common.util.concurrent.ThreadFactoryBuilder;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.assetmanagerd.base.Threads;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -31,11 +29,11 @@ public final class FileTlsIdentity implements TlsIdentitySource {
 
   private final TlsFiles files;
   private final Clock clock;
-  private final ScheduledExecutorService thread;
+  private final ScheduledExecutorService thread = Threads.timer("tls-files");
   private volatile TlsIdentity current;
 
   @GuardedBy("this")
-  private HashCode taken;
+  private HashCode loaded;
 
   /** What is wrong with the files; null if nothing. */
   @GuardedBy("this")
@@ -52,10 +50,7 @@ public final class FileTlsIdentity implements TlsIdentitySource {
     this.files = files;
     this.clock = clock;
     this.current = files.identity(content, clock);
-    this.taken = content.fingerprint();
-    this.thread =
-        Executors.newSingleThreadScheduledExecutor(
-            new ThreadFactoryBuilder().setNameFormat("tls-files").setDaemon(true).build());
+    this.loaded = content.fingerprint();
   }
 
   /**
@@ -66,9 +61,7 @@ public final class FileTlsIdentity implements TlsIdentitySource {
   public static FileTlsIdentity open(TlsFiles files, Clock clock) throws TlsFileException {
     FileTlsIdentity identity = new FileTlsIdentity(files, clock);
     log.info("this node is {}", identity.current);
-    var unused =
-        identity.thread.scheduleWithFixedDelay(
-            identity::lookSafely, INTERVAL.toMillis(), INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
+    Threads.repeat(identity.thread, INTERVAL, INTERVAL, identity::poll);
     return identity;
   }
 
@@ -83,22 +76,14 @@ public final class FileTlsIdentity implements TlsIdentitySource {
     listeners.add(listener);
   }
 
-  private void lookSafely() {
-    try {
-      look();
-    } catch (RuntimeException e) {
-      log.error("the TLS files could not be checked", e); // an exception would end the schedule
-    }
-  }
-
   /** Checks the files now. */
-  synchronized void look() {
+  synchronized void poll() {
     try {
       TlsFiles.Content content = files.content();
       HashCode seen = content.fingerprint();
-      if (!seen.equals(taken)) {
+      if (!seen.equals(loaded)) {
         TlsIdentity replacement = files.identity(content, clock);
-        taken = seen;
+        loaded = seen;
         current = replacement;
         listeners.forEach(listener -> listener.accept(replacement));
         log.info("replaced: this node now is {}", replacement);

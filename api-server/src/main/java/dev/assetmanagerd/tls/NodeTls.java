@@ -223,7 +223,7 @@ public final class NodeTls implements AutoCloseable {
       own.certificate().checkValidity();
     } catch (CertificateExpiredException e) {
       throw new CertificateException(
-          "this program's own certificate has expired, at %s, and was not renewed: no new connections"
+          "this program's own certificate has expired at %s and was not renewed: no new connections"
               .formatted(own.expiry()),
           e);
     }

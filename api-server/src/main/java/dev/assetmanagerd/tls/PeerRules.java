@@ -113,7 +113,7 @@ public final class PeerRules {
     }
     if (!domain.get().match(certificate)) {
       throw new CertificateException(
-          "%s is not of this trust domain: %s"
+          "%s is not in this trust domain: %s"
               .formatted(PeerNames.holder(certificate), domain.get()));
     }
   }

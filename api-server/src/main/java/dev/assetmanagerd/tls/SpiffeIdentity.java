@@ -1,6 +1,8 @@
 package dev.assetmanagerd.tls;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.base.Backoff;
 import io.grpc.ClientCall;
 import io.spiffe.workloadapi.grpc.Workload.X509SVIDResponse;
 import java.time.Clock;
@@ -10,7 +12,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Future;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -27,11 +28,10 @@ import org.slf4j.LoggerFactory;
 public final class SpiffeIdentity implements TlsIdentitySource {
   private static final Logger log = LoggerFactory.getLogger(SpiffeIdentity.class);
 
-  private static final Duration PAUSE_MIN = Duration.ofMillis(100);
-  private static final Duration PAUSE_MAX = Duration.ofSeconds(5);
+  private static final Backoff BACKOFF = Backoff.ofMillis(100, 5000);
 
   /** How long the agent may take to answer. */
-  private static final Duration ANSWER_MAX = Duration.ofSeconds(10);
+  private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(10);
 
   private final TlsFiles.Source socket;
   private final Clock clock;
@@ -45,13 +45,13 @@ public final class SpiffeIdentity implements TlsIdentitySource {
 
   /** The current request. Answers to earlier ones are ignored. */
   @GuardedBy("this")
-  private @Nullable Question question;
+  private @Nullable Request request;
 
   @GuardedBy("this")
   private @Nullable Future<?> next;
 
   @GuardedBy("this")
-  private Duration pause = PAUSE_MIN;
+  private int retries;
 
   /** Why the agent does not renew the identity; null if there is no problem. */
   @GuardedBy("this")
@@ -73,26 +73,19 @@ public final class SpiffeIdentity implements TlsIdentitySource {
    * Waits for the first identity, and then follows its changes.
    *
    * @param socket socket of the Workload API
-   * @param patience how long to wait
+   * @param timeout how long to wait
    * @throws WorkloadApiException if no identity has come by then
    */
-  public static SpiffeIdentity open(TlsFiles.Source socket, Duration patience, Clock clock)
+  public static SpiffeIdentity open(TlsFiles.Source socket, Duration timeout, Clock clock)
       throws WorkloadApiException {
     SpiffeIdentity identity = new SpiffeIdentity(socket, clock);
-    log.info("waiting up to {} s for an identity from {}", patience.toSeconds(), socket);
+    log.info("waiting up to {} s for an identity from {}", timeout.toSeconds(), socket);
     identity.ask();
-    boolean there;
-    try {
-      there = identity.given.await(patience.toMillis(), TimeUnit.MILLISECONDS);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      there = false;
-    }
-    if (!there) {
+    if (!Await.opens(identity.given, timeout)) {
       identity.close();
       throw new WorkloadApiException(
           "%s: the SPIFFE agent gave this program no identity within %d ms: %s"
-              .formatted(socket, patience.toMillis(), identity.problem()));
+              .formatted(socket, timeout.toMillis(), identity.problem()));
     }
     return identity;
   }
@@ -126,10 +119,10 @@ public final class SpiffeIdentity implements TlsIdentitySource {
     if (closed) {
       return;
     }
-    Question former = question;
-    Question asked = new Question();
-    question = asked;
-    askAgain(ANSWER_MAX, () -> failed("it does not answer"));
+    Request former = request;
+    Request asked = new Request();
+    request = asked;
+    askAgain(RESPONSE_TIMEOUT, () -> failed("it does not answer"));
     asked.call = api.ask(asked);
     if (former != null && former.call != null) {
       former.call.cancel("replaced by a new request", null);
@@ -153,13 +146,13 @@ public final class SpiffeIdentity implements TlsIdentitySource {
   private synchronized void received(X509SVIDResponse response) {
     try {
       TlsIdentity identity = Svids.identity(response, clock);
-      pause = PAUSE_MIN;
+      retries = 0;
       reportedExpiry = false;
       take(identity);
       askAgain(untilOverdue(identity), () -> {});
     } catch (WorkloadApiException e) {
       failed(String.valueOf(e.getMessage()));
-      askAgain(PAUSE_MAX, () -> {});
+      askAgain(BACKOFF.longest(), () -> {});
     }
   }
 
@@ -169,7 +162,7 @@ public final class SpiffeIdentity implements TlsIdentitySource {
     if (!identity.equals(former)) {
       current = identity;
       listeners.forEach(listener -> listener.accept(identity));
-      log.info("{}this program now is {}", former == null ? "" : "renewed: ", identity);
+      log.info("{}the identity of this program is {}", former == null ? "" : "renewed: ", identity);
     } else if (problem != null) {
       log.info("{}: the SPIFFE agent is back", socket);
     }
@@ -184,7 +177,7 @@ public final class SpiffeIdentity implements TlsIdentitySource {
     Duration left = Duration.between(now, identity.expiry());
     Duration quarter = Duration.between(began, identity.expiry()).dividedBy(4);
     Duration delay = left.compareTo(quarter) > 0 ? left.minus(quarter) : left.dividedBy(4);
-    return delay.compareTo(PAUSE_MIN) > 0 ? delay : PAUSE_MIN;
+    return delay.compareTo(BACKOFF.first()) > 0 ? delay : BACKOFF.first();
   }
 
   private synchronized void ended(String why, boolean denied) {
@@ -197,9 +190,7 @@ public final class SpiffeIdentity implements TlsIdentitySource {
           why);
     }
     failed(why);
-    askAgain(pause, () -> {});
-    Duration doubled = pause.multipliedBy(2);
-    pause = doubled.compareTo(PAUSE_MAX) < 0 ? doubled : PAUSE_MAX;
+    askAgain(BACKOFF.pause(retries++), () -> {});
   }
 
   /** Logs the first failure, and logs again when the identity has expired. */
@@ -214,7 +205,7 @@ public final class SpiffeIdentity implements TlsIdentitySource {
       if (!reportedExpiry) {
         reportedExpiry = true;
         log.error(
-            "{}: THE SPIFFE AGENT HAS NOT RENEWED THE IDENTITY, which has expired, at {}; no new"
+            "{}: THE SPIFFE AGENT HAS NOT RENEWED THE IDENTITY, which expired at {}; no new"
                 + " connections until it does: {}",
             socket,
             identity.expiry(),
@@ -233,18 +224,18 @@ public final class SpiffeIdentity implements TlsIdentitySource {
   @Override
   public synchronized void close() {
     closed = true;
-    question = null;
+    request = null;
     api.close();
   }
 
   /** A request to the agent. Passes on answers only while it is the current one. */
-  private final class Question implements WorkloadApi.Answers {
+  private final class Request implements WorkloadApi.Answers {
     private @Nullable ClientCall<?, ?> call;
 
     @Override
     public void received(X509SVIDResponse identities) {
       synchronized (SpiffeIdentity.this) {
-        if (question == this) {
+        if (request == this) {
           SpiffeIdentity.this.received(identities);
         }
       }
@@ -253,7 +244,7 @@ public final class SpiffeIdentity implements TlsIdentitySource {
     @Override
     public void ended(String why, boolean denied) {
       synchronized (SpiffeIdentity.this) {
-        if (question == this) {
+        if (request == this) {
           SpiffeIdentity.this.ended(why, denied);
         }
       }

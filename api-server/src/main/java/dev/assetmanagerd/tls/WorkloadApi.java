@@ -116,7 +116,7 @@ final class WorkloadApi implements AutoCloseable {
     @Override
     public void onClose(Status status, Metadata trailers) {
       answers.ended(
-          status.isOk() ? "it ended its answer" : reason(status),
+          status.isOk() ? "it closed the stream" : reason(status),
           status.getCode() == Status.Code.PERMISSION_DENIED);
     }
 

@@ -113,7 +113,7 @@ class KeySignerTest {
     refused(pem("ENCRYPTED SIGSTORE PRIVATE KEY", new byte[8]), "holds a private key");
     refused(pem("PUBLIC KEY", pair("Ed448").getPublic().getEncoded()), "is neither");
     refused(file("cosign.pub").concat(file("ed25519.pub")).toStringUtf8(), "holds several keys");
-    refused("ssh-ed25519 AAAA", "is no public key in PEM format");
+    refused("ssh-ed25519 AAAA", "is not a public key in PEM format");
     byte[] offCurve =
         ByteString.fromHex("302a300506032b657003210002" + "00".repeat(31)).toByteArray();
     refused(pem("PUBLIC KEY", offCurve), "holds a damaged key");

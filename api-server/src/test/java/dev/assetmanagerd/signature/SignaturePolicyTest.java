@@ -117,8 +117,8 @@ class SignaturePolicyTest {
           label env="prod             | the quote in
           key missing.pub             | "missing.pub" cannot be read
           keyless identity=a issuer=b | "identity=a issuer=b" is not identity=NAME
-          keyless identity=a issuer=b trusted-root=cosign.pub  | "cosign.pub" is no usable
-          keyless identity=a issuer=b trusted-root=cosign-older.json | "cosign-older.json" is no usable
+          keyless identity=a issuer=b trusted-root=cosign.pub  | "cosign.pub" is not a usable
+          keyless identity=a issuer=b trusted-root=cosign-older.json | "cosign-older.json" is not a usable
           """)
   void aWrongLineIsRefusedWithItsNumberItsRuleAndTheValue(String line, String reason) {
     assertThatIllegalArgumentException()
@@ -132,7 +132,7 @@ class SignaturePolicyTest {
       textBlock =
           """
           key cosign.pub                        | line 1: "key" comes before
-          rule two words                        | line 1: "two words" is no name
+          rule two words                        | line 1: "two words" is not a valid rule name
           rule a/all/rule b/all/key cosign.pub  | line 1, rule "a": it has no signer
           /rule a/key cosign.pub                | line 2, rule "a": it selects no assets
           rule a/all/type kernel/key cosign.pub | line 1, rule "a": "all" cannot be combined

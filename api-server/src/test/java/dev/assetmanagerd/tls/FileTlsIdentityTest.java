@@ -57,12 +57,12 @@ class FileTlsIdentityTest {
   void temporaryMismatchOfKeyAndCertificateIsNotReported() throws Exception {
     source.follow(seen::add);
     replace("cert.pem", second.getCertificatePathPEM());
-    source.look();
+    source.poll();
     assertThat(source.current().certificate()).isEqualTo(cert(first));
     assertThat(source.problem()).isNull();
 
     replace("key.pem", second.getPrivateKeyPEM());
-    source.look();
+    source.poll();
     assertThat(source.current().certificate()).isEqualTo(cert(second));
     assertThat(seen)
         .extracting(TlsIdentity::certificate)
@@ -73,22 +73,22 @@ class FileTlsIdentityTest {
   void invalidFilesAreReportedAndThePreviousIdentityStaysInUse() throws Exception {
     source.follow(seen::add);
     replace("cert.pem", second.getCertificatePathPEM());
-    source.look();
-    source.look();
+    source.poll();
+    source.poll();
     assertThat(source.problem()).contains("is not the key of the certificate");
     replace("cert.pem", "nonsense");
-    source.look();
-    source.look();
+    source.poll();
+    source.poll();
     assertThat(source.problem()).contains("cert.pem) holds no certificate");
     Files.delete(directory.resolve("ca.pem"));
-    source.look();
-    source.look();
+    source.poll();
+    source.poll();
     assertThat(source.problem()).contains("ca.pem) cannot be read");
     assertThat(source.current().certificate()).isEqualTo(cert(first));
     assertThat(seen).hasSize(1);
 
     authority.write(directory, second);
-    source.look();
+    source.poll();
     assertThat(source.problem()).isNull();
     assertThat(source.current().certificate()).isEqualTo(cert(second));
   }
@@ -106,7 +106,7 @@ class FileTlsIdentityTest {
           Files.createSymbolicLink(directory.resolve("next"), two),
           link,
           StandardCopyOption.ATOMIC_MOVE);
-      linked.look();
+      linked.poll();
       assertThat(linked.current().certificate()).isEqualTo(cert(second));
     }
   }
@@ -115,7 +115,7 @@ class FileTlsIdentityTest {
   void authoritiesCanBeReplacedAlone() throws Exception {
     TestAuthority other = new TestAuthority("two");
     replace("ca.pem", authority.pem() + other.pem());
-    source.look();
+    source.poll();
     assertThat(source.current().authorities()).hasSize(2);
     assertThat(source.current().certificate()).isEqualTo(cert(first));
   }
