@@ -182,13 +182,13 @@ public final class AssetQueries {
     if (Builds.hasEnded(build) || !request.message().getBuildOptions().getWaitForCompletion()) {
       return answer(request, index, build);
     }
-    return awaited(build.getKey(), index, patience(request.message()), context)
+    return awaited(build.getKey(), index, timeout(request.message()), context)
         .thenComposeAsync(ended -> answer(request, index, ended), executor);
   }
 
   private CompletableFuture<Build> awaited(
-      String key, long index, Duration patience, Context context) {
-    CompletableFuture<Build> waiting = builds.await(key, index, patience);
+      String key, long index, Duration timeout, Context context) {
+    CompletableFuture<Build> waiting = builds.await(key, index, timeout);
     Context.CancellationListener gone = cancelled -> waiting.cancel(false);
     context.addListener(gone, MoreExecutors.directExecutor());
     return waiting.whenComplete((build, failure) -> context.removeListener(gone));
@@ -201,7 +201,7 @@ public final class AssetQueries {
         .thenApply(page -> response(page, request.query(), build));
   }
 
-  private static Duration patience(QueryAssetsRequest message) {
+  private static Duration timeout(QueryAssetsRequest message) {
     int seconds = message.getBuildOptions().getBuildTimeoutSeconds();
     return seconds == 0 ? BuildRequests.DEFAULT_PATIENCE : Duration.ofSeconds(seconds);
   }

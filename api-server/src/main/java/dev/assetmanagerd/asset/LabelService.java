@@ -13,7 +13,7 @@ import dev.assetmanagerd.label.v1.GetLabelsResponse;
 import dev.assetmanagerd.label.v1.LabelServiceGrpc;
 import dev.assetmanagerd.log.v1.ChangeLabels;
 import dev.assetmanagerd.log.v1.Command;
-import dev.assetmanagerd.registry.LabelCommands;
+import dev.assetmanagerd.registry.LabelHandler;
 import dev.assetmanagerd.registry.RegistryView;
 import io.grpc.Deadline;
 import io.grpc.stub.StreamObserver;
@@ -82,7 +82,7 @@ public final class LabelService implements LabelServiceGrpc.AsyncService {
       view.asset(edit.getAssetId())
           .filter(asset -> edit.getSetCount() > 0)
           .ifPresent(
-              asset -> signatures.requireSigned(view, "edits", LabelCommands.edited(asset, edit)));
+              asset -> signatures.requireSigned(view, "edits", LabelHandler.edited(asset, edit)));
     }
     return edits;
   }

@@ -5,7 +5,7 @@ import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.registry.RegistryView;
-import dev.assetmanagerd.registry.SignatureRows;
+import dev.assetmanagerd.registry.SignatureHandler;
 import dev.assetmanagerd.signature.SignatureFormat;
 import dev.assetmanagerd.signature.SignaturePolicy;
 import dev.assetmanagerd.telemetry.Meters;
@@ -62,11 +62,11 @@ public final class SignatureCheck {
    * Refuses a new asset before its bytes are sent or read, as far as that is possible without them.
    */
   public void announced(Asset wanted, List<ByteString> signatures) {
-    if (signatures.size() > SignatureRows.SIGNATURES_MAX) {
+    if (signatures.size() > SignatureHandler.SIGNATURES_MAX) {
       throw ApiErrors.invalid(
           "more_signatures",
           "there are %d signatures; an asset may have %d"
-              .formatted(signatures.size(), SignatureRows.SIGNATURES_MAX));
+              .formatted(signatures.size(), SignatureHandler.SIGNATURES_MAX));
     }
     signatures.forEach(SignatureCheck::wellFormed);
     if (signatures.isEmpty()) {

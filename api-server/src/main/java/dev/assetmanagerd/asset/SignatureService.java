@@ -11,7 +11,7 @@ import dev.assetmanagerd.log.v1.AddSignature;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.RemoveSignatures;
 import dev.assetmanagerd.registry.RegistryView;
-import dev.assetmanagerd.registry.SignatureRows;
+import dev.assetmanagerd.registry.SignatureHandler;
 import dev.assetmanagerd.signature.SignatureFormat;
 import dev.assetmanagerd.signature.SignaturePolicy;
 import dev.assetmanagerd.signature.v1.AddSignatureRequest;
@@ -72,10 +72,10 @@ public final class SignatureService implements SignatureServiceGrpc.AsyncService
   private RemoveSignaturesResponse remove(CallScope scope, RemoveSignaturesRequest request) {
     String id = Fields.id("asset_id", request.getAssetId());
     int count = request.getSignatureIdsCount();
-    if (count == 0 || count > SignatureRows.SIGNATURES_MAX) {
+    if (count == 0 || count > SignatureHandler.SIGNATURES_MAX) {
       throw ApiErrors.invalid(
           "signature_ids",
-          "has %d ids; must have 1 to %d".formatted(count, SignatureRows.SIGNATURES_MAX));
+          "has %d ids; must have 1 to %d".formatted(count, SignatureHandler.SIGNATURES_MAX));
     }
     Deadline deadline = registry.deadline();
     if (registry.replayed(scope, deadline).isEmpty()) {
@@ -108,7 +108,9 @@ public final class SignatureService implements SignatureServiceGrpc.AsyncService
       return removal.build();
     }
     List<ByteString> rest =
-        present.stream().filter(signature -> !named.contains(SignatureRows.id(signature))).toList();
+        present.stream()
+            .filter(signature -> !named.contains(SignatureHandler.id(signature)))
+            .toList();
     Optional<String> refusal = policy.refusal(asset, rest);
     if (refusal.isPresent()) {
       throw ApiErrors.failedPrecondition(
@@ -119,7 +121,7 @@ public final class SignatureService implements SignatureServiceGrpc.AsyncService
   }
 
   private static List<String> ids(List<ByteString> signatures) {
-    return signatures.stream().map(SignatureRows::id).toList();
+    return signatures.stream().map(SignatureHandler::id).toList();
   }
 
   /** The verdict after this call's change. A replayed call has made none, and has just read. */
@@ -162,7 +164,7 @@ public final class SignatureService implements SignatureServiceGrpc.AsyncService
   private static SignatureDetails details(
       SignaturePolicy policy, Asset asset, ByteString signature) {
     return SignatureDetails.newBuilder()
-        .setId(SignatureRows.id(signature))
+        .setId(SignatureHandler.id(signature))
         .setForm(SignatureFormat.formOf(signature))
         .addAllSigners(policy.signersOf(asset.getChecksum(), signature))
         .build();

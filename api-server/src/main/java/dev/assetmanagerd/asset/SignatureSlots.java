@@ -6,9 +6,9 @@ import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.log.v1.AssetRegistered;
 import dev.assetmanagerd.log.v1.RegisterAsset;
-import dev.assetmanagerd.registry.FormatLevels;
+import dev.assetmanagerd.registry.Feature;
 import dev.assetmanagerd.registry.RegistryView;
-import dev.assetmanagerd.registry.SignatureRows;
+import dev.assetmanagerd.registry.SignatureHandler;
 import dev.assetmanagerd.signature.SignaturePolicy;
 import io.grpc.Deadline;
 import java.util.ArrayList;
@@ -70,15 +70,15 @@ public final class SignatureSlots {
       }
       result.add(earlier.orElse(signature));
     }
-    boolean old = stored.formatLevel() < FormatLevels.SIGNATURE_LISTS;
-    if (all.size() > SignatureRows.SIGNATURES_MAX) {
+    boolean old = !Feature.SIGNATURE_LISTS.isIn(stored.formatLevel());
+    if (all.size() > SignatureHandler.SIGNATURES_MAX) {
       throw full(asset, old);
     }
     if (old && result.size() > 1) {
       throw ApiErrors.failedPrecondition(
           ("more_signatures: several signatures need format level %d, and the cluster is at level"
                   + " %d; run `cluster upgrade`")
-              .formatted(FormatLevels.SIGNATURE_LISTS, stored.formatLevel()));
+              .formatted(Feature.SIGNATURE_LISTS.level(), stored.formatLevel()));
     }
     return List.copyOf(result);
   }
@@ -138,13 +138,13 @@ public final class SignatureSlots {
   public void confirm(AssetRegistered registered, List<ByteString> signatures, Deadline deadline) {
     if (signatures.isEmpty()
         || !registered.getExisted()
-        || registry.readLocal(RegistryView::formatLevel) >= FormatLevels.SIGNATURE_LISTS) {
+        || registry.readLocal(view -> view.has(Feature.SIGNATURE_LISTS))) {
       return;
     }
     Asset asset = registered.getAsset();
     List<ByteString> stored =
         registry.readLinearizableAndWait(deadline, view -> view.signatures(asset.getId()));
-    if (stored.size() == SignatureRows.SIGNATURES_MAX && !stored.containsAll(signatures)) {
+    if (stored.size() == SignatureHandler.SIGNATURES_MAX && !stored.containsAll(signatures)) {
       throw full(asset, true);
     }
   }
@@ -154,7 +154,7 @@ public final class SignatureSlots {
         "signature: the asset %s would have more than %d signatures; an operator can %sremove some with `asset remove-signature`"
             .formatted(
                 ApiErrors.quoted(asset.getId()),
-                SignatureRows.SIGNATURES_MAX,
+                SignatureHandler.SIGNATURES_MAX,
                 needsUpgrade ? "run `cluster upgrade`, and then " : ""));
   }
 }

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.prepare;
 
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.storage.cache.LocalBlob;
@@ -8,7 +9,6 @@ import dev.assetmanagerd.storage.place.PlacementSource;
 import io.grpc.Context;
 import io.grpc.Deadline;
 import java.io.IOException;
-import java.io.InterruptedIOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -16,10 +16,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 
 /**
  * Files of several assets and their metadata, fetched in parallel and held until this is closed.
@@ -93,7 +91,7 @@ final class FetchedFiles implements AutoCloseable {
     return Duration.ofNanos(Math.max(0, deadline.timeRemaining(TimeUnit.NANOSECONDS)));
   }
 
-  private void await(Duration bound) throws IOException {
+  private void await(Duration bound) {
     List<CompletableFuture<?>> parts = new ArrayList<>(files);
     parts.addAll(companions);
     CompletableFuture<Void> all = CompletableFuture.allOf(parts.toArray(CompletableFuture[]::new));
@@ -107,16 +105,12 @@ final class FetchedFiles implements AutoCloseable {
                 }
               });
     }
-    try {
-      all.get(bound.toNanos(), TimeUnit.NANOSECONDS);
-    } catch (ExecutionException e) {
-      throw ApiErrors.of(e);
-    } catch (TimeoutException e) {
-      throw ApiErrors.deadlineExceeded("the bytes of the assets were not here in time");
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new InterruptedIOException("interrupted while waiting for bytes");
-    }
+    Await.result(
+        all,
+        bound,
+        failure ->
+            ApiErrors.of(failure instanceof InterruptedException ? Await.asIo(failure) : failure),
+        () -> ApiErrors.deadlineExceeded("the bytes of the assets did not arrive in time"));
   }
 
   /** Returns the file of the asset at this index. */

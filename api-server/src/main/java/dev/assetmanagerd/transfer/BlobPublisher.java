@@ -6,6 +6,7 @@ import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.asset.AssetRequests;
 import dev.assetmanagerd.asset.SignatureCheck;
 import dev.assetmanagerd.asset.SignatureSlots;
+import dev.assetmanagerd.base.Backoff;
 import dev.assetmanagerd.build.BuildLabels;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
@@ -54,8 +55,7 @@ import org.slf4j.LoggerFactory;
 final class BlobPublisher {
   private static final Logger log = LoggerFactory.getLogger(BlobPublisher.class);
 
-  private static final long FIRST_PAUSE_MILLIS = 20;
-  private static final long LONGEST_PAUSE_MILLIS = 500;
+  private static final Backoff BACKOFF = Backoff.ofMillis(20, 500);
 
   private final RegistryAccess registry;
   private final BlobReader reader;
@@ -205,22 +205,21 @@ final class BlobPublisher {
     signatures.complete(asset, given);
     List<ByteString> toStore = slots.toStore(asset, given, deadline);
     // Limits the pauses between attempts. The time that the store needs does not count.
-    long patienceMillis = deadline.timeRemaining(TimeUnit.MILLISECONDS);
-    long pauseMillis = FIRST_PAUSE_MILLIS;
+    long leftMillis = deadline.timeRemaining(TimeUnit.MILLISECONDS);
     Content once = new PutOnce(bytes);
-    while (true) {
+    for (int retries = 0; ; retries++) {
+      long pauseMillis = BACKOFF.pause(retries).toMillis();
       if (Context.current().isCancelled()) {
         throw ApiErrors.cancelled("the client gave up before the asset was registered");
       }
       Outcome outcome = putAndRegister(scope, asset, toStore, once, uploadId, room);
-      if (!isWorthRetrying(outcome.getRejection().getRule()) || patienceMillis <= pauseMillis) {
+      if (!isWorthRetrying(outcome.getRejection().getRule()) || leftMillis <= pauseMillis) {
         AssetRegistered registered = RegistryAccess.accepted(outcome).getAssetRegistered();
         slots.confirm(registered, toStore, registry.deadlineAfterTransfer());
         return registered.getAsset();
       }
       pause(pauseMillis, registry.deadlineAfterTransfer());
-      patienceMillis -= pauseMillis;
-      pauseMillis = Math.min(2 * pauseMillis, LONGEST_PAUSE_MILLIS);
+      leftMillis -= pauseMillis;
     }
   }
 

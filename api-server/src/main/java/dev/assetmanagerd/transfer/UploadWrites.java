@@ -1,6 +1,7 @@
 package dev.assetmanagerd.transfer;
 
 import com.google.protobuf.ByteString;
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
@@ -24,7 +25,6 @@ import java.io.IOException;
 import java.security.SecureRandom;
 import java.time.Clock;
 import java.util.concurrent.Callable;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
@@ -141,16 +141,17 @@ final class UploadWrites implements AutoCloseable {
 
   /** Waits until a part is stored; throws if that failed. */
   static UploadState await(Future<UploadState> future) throws IOException {
-    try {
-      return future.get(); // the store and the registry have their own timeouts
-    } catch (ExecutionException e) {
-      if (e.getCause() instanceof IOException io) {
-        throw io;
-      }
-      throw ApiErrors.of(e);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw ApiErrors.outcomeUnknown("interrupted; the node is probably stopping");
-    }
+    // The store and the registry have their own timeouts.
+    return Await.result(
+        future,
+        Await.FOREVER,
+        failure -> {
+          if (failure instanceof IOException io) {
+            return io;
+          }
+          throw failure instanceof InterruptedException
+              ? ApiErrors.outcomeUnknown("interrupted; the node is probably stopping")
+              : ApiErrors.of(failure);
+        });
   }
 }

@@ -11,14 +11,11 @@ public final class AssetSize {
   /** 16 TiB. Half a million such assets fit into 64 bits. */
   public static final long MAX_BYTES = 1L << 44;
 
-  /** Registries below this format level have no maximum. */
-  private static final int LEVEL = 3;
-
   private AssetSize() {}
 
   /** The rejection of a size above the maximum; null if the size is allowed. */
   static @Nullable Outcome refusal(String field, long bytes, int formatLevel) {
-    return bytes <= MAX_BYTES || formatLevel < LEVEL
+    return bytes <= MAX_BYTES || !Feature.SIZE_LIMITS.isIn(formatLevel)
         ? null
         : Outcomes.invalid(field, bytes + " is more than " + MAX_BYTES);
   }

@@ -1,7 +1,5 @@
 package dev.assetmanagerd.registry;
 
-import java.util.List;
-
 /**
  * Records when assets were last used, on the cluster clock. Taking a lease is use, and so is its
  * end, for any reason.
@@ -13,12 +11,6 @@ import java.util.List;
  * clock.
  */
 final class AssetUse {
-  /** The first format level that records the use. */
-  static final int LEVEL = 3;
-
-  /** Assets that exist when the registry is raised to this level count as used at that moment. */
-  static final List<String> STEP =
-      List.of("ALTER TABLE assets ADD COLUMN used_at INTEGER NOT NULL DEFAULT " + Migrations.CLOCK);
 
   /**
    * A condition for {@code assets AS a}. Its parameters are {@link #fully}, {@link #half} and the
@@ -39,19 +31,17 @@ final class AssetUse {
    * from another registry.
    */
   static void begin(Sql sql, String assetId, EntryTime time) {
-    if (time.formatLevel() >= LEVEL) {
+    if (time.has(Feature.ASSET_USE)) {
       sql.updateOne(BEGIN, time.clockMillis(), assetId);
     }
   }
 
-  /** Records that an asset is used. The registry must be at {@link #LEVEL} or above. */
+  /** Records that an asset is used. Needs {@link Feature#ASSET_USE}. */
   static void note(Sql sql, String assetId, EntryTime time) {
     sql.updateOne(NOTE, time.wallSeconds(), time.clockMillis(), assetId);
   }
 
-  /**
-   * Whether an asset is idle, apart from leases. The registry must be at {@link #LEVEL} or above.
-   */
+  /** Whether an asset is idle, apart from leases. Needs {@link Feature#ASSET_USE}. */
   static boolean isIdle(Sql sql, String assetId, Idle idle, long clockMillis) {
     return sql.integer(
             IS_IDLE,

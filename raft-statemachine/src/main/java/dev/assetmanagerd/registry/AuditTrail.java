@@ -94,7 +94,7 @@ final class AuditTrail {
    * raised.
    */
   void reload(int formatLevel) {
-    present = formatLevel >= 3;
+    present = Feature.AUDIT.isIn(formatLevel);
     events.clear();
     clearTail();
     tailSaved = true;
@@ -131,13 +131,14 @@ final class AuditTrail {
     }
   }
 
-  /** Records a command of a caller, with its outcome. */
-  void note(Command command, Outcome outcome) {
-    if (command.hasOrigin() && present && policy.records() && !outcome.getReplayed()) {
-      AuditedChange change = AuditRules.changeOf(command, outcome);
-      if (change != null) {
-        events.addChanges(change);
-      }
+  /** Whether the trail records events of this command. */
+  boolean wants(Command command, Outcome outcome) {
+    return command.hasOrigin() && present && policy.records() && !outcome.getReplayed();
+  }
+
+  void add(@Nullable AuditedChange event) {
+    if (event != null) {
+      events.addChanges(event);
     }
   }
 

@@ -8,9 +8,9 @@ import java.util.Optional;
  * Records which blobs are reserved, condemned and deleted.
  *
  * <p>A condemned blob can be deleted safely: it has no AVAILABLE or ERROR asset and no live
- * reservation, and can get none. {@link DeletionCommands} and {@link BlobCommands} check this
- * before they condemn a blob. {@link AssetCommands} and {@link BlobCommands} never hand out a
- * condemned location.
+ * reservation, and can get none. {@link DeletionHandler} and {@link BlobHandler} check this before
+ * they condemn a blob. {@link AssetHandler} and {@link BlobHandler} never hand out a condemned
+ * location.
  */
 final class BlobRows {
   /** How long the location of a deleted blob is not used again. */

@@ -66,7 +66,7 @@ public final class ChannelRows {
 
   ChannelRows(Sql sql, int formatLevel) {
     this.sql = sql;
-    this.exist = formatLevel >= LevelFourSchema.LEVEL;
+    this.exist = Feature.CHANNELS.isIn(formatLevel);
   }
 
   /** Whether a text names a channel. No id has a slash. */

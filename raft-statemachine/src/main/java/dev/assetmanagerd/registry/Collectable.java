@@ -39,7 +39,7 @@ final class Collectable {
       Sql sql, Idle idle, @Nullable Asset after, long clockMillis, int formatLevel, int limit) {
     String afterId = after == null ? "" : after.getId();
     List<Asset.Builder> found =
-        formatLevel < AssetUse.LEVEL
+        !Feature.ASSET_USE.isIn(formatLevel)
             ? sql.list(
                 PAGE_ON_WALL_CLOCK,
                 AssetRows::fromRow,
@@ -48,7 +48,7 @@ final class Collectable {
                 clockMillis,
                 limit)
             : sql.list(
-                formatLevel < LevelFourSchema.LEVEL ? PAGE_ON_BOTH_CLOCKS : PAGE_OUTSIDE_CHANNELS,
+                !Feature.CHANNELS.isIn(formatLevel) ? PAGE_ON_BOTH_CLOCKS : PAGE_OUTSIDE_CHANNELS,
                 AssetRows::fromRow,
                 afterId,
                 AssetUse.fully(idle, clockMillis),

@@ -58,7 +58,7 @@ public final class DeletedRows {
 
   DeletedRows(Sql sql, int formatLevel, long clockMillis) {
     this.sql = sql;
-    this.exist = formatLevel >= LevelFourSchema.LEVEL;
+    this.exist = Feature.UNDELETE.isIn(formatLevel);
     this.clockMillis = clockMillis;
   }
 

@@ -1,17 +1,22 @@
 package dev.assetmanagerd.registry;
 
 /**
- * The time and the format level for a command. Applying commands must not use any other source of
- * either.
+ * The time, the format level and the caller of a command. Applying it must use no other source of
+ * them.
  *
  * @param wallSeconds the leader's wall clock in Unix seconds, for people
  * @param clockMillis the cluster clock, advanced by this entry
  * @param term the term of the entry's leader
  * @param formatLevel the registry's level before the command. If a newer program changes the effect
  *     of an existing command, it must do so only from a new level on, as in {@code
- *     time.formatLevel() >= 3}
+ *     time.has(QUOTAS)}
+ * @param caller empty for a node's own commands
  */
-record EntryTime(long wallSeconds, long clockMillis, long term, int formatLevel) {
+record EntryTime(long wallSeconds, long clockMillis, long term, int formatLevel, String caller) {
+  boolean has(Feature feature) {
+    return feature.isIn(formatLevel);
+  }
+
   /**
    * The cluster clock after a number of milliseconds, which must not be negative. Returns the
    * maximum value instead of overflowing.

@@ -1,12 +1,10 @@
 package dev.assetmanagerd.registry;
 
 import dev.assetmanagerd.log.v1.Command;
-import dev.assetmanagerd.log.v1.Command.KindCase;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
-import java.util.EnumMap;
+import java.util.Arrays;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 
 /**
@@ -21,96 +19,29 @@ public final class FormatLevels {
   public static final int BASE = 2;
 
   /** The highest level that this program supports. */
-  public static final int HIGHEST = Migrations.highestLevel();
-
-  /** The first level at which signatures can be removed, and an upload can have several. */
-  public static final int SIGNATURE_LISTS = LevelFiveSchema.LEVEL;
-
-  /** The first level that records the caller of a command. */
-  private static final int ORIGIN = 3;
-
-  private static final Map<KindCase, Integer> NEEDED = needed();
+  public static final int HIGHEST =
+      Arrays.stream(Feature.values()).mapToInt(Feature::level).max().orElseThrow();
 
   private FormatLevels() {}
 
-  private static Map<KindCase, Integer> needed() {
-    Map<KindCase, Integer> needed = new EnumMap<>(KindCase.class);
-    for (KindCase kind : KindCase.values()) {
-      switch (kind) {
-        case REGISTER_ASSET,
-            ACQUIRE_ASSET,
-            RELEASE_ASSET,
-            MARK_DELETING,
-            PURGE_ASSETS,
-            EXPIRE_LEASES,
-            TOUCH_ASSETS,
-            ACQUIRE_LEASES,
-            RENEW_LEASES,
-            RELEASE_LEASES,
-            OPEN_SESSION,
-            KEEP_SESSION,
-            ATTACH_LEASES,
-            CLOSE_SESSION,
-            RESERVE_BLOB,
-            CONDEMN_BLOBS,
-            FORGET_BLOBS,
-            NOTE_BLOBS,
-            REQUEST_BUILD,
-            ADVANCE_BUILD,
-            OPEN_UPLOAD,
-            APPEND_UPLOAD,
-            CLOSE_UPLOAD ->
-            needed.put(kind, BASE);
-        case RAISE_FORMAT_LEVEL,
-            IMPORT_ASSETS,
-            IMPORT_LEASES,
-            BEGIN_BACKUP,
-            COMPLETE_BACKUP,
-            FORGET_BACKUP,
-            TEND_BACKUPS,
-            NOTE_MEMBER,
-            CHECK_REPLICAS,
-            KEEP_AUDIT,
-            SET_QUOTA,
-            DELETE_QUOTA,
-            RESERVE_QUOTA,
-            RELEASE_QUOTA,
-            CLUSTER_OPERATION ->
-            needed.put(kind, 3);
-        case MOVE_CHANNEL,
-            ROLL_BACK_CHANNEL,
-            END_WARMING,
-            DELETE_CHANNEL,
-            CHANGE_LABELS,
-            UNDELETE_ASSET,
-            PURGE_DELETED,
-            ADD_SIGNATURE ->
-            needed.put(kind, LevelFourSchema.LEVEL);
-        case REMOVE_SIGNATURES -> needed.put(kind, SIGNATURE_LISTS);
-        case KIND_NOT_SET -> {
-          // unknown kinds are not in the map either
-        }
-      }
-    }
-    return needed;
-  }
-
   /** Whether this program supports the kind of a command. */
   static boolean isKnown(Command command) {
-    return NEEDED.containsKey(command.getKindCase());
+    return RegistryFeatures.typeOf(command) != null;
   }
 
   /** The level that an entry with this command needs; {@link #BASE} for an unknown kind. */
   public static int neededBy(Command command) {
-    int kind = NEEDED.getOrDefault(command.getKindCase(), BASE);
+    CommandType<?, ?> type = RegistryFeatures.typeOf(command);
+    int kind = type == null ? BASE : type.since().level();
+    // Fields that came later than their command.
     if (command.hasOrigin() || QuotaBook.isNeededBy(command)) {
-      kind = Math.max(kind, ORIGIN);
+      kind = Math.max(kind, Feature.AUDIT.level());
     }
     if (isAboutUndeleting(command) || !command.getRegisterAsset().getSignature().isEmpty()) {
-      kind = Math.max(kind, LevelFourSchema.LEVEL);
+      kind = Math.max(kind, Feature.UNDELETE.level());
     }
     if (command.getRegisterAsset().getMoreSignaturesCount() > 0) {
-      kind = Math.max(kind, SIGNATURE_LISTS);
+      kind = Math.max(kind, Feature.SIGNATURE_LISTS.level());
     }
     return command.hasRaiseFormatLevel()
         ? Math.max(kind, command.getRaiseFormatLevel().getLevel())
@@ -124,7 +55,7 @@ public final class FormatLevels {
 
   /** Whether {@link #fitted} changes what a command does, such as making a deletion final. */
   public static boolean losesMeaning(Command command, int level) {
-    return level < LevelFourSchema.LEVEL && isAboutUndeleting(command);
+    return !Feature.UNDELETE.isIn(level) && isAboutUndeleting(command);
   }
 
   /**
@@ -132,14 +63,14 @@ public final class FormatLevels {
    * with an older program would refuse the whole command because of them.
    */
   public static Command fitted(Command command, int level) {
-    if (level >= LevelFourSchema.LEVEL) {
+    if (Feature.UNDELETE.isIn(level)) {
       return command;
     }
     Command.Builder fitted = command.toBuilder();
     if (command.hasMarkDeleting()) {
       fitted.getMarkDeletingBuilder().clearUndeleteMillis().clearPurgeDeleted();
     }
-    return (level < ORIGIN ? fitted.clearOrigin() : fitted).build();
+    return (Feature.AUDIT.isIn(level) ? fitted : fitted.clearOrigin()).build();
   }
 
   /** The lowest level that has all these commands. */

@@ -16,8 +16,6 @@ import java.util.function.Predicate;
  * rules.
  */
 final class ImportRules {
-  /** The first format level with imports. */
-  private static final int LEVEL = 3;
 
   private static final ImportResult IMPORTED =
       ImportResult.newBuilder().setVerdict(Verdict.VERDICT_IMPORTED).build();
@@ -38,7 +36,7 @@ final class ImportRules {
 
   ImportResult ofAsset(ImportAssets.Item item, long clockMillis, int formatLevel) {
     Asset asset = item.getAsset();
-    Outcome malformed = AssetCommands.malformed(asset, LEVEL);
+    Outcome malformed = AssetHandler.malformed(asset, Feature.IMPORTS.level());
     if (malformed != null) {
       return skipped(Reason.REASON_INVALID, malformed.getRejection().getMessage());
     }
@@ -80,7 +78,7 @@ final class ImportRules {
    * which a repair may have changed, and facts about the bytes that {@code wanted} does not have.
    */
   private static Asset content(Asset asset, Asset wanted) {
-    Asset.Builder content = AssetCommands.content(asset, true).toBuilder().clearBackend();
+    Asset.Builder content = AssetHandler.content(asset, true).toBuilder().clearBackend();
     if (wanted.getSizeBytes() == 0) {
       content.clearSizeBytes();
     }
@@ -165,7 +163,7 @@ final class ImportRules {
 
   /**
    * If the command has an idempotency key, all replicas store the message, see {@link Replies}. So
-   * the texts here and in {@link AssetCommands#malformed} may only change with the format level.
+   * the texts here and in {@link AssetHandler#malformed} may only change with the format level.
    */
   private static ImportResult result(Verdict verdict, Reason reason, String message) {
     return ImportResult.newBuilder()

@@ -5,7 +5,7 @@ import dev.assetmanagerd.api.v1.StorageBackend;
 import java.util.List;
 
 /**
- * Records blobs that are kept only for backups; see {@link BackupSchema}.
+ * Records blobs that are kept only for backups.
  *
  * <p>When the last asset of a blob is deleted, the blob is kept instead of condemned. An asset may
  * use it again; the blob's record stays.
@@ -51,7 +51,7 @@ final class KeptBlobs {
   /** Keeps a blob without an asset, if there is a backup. Returns false if there is none. */
   @CanIgnoreReturnValue
   boolean keepForBackups(int backend, String location, int formatLevel) {
-    if (formatLevel < BackupSchema.LEVEL) {
+    if (!Feature.BACKUPS.isIn(formatLevel)) {
       return false;
     }
     long last = sql.first(LAST_BACKUP, row -> row.integer(1)).orElse(0L);
@@ -66,7 +66,7 @@ final class KeptBlobs {
    * {@linkplain BlobRows#sibling sibling} backend.
    */
   boolean isKept(int backend, String location, int formatLevel) {
-    return formatLevel >= BackupSchema.LEVEL
+    return Feature.BACKUPS.isIn(formatLevel)
         && (sql.first(KEPT, row -> true, location, backend, BlobRows.sibling(backend)).isPresent()
             || new DeletedRows(sql, formatLevel, 0).holds(backend, location));
   }
@@ -99,7 +99,7 @@ final class KeptBlobs {
 
   /** Whether there is a backup, for which every blob that loses its last asset is kept. */
   boolean anyBackup(int formatLevel) {
-    return formatLevel >= BackupSchema.LEVEL && sql.first(LAST_BACKUP, row -> true).isPresent();
+    return Feature.BACKUPS.isIn(formatLevel) && sql.first(LAST_BACKUP, row -> true).isPresent();
   }
 
   private boolean isOfOthers(int backend, String location) {

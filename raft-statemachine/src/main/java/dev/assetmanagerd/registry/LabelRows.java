@@ -36,7 +36,7 @@ final class LabelRows {
   }
 
   static long revision(Sql sql, String assetId, int formatLevel) {
-    return formatLevel < LevelFourSchema.LEVEL
+    return !Feature.LABEL_CHANGES.isIn(formatLevel)
         ? 0
         : sql.first(REVISION, row -> row.integer(1), assetId).orElse(0L);
   }

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  * Writes leases. The commands check the rules before.
  *
  * <p>{@code assets.lease_count} always equals the number of the asset's rows in {@code leases}.
- * Only this class and {@link DeletionCommands} change the two, and always together. Triggers
+ * Only this class and {@link DeletionHandler} change the two, and always together. Triggers
  * maintain the counts of sessions. An expired lease counts until a command ends it.
  */
 final class LeaseBook {
@@ -81,7 +81,7 @@ final class LeaseBook {
     asset
         .setReferenceCount(Math.addExact(asset.getReferenceCount(), 1))
         .setLastAccessedAt(Math.max(asset.getLastAccessedAt(), time.wallSeconds()));
-    if (time.formatLevel() < AssetUse.LEVEL) {
+    if (!time.has(Feature.ASSET_USE)) {
       sql.updateOne(GRANT, asset.getLastAccessedAt(), asset.getId());
     } else {
       sql.updateOne(
@@ -130,7 +130,7 @@ final class LeaseBook {
 
   private void end(String leaseId, String assetId, EntryTime time) {
     sql.updateOne(DELETE, leaseId);
-    if (time.formatLevel() < AssetUse.LEVEL) {
+    if (!time.has(Feature.ASSET_USE)) {
       sql.updateOne(UNCOUNT, assetId);
     } else {
       sql.updateOne(UNCOUNT_AND_USE, time.wallSeconds(), time.clockMillis(), assetId);
@@ -160,7 +160,7 @@ final class LeaseBook {
   }
 
   private int endSession(String sessionId, EntryTime time) {
-    if (time.formatLevel() < AssetUse.LEVEL) {
+    if (!time.has(Feature.ASSET_USE)) {
       sql.update(UNCOUNT_SESSION, sessionId);
     } else {
       sql.update(UNCOUNT_SESSION_AND_USE, time.wallSeconds(), time.clockMillis(), sessionId);

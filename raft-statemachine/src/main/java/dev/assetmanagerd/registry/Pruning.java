@@ -53,7 +53,7 @@ final class Pruning {
   static void prune(Sql sql, long clockMillis, int formatLevel) {
     long repliedBy = clockMillis - Replies.KEPT_MILLIS;
     long releasedBy = clockMillis - LeaseBook.REMEMBERED_MILLIS;
-    boolean quotas = formatLevel >= QuotaSchema.LEVEL;
+    boolean quotas = Feature.QUOTAS.isIn(formatLevel);
     Due due =
         sql.first(
                 quotas ? DUE : DUE_WITHOUT_QUOTAS,
@@ -67,7 +67,8 @@ final class Pruning {
                 releasedBy,
                 clockMillis)
             .orElseThrow();
-    int most = formatLevel < 3 ? ROWS_BELOW_LEVEL_3_MAX : ROWS_MAX;
+    int most =
+        !Feature.LARGER_PRUNING_BATCHES.isIn(formatLevel) ? ROWS_BELOW_LEVEL_3_MAX : ROWS_MAX;
     if (due.replies()) {
       sql.update(REPLIES, repliedBy, most);
     }

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Counts the use of quotas by assets and uploads. Does nothing in a registry below {@link
- * QuotaSchema#LEVEL}.
+ * Feature#QUOTAS}.
  *
  * <p>Accepted commands never bring used and reserved amounts together above a limit. Registering an
  * asset checks the limits again, even with a reservation. A quota is only exceeded if an operator
@@ -61,7 +61,7 @@ final class QuotaBook {
    * @param reservationId the asset's own reservation, which is not counted; may be empty
    */
   @Nullable Outcome refusal(Asset asset, String owner, String reservationId, EntryTime time) {
-    if (time.formatLevel() < QuotaSchema.LEVEL) {
+    if (!time.has(Feature.QUOTAS)) {
       return null;
     }
     for (QuotaRow quota : rows.about(owner, asset.getLabelsMap())) {
@@ -75,7 +75,7 @@ final class QuotaBook {
 
   /** Counts a new asset. */
   void added(Asset asset, String owner, EntryTime time) {
-    if (time.formatLevel() < QuotaSchema.LEVEL) {
+    if (!time.has(Feature.QUOTAS)) {
       return;
     }
     if (!owner.isEmpty()) {
@@ -86,7 +86,7 @@ final class QuotaBook {
 
   /** No longer counts an asset that was marked as DELETING. */
   void gone(Asset.Builder asset, EntryTime time) {
-    if (time.formatLevel() >= QuotaSchema.LEVEL) {
+    if (time.has(Feature.QUOTAS)) {
       count(owner(asset.getId()), asset.getLabelsMap(), -asset.getSizeBytes(), -1);
     }
   }
@@ -100,9 +100,9 @@ final class QuotaBook {
    * Counts assets under their new labels, or returns the reason not to and changes nothing. Only
    * the sum matters, so a label can move from one asset to another while its quota is full.
    */
-  @Nullable Outcome relabel(List<LabelCommands.Relabelled> assets, EntryTime time) {
+  @Nullable Outcome relabel(List<LabelHandler.Relabelled> assets, EntryTime time) {
     Map<QuotaRow, QuotaRow.Amount> growth = new LinkedHashMap<>();
-    for (LabelCommands.Relabelled asset : assets) {
+    for (LabelHandler.Relabelled asset : assets) {
       long bytes = asset.before().getSizeBytes();
       rows.about("", asset.before().getLabelsMap())
           .forEach(
@@ -172,7 +172,7 @@ final class QuotaBook {
    * there is no reservation. Expired reservations do not count, even if their rows still exist.
    */
   @Nullable Outcome grown(String id, long sizeBytes, long expiresAt, EntryTime time) {
-    if (time.formatLevel() < QuotaSchema.LEVEL) {
+    if (!time.has(Feature.QUOTAS)) {
       return null;
     }
     List<QuotaRow> quotas = sql.list(RESERVED_BY, QuotaRow::fromRow, id, time.clockMillis());
@@ -211,7 +211,7 @@ final class QuotaBook {
 
   /** Ends the reservation of an upload that has ended for any reason. */
   void release(String id, EntryTime time) {
-    if (time.formatLevel() >= QuotaSchema.LEVEL && !id.isEmpty()) {
+    if (time.has(Feature.QUOTAS) && !id.isEmpty()) {
       sql.update(RELEASE, id);
     }
   }

@@ -7,7 +7,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 
-/** Reads quotas. The registry must be at {@link QuotaSchema#LEVEL} or above. */
+/** Reads quotas. Needs {@link Feature#QUOTAS}. */
 final class QuotaRows {
   private static final String SELECT = "SELECT " + QuotaRow.COLUMNS + " FROM quotas AS q";
   private static final String ANY = "SELECT 1 FROM quotas LIMIT 1";

@@ -125,9 +125,7 @@ public final class RegistryView {
 
   /** The signatures of an asset, in the order in which they were added. */
   public List<ByteString> signatures(String assetId) {
-    return formatLevel() < LevelFourSchema.LEVEL
-        ? List.of()
-        : new SignatureRows(open()).of(assetId);
+    return has(Feature.SIGNATURES) ? SignatureHandler.of(open(), assetId) : List.of();
   }
 
   /** The last log entry in this view. */
@@ -140,9 +138,16 @@ public final class RegistryView {
     return Migrations.level(open());
   }
 
+  /** Whether the registry's format level has a feature. */
+  public boolean has(Feature feature) {
+    return feature.isIn(formatLevel());
+  }
+
   /** Ids of all nodes that have ever been members, sorted; empty below format level 3. */
   public List<String> notedMembers() {
-    return formatLevel() < 3 ? List.of() : new MemberNotes(open()).all();
+    return !has(Feature.MEMBER_NOTES)
+        ? List.of()
+        : open().list("SELECT id FROM noted_members ORDER BY id", row -> row.text(1));
   }
 
   /** The cluster clock in milliseconds. */
@@ -189,7 +194,7 @@ public final class RegistryView {
 
   /** Whether there are assets for which {@link #isIdle} uses the cluster clock. */
   public boolean measuresIdleness() {
-    return formatLevel() >= AssetUse.LEVEL && open().first(ANY_ASSET, row -> true).isPresent();
+    return has(Feature.ASSET_USE) && open().first(ANY_ASSET, row -> true).isPresent();
   }
 
   /**
@@ -199,7 +204,7 @@ public final class RegistryView {
    * @param asset from this view
    */
   public boolean isIdle(Asset asset, Idle idle) {
-    return formatLevel() < AssetUse.LEVEL
+    return !has(Feature.ASSET_USE)
         ? asset.getLastAccessedAt() < idle.lastAccessedBefore()
         : AssetUse.isIdle(open(), asset.getId(), idle, progress.clusterTimeMillis());
   }
@@ -260,15 +265,14 @@ public final class RegistryView {
 
   /** Whether rows of a single-node daemon were imported. */
   public boolean hasImports() {
-    return formatLevel() >= 3 && open().first(ANY_IMPORT, row -> true).isPresent();
+    return has(Feature.IMPORTS) && open().first(ANY_IMPORT, row -> true).isPresent();
   }
 
   /**
    * The ids of assets, deleted ones too, and of leases and sessions that begin and end like this.
    */
   public List<String> ids(String prefix, String suffix, int limit) {
-    String deleted =
-        formatLevel() < LevelFourSchema.LEVEL ? "" : " UNION ALL SELECT id FROM deleted_assets";
+    String deleted = !has(Feature.UNDELETE) ? "" : " UNION ALL SELECT id FROM deleted_assets";
     return open().list(IDS.formatted(deleted), row -> row.text(1), prefix, suffix, limit);
   }
 
@@ -283,7 +287,7 @@ public final class RegistryView {
         || new UploadRows(sql).any()
         || deleted().firstEnd().isPresent()
         || !channels().warming().isEmpty()
-        || (formatLevel() >= QuotaSchema.LEVEL && new QuotaRows(sql).anyReserved())
+        || (has(Feature.QUOTAS) && new QuotaRows(sql).anyReserved())
         || new BlobQueries(sql).hasDeadlines(progress.clusterTimeMillis());
   }
 
@@ -451,27 +455,27 @@ public final class RegistryView {
 
   /** All backups, the earliest first. Their number is limited. */
   public List<Backup> backups() {
-    return formatLevel() < BackupSchema.LEVEL ? List.of() : new BackupRows(open()).all();
+    return !has(Feature.BACKUPS) ? List.of() : new BackupRows(open()).all();
   }
 
   /** Whether there is a backup, or a blob that is kept for one. */
   public boolean backupsToTend() {
-    return formatLevel() >= BackupSchema.LEVEL && new BackupRows(open()).anything();
+    return has(Feature.BACKUPS) && new BackupRows(open()).anything();
   }
 
   /** Events of the audit trail, the latest first; empty below format level 3. */
   public AuditPage auditEvents(AuditQuery query) {
-    return formatLevel() < 3 ? new AuditPage(List.of(), null) : AuditSearch.page(open(), query);
+    return !has(Feature.AUDIT) ? new AuditPage(List.of(), null) : AuditSearch.page(open(), query);
   }
 
   /** The limits of the audit trail; below format level 3, the default. */
   public AuditPolicy auditPolicy() {
-    return formatLevel() < 3 ? AuditPolicy.EVERYTHING : AuditPolicy.read(open());
+    return !has(Feature.AUDIT) ? AuditPolicy.EVERYTHING : AuditPolicy.read(open());
   }
 
   /** All quotas, with used and reserved amounts; empty below format level 3. */
   public List<Quota> quotas() {
-    return formatLevel() < QuotaSchema.LEVEL
+    return !has(Feature.QUOTAS)
         ? List.of()
         : new QuotaRows(open())
             .all(progress.clusterTimeMillis()).stream().map(deleted()::addedTo).toList();
@@ -483,8 +487,7 @@ public final class RegistryView {
    * @param labels labels of a future asset
    */
   public boolean hasQuota(String caller, Map<String, String> labels) {
-    return formatLevel() >= QuotaSchema.LEVEL
-        && !new QuotaRows(open()).about(caller, labels).isEmpty();
+    return has(Feature.QUOTAS) && !new QuotaRows(open()).about(caller, labels).isEmpty();
   }
 
   /** Number of objects. Reads large parts of the registry. */

@@ -62,7 +62,8 @@ final class Replies {
 
   /** Remembers the outcome of a command, except rejections and deletions that found nothing. */
   void record(IdempotencyKey key, Outcome outcome, EntryTime time) {
-    if (!outcome.hasRejection() && !(time.formatLevel() >= 3 && foundNothing(outcome))) {
+    if (!outcome.hasRejection()
+        && !(time.has(Feature.REPEATABLE_DELETIONS) && foundNothing(outcome))) {
       sql.updateOne(
           RECORD,
           key.getKey(),

@@ -229,7 +229,7 @@ class BackupRulesTest {
 
   @Test
   void numberOfBackupsIsLimited() {
-    for (int i = 0; i < BackupCommands.BACKUPS_MAX; i++) {
+    for (int i = 0; i < BackupHandler.BACKUPS_MAX; i++) {
       registry.apply(begin("x" + i));
     }
     assertThat(registry.rejection(begin("y")).getRule()).isEqualTo(Rule.RULE_TOO_MANY_BACKUPS);

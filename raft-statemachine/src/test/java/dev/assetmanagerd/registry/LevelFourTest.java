@@ -139,7 +139,7 @@ class LevelFourTest {
   void channelsHistoriesAndSignaturesAreLimited() {
     registry.apply(Commands.raiseFormatLevel(4));
     registry.apply(
-        IntStream.range(0, ChannelCommands.CHANNELS_MAX)
+        IntStream.range(0, ChannelHandler.CHANNELS_MAX)
             .mapToObj(i -> move("os/" + i, "a"))
             .toArray(Command[]::new));
     assertThat(registry.rejection(move("os/more", "a")).getRule())
@@ -157,7 +157,7 @@ class LevelFourTest {
         .isEqualTo(151L);
 
     registry.apply(
-        IntStream.range(0, SignatureRows.SIGNATURES_MAX)
+        IntStream.range(0, SignatureHandler.SIGNATURES_MAX)
             .mapToObj(LevelFourTest::sign)
             .toArray(Command[]::new));
     assertThat(registry.one(sign(0)).hasSignatureAdded()).isTrue();

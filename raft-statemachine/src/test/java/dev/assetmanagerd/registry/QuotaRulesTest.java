@@ -321,7 +321,7 @@ class QuotaRulesTest {
   @Test
   void numberOfQuotasIsLimited() {
     registry.apply(
-        IntStream.range(0, QuotaCommands.QUOTAS_MAX)
+        IntStream.range(0, QuotaHandler.QUOTAS_MAX)
             .mapToObj(i -> set(caller("c" + i), 1, 0))
             .toArray(Command[]::new));
 

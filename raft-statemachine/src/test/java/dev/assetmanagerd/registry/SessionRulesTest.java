@@ -270,7 +270,7 @@ class SessionRulesTest {
 
   @Test
   void numberOfLeasesOfASessionIsLimited() {
-    for (int from = 0; from < SessionCommands.LEASES_MAX; from += 1024) {
+    for (int from = 0; from < SessionHandler.LEASES_MAX; from += 1024) {
       fill(from);
     }
     registry.one(acquire("a", "one-more", 0));
@@ -289,10 +289,10 @@ class SessionRulesTest {
     Outcome expired = registry.one(expire(1));
     System.out.printf(
         "a session of %d leases ended in %d ms%n",
-        SessionCommands.LEASES_MAX, (System.nanoTime() - start) / 1_000_000);
+        SessionHandler.LEASES_MAX, (System.nanoTime() - start) / 1_000_000);
 
     assertThat(expired.getLeasesExpired())
-        .isEqualTo(LeasesExpired.newBuilder().setCount(SessionCommands.LEASES_MAX).build());
+        .isEqualTo(LeasesExpired.newBuilder().setCount(SessionHandler.LEASES_MAX).build());
     assertThat(registry.asset("a").getReferenceCount()).isZero();
     RegistryDatabase.verify(registry.file);
   }
@@ -307,7 +307,7 @@ class SessionRulesTest {
 
   @Test
   void eitherAllLeasesFitIntoTheSessionOrNone() {
-    for (int from = 0; from < SessionCommands.LEASES_MAX - 1024; from += 1024) {
+    for (int from = 0; from < SessionHandler.LEASES_MAX - 1024; from += 1024) {
       fill(from);
     }
     for (int i = 0; i < 1023; i++) {

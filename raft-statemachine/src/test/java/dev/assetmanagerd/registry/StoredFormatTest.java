@@ -1,6 +1,7 @@
 package dev.assetmanagerd.registry;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.io.Resources;
@@ -13,13 +14,17 @@ import dev.assetmanagerd.log.v1.DeletedRecord;
 import dev.assetmanagerd.log.v1.LogEntry;
 import dev.assetmanagerd.log.v1.Outcome;
 import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Pins every field and enum value that can reach the log or the registry. Messages of the API, such
@@ -27,6 +32,19 @@ import org.junit.jupiter.api.Test;
  */
 class StoredFormatTest {
   private static final String FILE = "stored-format.txt";
+
+  /** Counts, copies of other columns, keys that only order rows, and the applied position. */
+  private static final String NOT_HASHED =
+      String.join(
+          "|",
+          "(label_counts|type_counts|deleted_labels)\\..*",
+          "deleted_assets\\.(id|backend|location|checksum|size_bytes|owner)",
+          "asset_labels\\.(created_at|type)",
+          "sessions.lease_count",
+          "progress\\.(id|applied_term|applied_index)",
+          "audit_policy.id",
+          "channel_moves.revision",
+          "asset_signatures.number");
 
   @Test
   void everyStoredFieldIsListedWithItsLevel() throws IOException {
@@ -43,6 +61,9 @@ class StoredFormatTest {
       Command.Builder command = Command.newBuilder();
       command.setField(kind, command.newBuilderForField(kind).build());
 
+      assertThat(FormatLevels.isKnown(command.build()))
+          .as("a handler declares " + kind.getName())
+          .isTrue();
       assertThat(Math.max(3, FormatLevels.neededBy(command.build())))
           .as(kind.getName())
           .isEqualTo(levels.get(line(kind)));
@@ -98,5 +119,39 @@ class StoredFormatTest {
     return "%s = %d %s%s"
         .formatted(
             field.getFullName(), field.getNumber(), field.isRepeated() ? "repeated " : "", type);
+  }
+
+  /** Replicas that differ in a column outside the hash would never notice. */
+  @Test
+  void everyColumnIsInTheStateHashUnlessItIsDerived(@TempDir Path directory) {
+    List<String> notHashed = new ArrayList<>();
+    try (Sql sql = Connections.writer(directory.resolve("registry.db"))) {
+      new Migrations(sql).raise(FormatLevels.BASE, FormatLevels.HIGHEST, 0);
+      for (String table :
+          sql.list("SELECT name FROM sqlite_schema WHERE type = 'table'", row -> row.text(1))) {
+        String queries =
+            RegistryFeatures.TABLES.stream()
+                .map(Table::hashQuery)
+                .filter(query -> query.matches("(?s).* FROM " + table + "\\b.*"))
+                .map(query -> query.substring(0, query.indexOf(" FROM ")))
+                .collect(joining(" "));
+        for (String column :
+            sql.list("SELECT name FROM pragma_table_info(?)", row -> row.text(1), table)) {
+          if (!queries.matches("(?s).*\\b" + column + "\\b.*")) {
+            notHashed.add(table + "." + column);
+          }
+        }
+      }
+      for (Table table : RegistryFeatures.TABLES) {
+        sql.execute("CREATE TEMP VIEW hashed AS " + table.hashQuery());
+        assertThat(table.hashColumns())
+            .as("one letter for each column of " + table.name())
+            .hasSize((int) sql.integer("SELECT count(*) FROM pragma_table_info('hashed')"));
+        sql.execute("DROP VIEW hashed");
+      }
+    }
+    assertThat(notHashed)
+        .as("columns that no Table hashes")
+        .allMatch(column -> column.matches(NOT_HASHED));
   }
 }

@@ -106,11 +106,11 @@ class UploadRulesTest {
   void numberOfPartsIsLimited() {
     registry.apply(open("u"));
     registry.apply(
-        IntStream.range(0, UploadCommands.PARTS_MAX)
+        IntStream.range(0, UploadHandler.PARTS_MAX)
             .mapToObj(i -> append("u", i, 1, "p" + i))
             .toArray(Command[]::new));
 
-    Rejection full = registry.rejection(append("u", UploadCommands.PARTS_MAX, 1, "last"));
+    Rejection full = registry.rejection(append("u", UploadHandler.PARTS_MAX, 1, "last"));
 
     assertThat(full.getRule()).isEqualTo(Rule.RULE_UPLOAD_FULL);
     registry.advanceClock(TTL_MILLIS);
@@ -120,7 +120,7 @@ class UploadRulesTest {
   @Test
   void numberOfOpenUploadsIsLimited() {
     registry.apply(
-        IntStream.range(0, UploadCommands.OPEN_MAX)
+        IntStream.range(0, UploadHandler.OPEN_MAX)
             .mapToObj(i -> open("u" + i))
             .toArray(Command[]::new));
 
@@ -191,7 +191,7 @@ class UploadRulesTest {
 
     assertThat(registry.rejection(complete("u", "b", 10)).getRule())
         .isEqualTo(Rule.RULE_ASSET_NOT_FOUND);
-    registry.advanceClock(UploadCommands.COMPLETED_MILLIS);
+    registry.advanceClock(UploadHandler.COMPLETED_MILLIS);
     assertThat(registry.rejection(complete("u", "b", 10)).getRule())
         .isEqualTo(Rule.RULE_UPLOAD_NOT_FOUND);
   }

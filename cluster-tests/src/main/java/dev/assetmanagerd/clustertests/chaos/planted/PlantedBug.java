@@ -33,7 +33,7 @@ public enum PlantedBug {
       "transfer-storm",
       ImmutableSet.of(CheckNames.LINEARIZABLE, CheckNames.OBSERVED, CheckNames.BLOBS),
       new Edit(
-          "raft-statemachine/src/main/java/dev/assetmanagerd/registry/DeletionCommands.java",
+          "raft-statemachine/src/main/java/dev/assetmanagerd/registry/DeletionHandler.java",
           "if (holding > 0 && !command.getEndLeases()) {",
           "if (holding > 1_000_000 && !command.getEndLeases()) {")),
   /** Leases end by a wall clock. */
@@ -98,7 +98,7 @@ public enum PlantedBug {
       "kill-one",
       ImmutableSet.of(CheckNames.CHANNELS),
       new Edit(
-          "raft-statemachine/src/main/java/dev/assetmanagerd/registry/ChannelCommands.java",
+          "raft-statemachine/src/main/java/dev/assetmanagerd/registry/ChannelHandler.java",
           """
                 return changed(channel, command.getExpectedRevision());
               }

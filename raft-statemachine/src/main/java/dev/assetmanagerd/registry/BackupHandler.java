@@ -1,5 +1,8 @@
 package dev.assetmanagerd.registry;
 
+import static dev.assetmanagerd.registry.CommandType.command;
+import static dev.assetmanagerd.registry.Table.table;
+
 import dev.assetmanagerd.log.v1.Backup;
 import dev.assetmanagerd.log.v1.BackupChanged;
 import dev.assetmanagerd.log.v1.BackupForgotten;
@@ -15,7 +18,7 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /** Maintains the catalogue of backups. */
-final class BackupCommands {
+final class BackupHandler {
   /** A generous limit. It bounds the size of a list of backups. */
   static final int BACKUPS_MAX = 1_000;
 
@@ -43,12 +46,84 @@ final class BackupCommands {
       "SELECT id, location <> '' AND lineage = ? FROM backups"
           + " WHERE state IN (1, 2) AND expires_at <= ? ORDER BY number LIMIT ?";
 
+  /**
+   * state has the numbers of the protocol: 1 PENDING, 2 COMPLETE, 3 FORGETTING. expires_at is on
+   * the cluster clock; begun_at and completed_at are Unix seconds.
+   *
+   * <p>kept_blobs has the blobs without an asset that a backup may need. last_backup is the number
+   * of the latest such backup: later ones began when no asset had the blob. If an asset uses the
+   * blob again and is deleted, the number is updated.
+   */
+  private static final List<Table> TABLES =
+      List.of(
+          table(
+              Feature.BACKUPS,
+              "backups",
+              "SELECT number, id, state, lineage, location, keep_millis, expires_at, begun_at,"
+                  + " completed_at, log_term, log_index, size_bytes, sha256, state_hash FROM backups"
+                  + " ORDER BY number",
+              "ITITTIiIIIIITT",
+              """
+              CREATE TABLE backups (
+                number INTEGER PRIMARY KEY,
+                id TEXT NOT NULL UNIQUE,
+                state INTEGER NOT NULL CHECK (state BETWEEN 1 AND 3),
+                lineage TEXT NOT NULL,
+                location TEXT NOT NULL,
+                keep_millis INTEGER NOT NULL CHECK (keep_millis >= 0),
+                expires_at INTEGER,
+                begun_at INTEGER NOT NULL,
+                completed_at INTEGER NOT NULL,
+                log_term INTEGER NOT NULL,
+                log_index INTEGER NOT NULL,
+                size_bytes INTEGER NOT NULL CHECK (size_bytes >= 0),
+                sha256 TEXT NOT NULL,
+                state_hash TEXT NOT NULL
+              ) STRICT
+              """),
+          table(
+              Feature.BACKUPS,
+              "kept_blobs",
+              "SELECT location, backend, last_backup FROM kept_blobs ORDER BY location, backend",
+              "TII",
+              """
+              CREATE TABLE kept_blobs (
+                location TEXT NOT NULL,
+                backend INTEGER NOT NULL,
+                last_backup INTEGER NOT NULL,
+                PRIMARY KEY (location, backend)
+              ) STRICT, WITHOUT ROWID
+              """,
+              "CREATE INDEX kept_blobs_by_backup ON kept_blobs (last_backup, location, backend)"));
+
+  static final RegistryFeature<BackupHandler> FEATURE =
+      new RegistryFeature<>(
+          BackupHandler::new,
+          List.of(
+              command(
+                  BeginBackup.class,
+                  Feature.BACKUPS,
+                  Audit.id(BeginBackup::getBackupId),
+                  BackupHandler::begin),
+              command(
+                  CompleteBackup.class,
+                  Feature.BACKUPS,
+                  Audit.id(CompleteBackup::getBackupId),
+                  BackupHandler::complete),
+              command(
+                  ForgetBackup.class,
+                  Feature.BACKUPS,
+                  Audit.id(ForgetBackup::getBackupId),
+                  BackupHandler::forget),
+              command(TendBackups.class, Feature.BACKUPS, Audit.noIds(), BackupHandler::tend)),
+          TABLES);
+
   private final Sql sql;
   private final BackupRows rows;
   private final KeptBlobs kept;
 
-  BackupCommands(Sql sql) {
-    this.sql = sql;
+  BackupHandler(HandlerContext context) {
+    this.sql = context.sql();
     this.rows = new BackupRows(sql);
     this.kept = new KeptBlobs(sql);
   }

@@ -1,5 +1,7 @@
 package dev.assetmanagerd.registry;
 
+import static dev.assetmanagerd.registry.CommandType.command;
+
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
@@ -14,18 +16,35 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /** Requests builds, and completes them when their asset is registered. */
-final class BuildCommands {
+final class BuildHandler {
   /** How long a finished build is remembered. */
   static final long FINISHED_MILLIS = 7L * 24 * 3600 * 1000;
+
+  static final RegistryFeature<BuildHandler> FEATURE =
+      new RegistryFeature<>(
+          BuildHandler::new,
+          List.of(
+              command(
+                  RequestBuild.class,
+                  Feature.BASE,
+                  Audit.id(RequestBuild::getSuggestedAssetId)
+                      .onSuccess(
+                          (command, outcome) ->
+                              outcome.getBuildRequested().getCreated()
+                                  ? Audit.event(
+                                      outcome.getBuildRequested().getBuild().getSuggestedAssetId())
+                                  : null),
+                  BuildHandler::request)),
+          List.of());
 
   private final Sql sql;
   private final BuildRows builds;
   private final Tally tally;
 
-  BuildCommands(Sql sql, Tally tally) {
-    this.sql = sql;
+  BuildHandler(HandlerContext context) {
+    this.sql = context.sql();
     this.builds = new BuildRows(sql);
-    this.tally = tally;
+    this.tally = context.tally();
   }
 
   /**
@@ -127,7 +146,7 @@ final class BuildCommands {
       case STATE_FAILED -> time.clockMillis() < build.getNotBeforeMillis();
       case STATE_COMPLETED ->
           Statuses.isAvailable(sql, build.getAssetId())
-              && (time.formatLevel() < LevelFiveSchema.LEVEL || isAsBuilt(build, time));
+              && (!time.has(Feature.REBUILD_AFTER_RELABEL) || isAsBuilt(build, time));
       default -> true;
     };
   }

@@ -1,5 +1,8 @@
 package dev.assetmanagerd.registry;
 
+import static dev.assetmanagerd.registry.CommandType.command;
+import static dev.assetmanagerd.registry.Table.table;
+
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.label.v1.Edit;
 import dev.assetmanagerd.log.v1.ChangeLabels;
@@ -14,15 +17,43 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /** Changes the labels of several assets at once. */
-public final class LabelCommands {
+public final class LabelHandler {
+
+  /** An asset without a row has revision 0. */
+  private static final List<Table> TABLES =
+      List.of(
+          table(
+              Feature.LABEL_CHANGES,
+              "label_revisions",
+              "SELECT asset_id, revision FROM label_revisions ORDER BY asset_id",
+              "TI",
+              """
+              CREATE TABLE label_revisions (
+                asset_id TEXT NOT NULL PRIMARY KEY REFERENCES assets (id) ON DELETE CASCADE,
+                revision INTEGER NOT NULL CHECK (revision > 0)
+              ) STRICT, WITHOUT ROWID
+              """));
+
+  static final RegistryFeature<LabelHandler> FEATURE =
+      new RegistryFeature<>(
+          LabelHandler::new,
+          List.of(
+              command(
+                  ChangeLabels.class,
+                  Feature.LABEL_CHANGES,
+                  Audit.ids(
+                      command -> command.getEditsList().stream().map(Edit::getAssetId).toList()),
+                  LabelHandler::change)),
+          TABLES);
+
   private final Sql sql;
   private final QuotaBook quotas;
   private final ChangeCapture changes;
 
-  LabelCommands(Sql sql, QuotaBook quotas, ChangeCapture changes) {
-    this.sql = sql;
-    this.quotas = quotas;
-    this.changes = changes;
+  LabelHandler(HandlerContext context) {
+    this.sql = context.sql();
+    this.quotas = new QuotaBook(sql);
+    this.changes = context.changes();
   }
 
   /** An asset before and after an edit. */

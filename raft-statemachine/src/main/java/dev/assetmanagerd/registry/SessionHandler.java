@@ -1,6 +1,10 @@
 package dev.assetmanagerd.registry;
 
+import static dev.assetmanagerd.registry.CommandType.command;
+
+import dev.assetmanagerd.lease.v1.Lease;
 import dev.assetmanagerd.log.v1.AttachLeases;
+import dev.assetmanagerd.log.v1.AuditedChange;
 import dev.assetmanagerd.log.v1.CloseSession;
 import dev.assetmanagerd.log.v1.KeepSession;
 import dev.assetmanagerd.log.v1.LeasesAttached;
@@ -19,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * Maintains the sessions of hosts. Renewing a session changes one row, regardless of its number of
  * leases. An expired session is treated as missing, even if no command has ended it.
  */
-final class SessionCommands {
+final class SessionHandler {
   /** Limits the cost of ending a session, which happens in one command. */
   static final int LEASES_MAX = 16_384;
 
@@ -31,12 +35,37 @@ final class SessionCommands {
   private static final String ATTACH =
       "UPDATE leases SET session_id = ?, ttl_millis = 0, expires_at = NULL WHERE id = ?";
 
+  static final RegistryFeature<SessionHandler> FEATURE =
+      new RegistryFeature<>(
+          SessionHandler::new,
+          List.of(
+              command(
+                  OpenSession.class,
+                  Feature.BASE,
+                  Audit.id(OpenSession::getSessionId),
+                  SessionHandler::open),
+              command(KeepSession.class, Feature.BASE, Audit.never(), SessionHandler::renew),
+              command(
+                  AttachLeases.class,
+                  Feature.BASE,
+                  Audit.ids(
+                          (AttachLeases command) ->
+                              Audit.idAnd(command.getSessionId(), command.getLeaseIdsList()))
+                      .onSuccess(SessionHandler::event),
+                  SessionHandler::attach),
+              command(
+                  CloseSession.class,
+                  Feature.BASE,
+                  Audit.id(CloseSession::getSessionId),
+                  SessionHandler::close)),
+          List.of());
+
   private final Sql sql;
   private final LeaseBook book;
 
-  SessionCommands(Sql sql, LeaseBook book) {
-    this.sql = sql;
-    this.book = book;
+  SessionHandler(HandlerContext context) {
+    this.sql = context.sql();
+    this.book = new LeaseBook(context.sql(), context.tally());
   }
 
   Outcome open(OpenSession command, EntryTime time) {
@@ -77,7 +106,7 @@ final class SessionCommands {
     return kept(session, time);
   }
 
-  Outcome keep(KeepSession command, EntryTime time) {
+  Outcome renew(KeepSession command, EntryTime time) {
     Optional<SessionRow> found =
         SessionRow.findLive(sql, command.getSessionId(), time.clockMillis());
     return found.isEmpty()
@@ -191,5 +220,11 @@ final class SessionCommands {
       return Outcomes.invalid("ttl_millis", ttl + " is more than the clock can count");
     }
     return null;
+  }
+
+  private static AuditedChange.@Nullable Builder event(AttachLeases command, Outcome outcome) {
+    List<String> ids =
+        outcome.getLeasesAttached().getAttachedList().stream().map(Lease::getId).toList();
+    return ids.isEmpty() ? null : Audit.event(command.getSessionId()).addAllIds(ids);
   }
 }

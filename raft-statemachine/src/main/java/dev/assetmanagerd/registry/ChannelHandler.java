@@ -1,5 +1,8 @@
 package dev.assetmanagerd.registry;
 
+import static dev.assetmanagerd.registry.CommandType.command;
+import static dev.assetmanagerd.registry.Table.table;
+
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
@@ -7,6 +10,7 @@ import dev.assetmanagerd.channel.v1.Channel;
 import dev.assetmanagerd.channel.v1.Move;
 import dev.assetmanagerd.channel.v1.Note;
 import dev.assetmanagerd.channel.v1.Warming;
+import dev.assetmanagerd.log.v1.AuditedChange;
 import dev.assetmanagerd.log.v1.ChannelChanged;
 import dev.assetmanagerd.log.v1.ChannelDeleted;
 import dev.assetmanagerd.log.v1.DeleteChannel;
@@ -16,11 +20,12 @@ import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.RollBackChannel;
 import dev.assetmanagerd.watch.v1.Change;
+import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /** Moves channels, at once or when hosts are warm, and moves them back. */
-final class ChannelCommands {
+final class ChannelHandler {
   static final int CHANNELS_MAX = 1_000;
   private static final int KEEP_DEFAULT = 3;
   private static final int KEEP_MAX = 50;
@@ -28,17 +33,92 @@ final class ChannelCommands {
   private static final Outcome DELETED =
       Outcome.newBuilder().setChannelDeleted(ChannelDeleted.getDefaultInstance()).build();
 
+  /** The BLOB columns hold Protobuf messages. For role, see {@link ChannelRows.Role}. */
+  private static final List<Table> TABLES =
+      List.of(
+          table(
+              Feature.CHANNELS,
+              "channels",
+              "SELECT name, type, channel FROM channels ORDER BY name",
+              "TIB",
+              """
+              CREATE TABLE channels (
+                name TEXT NOT NULL PRIMARY KEY,
+                type INTEGER NOT NULL,
+                channel BLOB NOT NULL
+              ) STRICT
+              """),
+          table(
+              Feature.CHANNELS,
+              "channel_moves",
+              "SELECT name, move FROM channel_moves ORDER BY name, revision",
+              "TB",
+              """
+              CREATE TABLE channel_moves (
+                name TEXT NOT NULL REFERENCES channels (name) ON DELETE CASCADE,
+                revision INTEGER NOT NULL,
+                move BLOB NOT NULL,
+                PRIMARY KEY (name, revision)
+              ) STRICT, WITHOUT ROWID
+              """),
+          table(
+              Feature.CHANNELS,
+              "channel_assets",
+              "SELECT name, role, asset_id FROM channel_assets ORDER BY name, role, asset_id",
+              "TIT",
+              // No reference to assets: an earlier target may be deleted, and undeleted.
+              """
+              CREATE TABLE channel_assets (
+                name TEXT NOT NULL REFERENCES channels (name) ON DELETE CASCADE,
+                role INTEGER NOT NULL CHECK (role BETWEEN 1 AND 3),
+                asset_id TEXT NOT NULL,
+                PRIMARY KEY (name, role, asset_id)
+              ) STRICT, WITHOUT ROWID
+              """,
+              "CREATE INDEX channel_assets_by_asset ON channel_assets (asset_id, role, name)",
+              "CREATE INDEX channels_warming ON channel_assets (name) WHERE role = 2"));
+
+  static final RegistryFeature<ChannelHandler> FEATURE =
+      new RegistryFeature<>(
+          ChannelHandler::new,
+          List.of(
+              command(
+                  MoveChannel.class,
+                  Feature.CHANNELS,
+                  Audit.ids(
+                          (MoveChannel command) ->
+                              Audit.idAnd(
+                                  command.getName(), Audit.idAnd(command.getAssetId(), List.of())))
+                      .onSuccess(ChannelHandler::event),
+                  ChannelHandler::move),
+              command(
+                  RollBackChannel.class,
+                  Feature.CHANNELS,
+                  Audit.id(RollBackChannel::getName).onSuccess(ChannelHandler::event),
+                  ChannelHandler::rollBack),
+              command(
+                  EndWarming.class,
+                  Feature.CHANNELS,
+                  Audit.<EndWarming>noIds().onSuccess(ChannelHandler::event),
+                  ChannelHandler::endWarming),
+              command(
+                  DeleteChannel.class,
+                  Feature.CHANNELS,
+                  Audit.id(DeleteChannel::getName),
+                  ChannelHandler::delete)),
+          TABLES);
+
   private final Sql sql;
   private final ChannelRows rows;
   private final ChangeCapture changes;
 
-  ChannelCommands(Sql sql, ChangeCapture changes) {
-    this.sql = sql;
-    this.rows = new ChannelRows(sql, LevelFourSchema.LEVEL);
-    this.changes = changes;
+  ChannelHandler(HandlerContext context) {
+    this.sql = context.sql();
+    this.rows = new ChannelRows(sql, Feature.CHANNELS.level());
+    this.changes = context.changes();
   }
 
-  Outcome move(MoveChannel command, String caller, EntryTime time) {
+  Outcome move(MoveChannel command, EntryTime time) {
     Outcome malformed = malformed(command);
     if (malformed != null) {
       return malformed;
@@ -69,7 +149,7 @@ final class ChannelCommands {
     if (command.hasKeep()) {
       channel.setKeep(command.getKeep());
     }
-    Note note = command.getNote().toBuilder().setCaller(caller).build();
+    Note note = command.getNote().toBuilder().setCaller(time.caller()).build();
     if (command.getWarmMillis() == 0) {
       point(channel, target.get(), note, time);
     } else {
@@ -132,7 +212,7 @@ final class ChannelCommands {
   /**
    * A second rollback goes further back. It does not return to the asset that the first one left.
    */
-  Outcome rollBack(RollBackChannel command, String caller, EntryTime time) {
+  Outcome rollBack(RollBackChannel command, EntryTime time) {
     Optional<Channel> before = rows.find(command.getName());
     if (before.isEmpty()) {
       return missing(command.getName());
@@ -162,7 +242,7 @@ final class ChannelCommands {
           "the asset \"%s\" of revision %d is deleted, replaced or without its bytes; undelete it, or name another revision"
               .formatted(wanted.getAssetId(), wanted.getRevision()));
     }
-    Note note = command.getNote().toBuilder().setCaller(caller).build();
+    Note note = command.getNote().toBuilder().setCaller(time.caller()).build();
     channel
         .clearWarming()
         .setCurrent(
@@ -232,5 +312,14 @@ final class ChannelCommands {
         "expected_revision",
         "is %d, but \"%s\" has revision %d"
             .formatted(expected, channel.getName(), channel.getCurrent().getRevision()));
+  }
+
+  private static AuditedChange.Builder event(Object command, Outcome outcome) {
+    Channel channel = outcome.getChannelChanged().getChannel();
+    return Audit.event(
+        channel.getName(),
+        channel.hasWarming()
+            ? channel.getWarming().getAssetId()
+            : channel.getCurrent().getAssetId());
   }
 }

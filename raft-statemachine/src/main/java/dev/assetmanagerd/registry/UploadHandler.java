@@ -1,5 +1,7 @@
 package dev.assetmanagerd.registry;
 
+import static dev.assetmanagerd.registry.CommandType.command;
+
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.log.v1.AppendUpload;
 import dev.assetmanagerd.log.v1.CloseUpload;
@@ -11,6 +13,7 @@ import dev.assetmanagerd.log.v1.UploadAppended;
 import dev.assetmanagerd.log.v1.UploadClosed;
 import dev.assetmanagerd.log.v1.UploadOpened;
 import dev.assetmanagerd.log.v1.UploadState;
+import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -22,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * deletes parts from the store. The caller who closes an upload does, and a cleanup finds parts
  * without an open upload.
  */
-final class UploadCommands {
+final class UploadHandler {
   /** Maximum number of open uploads in the cluster. */
   static final int OPEN_MAX = 1_000;
 
@@ -61,14 +64,36 @@ final class UploadCommands {
   private static final String COMPLETE =
       "UPDATE uploads SET asset_id = ?, parts = 0, expires_at = ? WHERE id = ?";
 
+  static final RegistryFeature<UploadHandler> FEATURE =
+      new RegistryFeature<>(
+          UploadHandler::new,
+          List.of(
+              command(
+                  OpenUpload.class,
+                  Feature.BASE,
+                  Audit.id(OpenUpload::getUploadId),
+                  UploadHandler::open),
+              command(AppendUpload.class, Feature.BASE, Audit.never(), UploadHandler::append),
+              command(
+                  CloseUpload.class,
+                  Feature.BASE,
+                  Audit.id(CloseUpload::getUploadId)
+                      .onSuccess(
+                          (command, outcome) ->
+                              outcome.getUploadClosed().getClosed()
+                                  ? Audit.event(command.getUploadId())
+                                  : null),
+                  UploadHandler::close)),
+          List.of());
+
   private final Sql sql;
   private final UploadRows rows;
   private final QuotaBook quotas;
 
-  UploadCommands(Sql sql, QuotaBook quotas) {
-    this.sql = sql;
+  UploadHandler(HandlerContext context) {
+    this.sql = context.sql();
     this.rows = new UploadRows(sql);
-    this.quotas = quotas;
+    this.quotas = new QuotaBook(sql);
   }
 
   Outcome open(OpenUpload command, EntryTime time) {

@@ -1,31 +1,86 @@
 package dev.assetmanagerd.registry;
 
+import static dev.assetmanagerd.registry.CommandType.command;
+import static dev.assetmanagerd.registry.Table.table;
+
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.importer.v1.ImportResult;
 import dev.assetmanagerd.importer.v1.ImportResult.Verdict;
+import dev.assetmanagerd.log.v1.AuditedChange;
 import dev.assetmanagerd.log.v1.ImportAssets;
 import dev.assetmanagerd.log.v1.ImportLeases;
 import dev.assetmanagerd.log.v1.Imported;
 import dev.assetmanagerd.log.v1.ImportedLease;
 import dev.assetmanagerd.log.v1.Outcome;
+import java.util.List;
+import java.util.function.IntFunction;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Imports the assets and leases of a single-node daemon. {@link ImportRules} decide on each item,
  * after the items before it were imported. Items that are in the registry afterwards are remembered
  * as imported.
  */
-final class ImportCommands {
+final class ImportHandler {
+
+  /**
+   * The record of imported items keeps later imports from bringing back deleted ones. Rows are
+   * never deleted, because the old database may be imported again at any time. Kind 1 is an asset,
+   * kind 2 a lease.
+   */
+  private static final List<Table> TABLES =
+      List.of(
+          table(
+              Feature.IMPORTS,
+              "imported",
+              "SELECT kind, id FROM imported ORDER BY kind, id",
+              "IT",
+              """
+              CREATE TABLE imported (
+                kind INTEGER NOT NULL CHECK (kind IN (1, 2)),
+                id TEXT NOT NULL,
+                PRIMARY KEY (kind, id)
+              ) STRICT, WITHOUT ROWID
+              """));
+
+  static final RegistryFeature<ImportHandler> FEATURE =
+      new RegistryFeature<>(
+          ImportHandler::new,
+          List.of(
+              command(
+                  ImportAssets.class,
+                  Feature.IMPORTS,
+                  Audit.<ImportAssets>noIds()
+                      .onSuccess(
+                          (command, outcome) ->
+                              event(
+                                  outcome.getAssetsImported(),
+                                  i -> command.getItems(i).getAsset().getId())),
+                  ImportHandler::importAssets),
+              command(
+                  ImportLeases.class,
+                  Feature.IMPORTS,
+                  Audit.<ImportLeases>noIds()
+                      .onSuccess(
+                          (command, outcome) ->
+                              event(
+                                  outcome.getLeasesImported(),
+                                  i -> command.getItems(i).getLease().getId())),
+                  ImportHandler::importLeases)),
+          TABLES);
+
   private final ImportRules rules;
   private final ImportRows imports;
-  private final AssetCommands assets;
+  private final AssetHandler assets;
   private final LeaseBook leases;
 
-  ImportCommands(Sql sql, AssetCommands assets, LeaseBook leases) {
-    this.rules = new ImportRules(sql);
-    this.imports = new ImportRows(sql);
-    this.assets = assets;
-    this.leases = leases;
+  ImportHandler(HandlerContext context) {
+    this.rules = new ImportRules(context.sql());
+    this.imports = new ImportRows(context.sql());
+    this.assets = new AssetHandler(context);
+    this.leases = new LeaseBook(context.sql(), context.tally());
   }
 
   Outcome importAssets(ImportAssets command, EntryTime time) {
@@ -85,5 +140,14 @@ final class ImportCommands {
         || result.getVerdict() == Verdict.VERDICT_UNCHANGED) {
       imports.remember(kind, id);
     }
+  }
+
+  private static AuditedChange.@Nullable Builder event(
+      Imported outcome, IntFunction<String> idOfItem) {
+    return Audit.eventIfAny(
+        IntStream.range(0, outcome.getResultsCount())
+            .filter(i -> outcome.getResults(i).getVerdict() == Verdict.VERDICT_IMPORTED)
+            .mapToObj(idOfItem)
+            .toList());
   }
 }

@@ -1,18 +1,23 @@
 package dev.assetmanagerd.registry;
 
+import static dev.assetmanagerd.registry.CommandType.command;
+
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.log.v1.AssetsPurged;
+import dev.assetmanagerd.log.v1.AuditedChange;
 import dev.assetmanagerd.log.v1.DeletionMarked;
 import dev.assetmanagerd.log.v1.DeletionMarked.Refusal;
 import dev.assetmanagerd.log.v1.DeletionMarked.Why;
 import dev.assetmanagerd.log.v1.MarkDeleting;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.PurgeAssets;
+import java.util.List;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /** The two steps of deleting. */
-final class DeletionCommands {
+final class DeletionHandler {
   private static final String EXPIRED_OF_ASSET =
       "SELECT count(*) FROM leases AS l LEFT JOIN sessions AS s ON s.id = l.session_id"
           + " WHERE l.asset_id = ? AND coalesce(l.expires_at, s.expires_at) <= ?";
@@ -23,23 +28,35 @@ final class DeletionCommands {
       "SELECT backend, location, type, size_bytes FROM assets WHERE id = ? AND status = 3";
   private static final String PURGE = "DELETE FROM assets WHERE id = ? AND status = 3";
 
+  static final RegistryFeature<DeletionHandler> FEATURE =
+      new RegistryFeature<>(
+          DeletionHandler::new,
+          List.of(
+              command(
+                  MarkDeleting.class,
+                  Feature.BASE,
+                  Audit.ids(MarkDeleting::getAssetIdsList)
+                      .onSuccess((command, outcome) -> event(outcome.getDeletionMarked())),
+                  DeletionHandler::mark),
+              command(PurgeAssets.class, Feature.BASE, Audit.noIds(), DeletionHandler::purge)),
+          List.of());
+
   private final Sql sql;
   private final BlobRows blobs;
   private final KeptBlobs kept;
   private final QuotaBook quotas;
   private final Tally tally;
-  private final UndeleteCommands undeletes;
+  private final UndeleteHandler undeletes;
   private final ChangeCapture changes;
 
-  DeletionCommands(
-      Sql sql, QuotaBook quotas, UndeleteCommands undeletes, ChangeCapture changes, Tally tally) {
-    this.undeletes = undeletes;
-    this.changes = changes;
-    this.sql = sql;
+  DeletionHandler(HandlerContext context) {
+    this.sql = context.sql();
+    this.undeletes = new UndeleteHandler(context);
+    this.changes = context.changes();
     this.blobs = new BlobRows(sql);
     this.kept = new KeptBlobs(sql);
-    this.quotas = quotas;
-    this.tally = tally;
+    this.quotas = new QuotaBook(sql);
+    this.tally = context.tally();
   }
 
   /**
@@ -51,7 +68,7 @@ final class DeletionCommands {
    * refer to it, it is kept for that instead. What is at an HTTP address is nobody's to delete
    * here: of it, the record alone goes.
    */
-  Outcome mark(MarkDeleting command, String caller, EntryTime time) {
+  Outcome mark(MarkDeleting command, EntryTime time) {
     if (command.getUndeleteMillis() < 0) {
       return Outcomes.invalid("undelete_millis", command.getUndeleteMillis() + " is negative");
     }
@@ -61,7 +78,7 @@ final class DeletionCommands {
     DeletionMarked.Builder marked =
         DeletionMarked.newBuilder().setKept(command.getUndeleteMillis() > 0);
     for (String id : command.getAssetIdsList()) {
-      mark(id, command, caller, time, marked);
+      mark(id, command, time.caller(), time, marked);
     }
     return Outcome.newBuilder().setDeletionMarked(marked).build();
   }
@@ -184,7 +201,7 @@ final class DeletionCommands {
       return false;
     }
     Idle idle = Idle.at(time.wallSeconds(), command.getMinIdleSeconds());
-    if (time.formatLevel() < AssetUse.LEVEL) {
+    if (!time.has(Feature.ASSET_USE)) {
       return asset.getLastAccessedAt() >= idle.lastAccessedBefore();
     }
     // A lease that has expired counts as use until a command ends it.
@@ -206,4 +223,17 @@ final class DeletionCommands {
   }
 
   private record Blob(int backend, String location, int type, long sizeBytes) {}
+
+  /** If some assets were marked, the refused ones are left out: the caller did not name them. */
+  private static AuditedChange.@Nullable Builder event(DeletionMarked outcome) {
+    if (outcome.getMarkedCount() > 0 || outcome.getRefusedCount() == 0) {
+      return Audit.eventIfAny(outcome.getMarkedList().stream().map(Asset::getId).toList());
+    }
+    AuditedChange.Builder event =
+        Audit.event(
+            outcome.getRefusedList().stream().map(refused -> refused.getAssetId()).toList());
+    return outcome.getPurged()
+        ? event
+        : event.setRefusal(outcome.getRefused(0).getWhy().name().substring("WHY_".length()));
+  }
 }

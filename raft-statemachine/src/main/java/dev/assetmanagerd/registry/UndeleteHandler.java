@@ -1,5 +1,8 @@
 package dev.assetmanagerd.registry;
 
+import static dev.assetmanagerd.registry.CommandType.command;
+import static dev.assetmanagerd.registry.Table.table;
+
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.log.v1.AssetUndeleted;
 import dev.assetmanagerd.log.v1.DeletedPurged;
@@ -14,19 +17,76 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /** Keeps deleted assets for a time, brings them back, and purges them. */
-final class UndeleteCommands {
+final class UndeleteHandler {
+
+  /**
+   * record holds a {@link DeletedRecord}; the other columns and the labels are copies for queries.
+   */
+  private static final List<Table> TABLES =
+      List.of(
+          table(
+              Feature.UNDELETE,
+              "deleted_assets",
+              "SELECT number, expires_at, record FROM deleted_assets ORDER BY number",
+              "IIB",
+              """
+              CREATE TABLE deleted_assets (
+                number INTEGER PRIMARY KEY,
+                id TEXT NOT NULL,
+                backend INTEGER NOT NULL,
+                location TEXT NOT NULL,
+                checksum TEXT NOT NULL,
+                size_bytes INTEGER NOT NULL,
+                owner TEXT NOT NULL,
+                expires_at INTEGER NOT NULL,
+                record BLOB NOT NULL
+              ) STRICT
+              """,
+              "CREATE INDEX deleted_assets_by_id ON deleted_assets (id, number)",
+              "CREATE INDEX deleted_assets_by_location ON deleted_assets (location, backend, checksum)",
+              "CREATE INDEX deleted_assets_by_owner ON deleted_assets (owner, size_bytes)",
+              "CREATE INDEX deleted_assets_by_expiry ON deleted_assets (expires_at, number, size_bytes)",
+              """
+              CREATE TABLE deleted_labels (
+                number INTEGER NOT NULL REFERENCES deleted_assets (number) ON DELETE CASCADE,
+                key TEXT NOT NULL,
+                value TEXT NOT NULL,
+                PRIMARY KEY (number, key)
+              ) STRICT, WITHOUT ROWID
+              """,
+              "CREATE INDEX deleted_labels_by_label ON deleted_labels (key, value, number)"));
+
+  static final RegistryFeature<UndeleteHandler> FEATURE =
+      new RegistryFeature<>(
+          UndeleteHandler::new,
+          List.of(
+              command(
+                  UndeleteAsset.class,
+                  Feature.UNDELETE,
+                  Audit.id(UndeleteAsset::getAssetId),
+                  UndeleteHandler::undelete),
+              command(
+                  PurgeDeleted.class,
+                  Feature.UNDELETE,
+                  Audit.id(PurgeDeleted::getAssetId)
+                      .onSuccess(
+                          (command, outcome) ->
+                              Audit.eventIfAny(outcome.getDeletedPurged().getAssetIdsList())),
+                  UndeleteHandler::purge)),
+          TABLES);
+
   private final Sql sql;
-  private final AssetCommands assets;
+  private final AssetHandler assets;
   private final QuotaBook quotas;
   private final KeptBlobs kept;
-  private final SignatureRows signatures;
+  private final SignatureHandler signatures;
 
-  UndeleteCommands(Sql sql, AssetCommands assets, QuotaBook quotas) {
-    this.sql = sql;
-    this.assets = assets;
-    this.quotas = quotas;
+  UndeleteHandler(HandlerContext context) {
+    this.sql = context.sql();
+    this.assets = new AssetHandler(context);
+    this.quotas = new QuotaBook(sql);
     this.kept = new KeptBlobs(sql);
-    this.signatures = new SignatureRows(sql);
+    this.signatures = new SignatureHandler(context);
   }
 
   /** Records all that is needed to bring back an asset that is about to be purged. */
@@ -36,7 +96,7 @@ final class UndeleteCommands {
             .setAsset(asset.toBuilder().clearReferenceCount())
             .setOwner(quotas.owner(asset.getId()))
             .setLabelRevision(LabelRows.revision(sql, asset.getId(), time.formatLevel()))
-            .addAllSignatures(signatures.of(asset.getId()))
+            .addAllSignatures(SignatureHandler.of(sql, asset.getId()))
             .setDeletedAt(time.wallSeconds())
             .setDeletedBy(caller)
             .setCollected(command.getReason() == MarkDeleting.Reason.REASON_GARBAGE)

@@ -1,9 +1,12 @@
 package dev.assetmanagerd.registry;
 
+import static dev.assetmanagerd.registry.CommandType.command;
+
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.log.v1.AcquireAsset;
 import dev.assetmanagerd.log.v1.AcquireLeases;
+import dev.assetmanagerd.log.v1.AuditedChange;
 import dev.assetmanagerd.log.v1.LeaseGranted;
 import dev.assetmanagerd.log.v1.LeasesGranted;
 import dev.assetmanagerd.log.v1.LeasesRenewed;
@@ -21,7 +24,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Taking leases, and keeping those that live by themselves. */
-final class LeaseCommands {
+final class LeaseHandler {
   private static final String LEASE_EXISTS = "SELECT 1 FROM leases WHERE id = ?";
   private static final String RENEW =
       "UPDATE leases SET ttl_millis = ?, expires_at = ? WHERE id = ?";
@@ -32,17 +35,34 @@ final class LeaseCommands {
    */
   private static final int LABEL_CHARS_MAX = 8 << 10;
 
+  static final RegistryFeature<LeaseHandler> FEATURE =
+      new RegistryFeature<>(
+          LeaseHandler::new,
+          List.of(
+              command(
+                  AcquireAsset.class,
+                  Feature.BASE,
+                  Audit.id(AcquireAsset::getAssetId).onSuccess(LeaseHandler::eventOfOne),
+                  LeaseHandler::acquireOne),
+              command(
+                  AcquireLeases.class,
+                  Feature.BASE,
+                  Audit.ids(AcquireLeases::getAssetIdsList).onSuccess(LeaseHandler::event),
+                  LeaseHandler::acquire),
+              command(RenewLeases.class, Feature.BASE, Audit.never(), LeaseHandler::renew)),
+          List.of());
+
   private final Sql sql;
   private final LeaseBook book;
   private final ChangeCapture changes;
 
-  LeaseCommands(Sql sql, LeaseBook book, ChangeCapture changes) {
-    this.sql = sql;
-    this.book = book;
-    this.changes = changes;
+  LeaseHandler(HandlerContext context) {
+    this.sql = context.sql();
+    this.book = new LeaseBook(context.sql(), context.tally());
+    this.changes = context.changes();
   }
 
-  Outcome acquire(AcquireAsset command, EntryTime time) {
+  Outcome acquireOne(AcquireAsset command, EntryTime time) {
     if (command.getLeaseId().isEmpty()) {
       return Outcomes.invalid("lease_id", "the lease has no id");
     }
@@ -106,7 +126,7 @@ final class LeaseCommands {
     Life life = life(command.getTtlSeconds(), command.getSessionId());
     LeasesGranted.Builder granted =
         LeasesGranted.newBuilder().addAllLeaseIds(command.getLeaseIdsList());
-    if (time.formatLevel() >= 3 && labelChars(assets) > LABEL_CHARS_MAX) {
+    if (time.has(Feature.SIZE_LIMITS) && labelChars(assets) > LABEL_CHARS_MAX) {
       assets.forEach(Asset.Builder::clearLabels);
     }
     for (int i = 0; i < assets.size(); i++) {
@@ -205,8 +225,8 @@ final class LeaseCommands {
     }
     Optional<SessionRow> session = SessionRow.findLive(sql, sessionId, time.clockMillis());
     return session.isEmpty()
-        ? SessionCommands.notFound(sessionId)
-        : SessionCommands.full(session.get(), count);
+        ? SessionHandler.notFound(sessionId)
+        : SessionHandler.full(session.get(), count);
   }
 
   private static @Nullable Outcome unavailable(Asset.Builder asset, String field) {
@@ -218,5 +238,26 @@ final class LeaseCommands {
           "the asset \"" + asset.getId() + "\" is " + status + ", not AVAILABLE");
     }
     return null;
+  }
+
+  private static AuditedChange.@Nullable Builder eventOfOne(AcquireAsset command, Outcome outcome) {
+    LeaseGranted granted = outcome.getLeaseGranted();
+    return grantedEvent(
+        List.of(command.getAssetId()), List.of(granted.getLeaseId()), List.of(granted.getAsset()));
+  }
+
+  private static AuditedChange.@Nullable Builder event(AcquireLeases command, Outcome outcome) {
+    LeasesGranted granted = outcome.getLeasesGranted();
+    return grantedEvent(
+        command.getAssetIdsList(), granted.getLeaseIdsList(), granted.getAssetsList());
+  }
+
+  /** Names the assets as the caller did, the leases, and the assets that channels stood for. */
+  private static AuditedChange.@Nullable Builder grantedEvent(
+      List<String> named, List<String> leases, List<Asset> assets) {
+    List<String> ids = new ArrayList<>(named);
+    ids.addAll(leases);
+    assets.stream().map(Asset::getId).filter(id -> !named.contains(id)).forEach(ids::add);
+    return Audit.eventIfAny(ids);
   }
 }

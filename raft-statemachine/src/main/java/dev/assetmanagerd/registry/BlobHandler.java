@@ -1,5 +1,7 @@
 package dev.assetmanagerd.registry;
 
+import static dev.assetmanagerd.registry.CommandType.command;
+
 import dev.assetmanagerd.log.v1.BlobReserved;
 import dev.assetmanagerd.log.v1.BlobsCondemned;
 import dev.assetmanagerd.log.v1.BlobsForgotten;
@@ -15,7 +17,7 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /** Reserves, condemns and forgets blobs, and records missing ones. */
-final class BlobCommands {
+final class BlobHandler {
   /**
    * Finds an asset of a given status with these bytes, at the location made of their checksum.
    * Skips locations with a tombstone: if a file appears at the location of a deleted blob, its
@@ -62,16 +64,26 @@ final class BlobCommands {
   private static final int AVAILABLE = 2;
   private static final int ERROR = 4;
 
+  static final RegistryFeature<BlobHandler> FEATURE =
+      new RegistryFeature<>(
+          BlobHandler::new,
+          List.of(
+              command(ReserveBlob.class, Feature.BASE, Audit.never(), BlobHandler::reserve),
+              command(CondemnBlobs.class, Feature.BASE, Audit.noIds(), BlobHandler::condemn),
+              command(ForgetBlobs.class, Feature.BASE, Audit.noIds(), BlobHandler::forget),
+              command(NoteBlobs.class, Feature.BASE, Audit.noIds(), BlobHandler::note)),
+          List.of());
+
   private final Sql sql;
   private final BlobRows blobs;
   private final KeptBlobs kept;
   private final Tally tally;
 
-  BlobCommands(Sql sql, Tally tally) {
-    this.sql = sql;
+  BlobHandler(HandlerContext context) {
+    this.sql = context.sql();
     this.blobs = new BlobRows(sql);
     this.kept = new KeptBlobs(sql);
-    this.tally = tally;
+    this.tally = context.tally();
   }
 
   /** Reserving again with the same id extends a reservation that has not expired. */

@@ -1,5 +1,8 @@
 package dev.assetmanagerd.registry;
 
+import static dev.assetmanagerd.registry.CommandType.command;
+import static dev.assetmanagerd.registry.Table.table;
+
 import dev.assetmanagerd.log.v1.DeleteQuota;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.QuotaDeleted;
@@ -11,10 +14,11 @@ import dev.assetmanagerd.log.v1.ReleaseQuota;
 import dev.assetmanagerd.log.v1.ReserveQuota;
 import dev.assetmanagerd.log.v1.SetQuota;
 import dev.assetmanagerd.quota.v1.Subject;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** Sets quotas, and reserves room for uploads whose size is known in advance. */
-final class QuotaCommands {
+final class QuotaHandler {
   /**
    * Every new asset is checked against all quotas for prefixes of callers' names, so there must not
    * be many.
@@ -48,14 +52,99 @@ final class QuotaCommands {
   private static final Outcome RELEASED =
       Outcome.newBuilder().setQuotaReleased(QuotaReleased.getDefaultInstance()).build();
 
+  /**
+   * A quota's subject is stored as (kind, name, value): (1, caller, ''), (2, prefix of callers'
+   * names, '') or (3, key of a label, its value). A limit of 0 means no limit. used_bytes and
+   * used_assets count the assets that are not DELETING. An upload has one reservation for each
+   * quota that counts it; expires_at is on the cluster clock.
+   *
+   * <p>Assets of imports and automatic builds have no owner. Neither have assets from before level
+   * 3.
+   */
+  private static final List<Table> TABLES =
+      List.of(
+          table(
+              Feature.QUOTAS,
+              "quotas",
+              "SELECT kind, name, value, max_bytes, max_assets, used_bytes, used_assets FROM quotas"
+                  + " ORDER BY kind, name, value",
+              "ITTIIII",
+              """
+              CREATE TABLE quotas (
+                kind INTEGER NOT NULL CHECK (kind BETWEEN 1 AND 3),
+                name TEXT NOT NULL,
+                value TEXT NOT NULL,
+                max_bytes INTEGER NOT NULL CHECK (max_bytes >= 0),
+                max_assets INTEGER NOT NULL CHECK (max_assets >= 0),
+                used_bytes INTEGER NOT NULL CHECK (used_bytes >= 0),
+                used_assets INTEGER NOT NULL CHECK (used_assets >= 0),
+                PRIMARY KEY (kind, name, value)
+              ) STRICT, WITHOUT ROWID
+              """),
+          table(
+              Feature.QUOTAS,
+              "quota_reservations",
+              "SELECT kind, name, value, id, bytes, expires_at FROM quota_reservations"
+                  + " ORDER BY kind, name, value, id",
+              "ITTTII",
+              """
+              CREATE TABLE quota_reservations (
+                kind INTEGER NOT NULL,
+                name TEXT NOT NULL,
+                value TEXT NOT NULL,
+                id TEXT NOT NULL,
+                bytes INTEGER NOT NULL CHECK (bytes >= 0),
+                expires_at INTEGER NOT NULL,
+                PRIMARY KEY (kind, name, value, id),
+                FOREIGN KEY (kind, name, value) REFERENCES quotas (kind, name, value) ON DELETE CASCADE
+              ) STRICT, WITHOUT ROWID
+              """,
+              "CREATE INDEX quota_reservations_by_id ON quota_reservations (id)",
+              "CREATE INDEX quota_reservations_by_expiry ON quota_reservations (expires_at, id)"),
+          table(
+              Feature.QUOTAS,
+              "asset_owners",
+              "SELECT asset_id, owner FROM asset_owners ORDER BY asset_id",
+              "TT",
+              """
+              CREATE TABLE asset_owners (
+                asset_id TEXT NOT NULL PRIMARY KEY REFERENCES assets (id) ON DELETE CASCADE,
+                owner TEXT NOT NULL
+              ) STRICT, WITHOUT ROWID
+              """,
+              "CREATE INDEX asset_owners_by_owner ON asset_owners (owner, asset_id)"));
+
+  static final RegistryFeature<QuotaHandler> FEATURE =
+      new RegistryFeature<>(
+          QuotaHandler::new,
+          List.of(
+              command(
+                  SetQuota.class,
+                  Feature.QUOTAS,
+                  Audit.id(command -> QuotaRow.Key.of(command.getSubject()).id()),
+                  QuotaHandler::set),
+              command(
+                  DeleteQuota.class,
+                  Feature.QUOTAS,
+                  Audit.id(command -> QuotaRow.Key.of(command.getSubject()).id()),
+                  QuotaHandler::delete),
+              // Only a refusal has an event.
+              command(
+                  ReserveQuota.class,
+                  Feature.QUOTAS,
+                  Audit.<ReserveQuota>noIds().onSuccess((command, outcome) -> null),
+                  QuotaHandler::reserve),
+              command(ReleaseQuota.class, Feature.QUOTAS, Audit.never(), QuotaHandler::release)),
+          TABLES);
+
   private final Sql sql;
   private final QuotaRows rows;
   private final QuotaBook book;
 
-  QuotaCommands(Sql sql, QuotaBook book) {
-    this.sql = sql;
+  QuotaHandler(HandlerContext context) {
+    this.sql = context.sql();
     this.rows = new QuotaRows(sql);
-    this.book = book;
+    this.book = new QuotaBook(sql);
   }
 
   /** Existing assets are counted once, when the quota is created. */

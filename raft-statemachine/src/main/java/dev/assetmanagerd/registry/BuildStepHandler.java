@@ -1,5 +1,7 @@
 package dev.assetmanagerd.registry;
 
+import static dev.assetmanagerd.registry.CommandType.command;
+
 import dev.assetmanagerd.log.v1.AdvanceBuild;
 import dev.assetmanagerd.log.v1.AdvanceBuild.StepCase;
 import dev.assetmanagerd.log.v1.Build;
@@ -8,6 +10,7 @@ import dev.assetmanagerd.log.v1.BuildAdvanced;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import java.util.EnumSet;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -26,19 +29,26 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Each step names its attempt. A late or repeated step does not match, and changes nothing.
  */
-final class BuildSteps {
+final class BuildStepHandler {
   private static final Set<State> ASKED = EnumSet.of(State.STATE_STARTING, State.STATE_BUILDING);
   private static final Set<State> UNFINISHED =
       EnumSet.of(State.STATE_WANTED, State.STATE_STARTING, State.STATE_BUILDING);
+
+  static final RegistryFeature<BuildStepHandler> FEATURE =
+      new RegistryFeature<>(
+          BuildStepHandler::new,
+          List.of(
+              command(AdvanceBuild.class, Feature.BASE, Audit.noIds(), BuildStepHandler::advance)),
+          List.of());
 
   private final Sql sql;
   private final BuildRows builds;
   private final Tally tally;
 
-  BuildSteps(Sql sql, Tally tally) {
-    this.sql = sql;
+  BuildStepHandler(HandlerContext context) {
+    this.sql = context.sql();
     this.builds = new BuildRows(sql);
-    this.tally = tally;
+    this.tally = context.tally();
   }
 
   Outcome advance(AdvanceBuild command, EntryTime time) {
@@ -131,7 +141,7 @@ final class BuildSteps {
               .setCurrentStep(command.getProgress().getCurrentStep())
               .build();
       case RETRY -> retried(build, command.getRetry(), time);
-      case COMPLETE -> BuildCommands.completed(build, command.getComplete().getAssetId(), time);
+      case COMPLETE -> BuildHandler.completed(build, command.getComplete().getAssetId(), time);
       case FAIL -> failed(build, command.getFail(), time);
       case STEP_NOT_SET -> throw new IllegalStateException("the step was not checked");
     };

@@ -1,5 +1,8 @@
 package dev.assetmanagerd.registry;
 
+import static dev.assetmanagerd.registry.CommandType.command;
+
+import dev.assetmanagerd.log.v1.AuditedChange;
 import dev.assetmanagerd.log.v1.ExpireLeases;
 import dev.assetmanagerd.log.v1.LeaseReleased;
 import dev.assetmanagerd.log.v1.LeasesExpired;
@@ -16,7 +19,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Ends leases that were released or have expired. */
-final class ReleaseCommands {
+final class ReleaseHandler {
   private static final String ASSET_OF_LEASE = "SELECT asset_id FROM leases WHERE id = ?";
   private static final String OF_HOLDER =
       "SELECT id, asset_id FROM leases WHERE acquired_by = ? ORDER BY id LIMIT ?";
@@ -30,18 +33,38 @@ final class ReleaseCommands {
       "SELECT expires_at, id FROM sessions WHERE expires_at <= ?"
           + " ORDER BY expires_at, id LIMIT ?";
 
+  static final RegistryFeature<ReleaseHandler> FEATURE =
+      new RegistryFeature<>(
+          ReleaseHandler::new,
+          List.of(
+              command(
+                  ReleaseAsset.class,
+                  Feature.BASE,
+                  Audit.id(ReleaseAsset::getLeaseId).onSuccess(ReleaseHandler::event),
+                  ReleaseHandler::releaseOne),
+              command(
+                  ReleaseLeases.class,
+                  Feature.BASE,
+                  Audit.ids(ReleaseLeases::getLeaseIdsList)
+                      .onSuccess(
+                          (command, outcome) ->
+                              Audit.eventIfAny(outcome.getLeasesReleased().getLeaseIdsList())),
+                  ReleaseHandler::release),
+              command(ExpireLeases.class, Feature.BASE, Audit.noIds(), ReleaseHandler::expire)),
+          List.of());
+
   private final Sql sql;
   private final LeaseBook book;
   private final ChangeCapture changes;
 
-  ReleaseCommands(Sql sql, LeaseBook book, ChangeCapture changes) {
-    this.sql = sql;
-    this.book = book;
-    this.changes = changes;
+  ReleaseHandler(HandlerContext context) {
+    this.sql = context.sql();
+    this.book = new LeaseBook(context.sql(), context.tally());
+    this.changes = context.changes();
   }
 
   /** Releasing a lease again succeeds for a while, even if its asset was deleted. */
-  Outcome release(ReleaseAsset command, EntryTime time) {
+  Outcome releaseOne(ReleaseAsset command, EntryTime time) {
     String id = command.getLeaseId();
     Optional<String> assetId = sql.first(ASSET_OF_LEASE, row -> row.text(1), id);
     if (assetId.isPresent()) {
@@ -172,4 +195,11 @@ final class ReleaseCommands {
    * @param assetId null for a session
    */
   private record Due(long expiresAt, String id, @Nullable String assetId) {}
+
+  private static AuditedChange.Builder event(ReleaseAsset command, Outcome outcome) {
+    LeaseReleased released = outcome.getLeaseReleased();
+    return released.hasAsset()
+        ? Audit.event(command.getLeaseId(), released.getAsset().getId())
+        : Audit.event(command.getLeaseId());
+  }
 }

@@ -1,5 +1,8 @@
 package dev.assetmanagerd.registry;
 
+import static dev.assetmanagerd.registry.CommandType.command;
+import static dev.assetmanagerd.registry.Table.table;
+
 import com.google.common.hash.Hashing;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.ByteString;
@@ -16,7 +19,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Keeps the signatures of assets, without interpreting them. */
-public final class SignatureRows {
+public final class SignatureHandler {
   /** How many signatures an asset may have. */
   public static final int SIGNATURES_MAX = 16;
 
@@ -33,10 +36,43 @@ public final class SignatureRows {
   private static final Outcome ADDED =
       Outcome.newBuilder().setSignatureAdded(SignatureAdded.getDefaultInstance()).build();
 
+  private static final List<Table> TABLES =
+      List.of(
+          table(
+              Feature.SIGNATURES,
+              "asset_signatures",
+              "SELECT asset_id, signature FROM asset_signatures ORDER BY asset_id, number",
+              "TB",
+              """
+              CREATE TABLE asset_signatures (
+                asset_id TEXT NOT NULL REFERENCES assets (id) ON DELETE CASCADE,
+                number INTEGER NOT NULL,
+                signature BLOB NOT NULL,
+                PRIMARY KEY (asset_id, number)
+              ) STRICT
+              """));
+
+  static final RegistryFeature<SignatureHandler> FEATURE =
+      new RegistryFeature<>(
+          SignatureHandler::new,
+          List.of(
+              command(
+                  AddSignature.class,
+                  Feature.SIGNATURES,
+                  Audit.id(AddSignature::getAssetId),
+                  SignatureHandler::addOne),
+              command(
+                  RemoveSignatures.class,
+                  Feature.SIGNATURE_LISTS,
+                  Audit.ids(
+                      command -> Audit.idAnd(command.getAssetId(), command.getSignatureIdsList())),
+                  SignatureHandler::remove)),
+          TABLES);
+
   private final Sql sql;
 
-  SignatureRows(Sql sql) {
-    this.sql = sql;
+  SignatureHandler(HandlerContext context) {
+    this.sql = context.sql();
   }
 
   /** The id by which a signature is removed. */
@@ -44,7 +80,7 @@ public final class SignatureRows {
     return Hashing.sha256().hashBytes(signature.toByteArray()).toString().substring(0, ID_CHARS);
   }
 
-  Outcome add(AddSignature command) {
+  Outcome addOne(AddSignature command) {
     String id = command.getAssetId();
     if (command.getSignature().isEmpty()) {
       return Outcomes.invalid("signature", "must not be empty");
@@ -66,10 +102,10 @@ public final class SignatureRows {
   /** The reason to reject a registration whose signatures do not fit; null if they do. */
   @Nullable Outcome refusal(RegisterAsset command, EntryTime time) {
     Set<ByteString> all = carriedBy(command);
-    if (all.isEmpty() || time.formatLevel() < FormatLevels.SIGNATURE_LISTS) {
+    if (all.isEmpty() || !time.has(Feature.SIGNATURE_LISTS)) {
       return null;
     }
-    all.addAll(of(command.getAsset().getId()));
+    all.addAll(of(sql, command.getAsset().getId()));
     return all.size() > SIGNATURES_MAX ? tooMany(command.getAsset().getId()) : null;
   }
 
@@ -80,7 +116,7 @@ public final class SignatureRows {
       return false;
     }
     String assetId = command.getAsset().getId();
-    of(assetId).forEach(carried::remove);
+    of(sql, assetId).forEach(carried::remove);
     carried.forEach(signature -> add(assetId, signature));
     return !carried.isEmpty();
   }
@@ -100,8 +136,8 @@ public final class SignatureRows {
     if (AssetRows.findUnlessDeleting(sql, assetId).isEmpty()) {
       return Outcomes.assetNotFound("asset_id", assetId);
     }
-    List<ByteString> present = of(assetId);
-    List<String> ids = present.stream().map(SignatureRows::id).toList();
+    List<ByteString> present = of(sql, assetId);
+    List<String> ids = present.stream().map(SignatureHandler::id).toList();
     if (!ids.containsAll(command.getSignatureIdsList())
         || !ids.containsAll(command.getRequiredIdsList())) {
       return Outcomes.rejected(
@@ -120,7 +156,7 @@ public final class SignatureRows {
   /** Returns whether the asset has the signature now. */
   @CanIgnoreReturnValue
   boolean add(String assetId, ByteString signature) {
-    List<ByteString> present = of(assetId);
+    List<ByteString> present = of(sql, assetId);
     if (present.contains(signature)) {
       return true;
     }
@@ -131,7 +167,7 @@ public final class SignatureRows {
     return true;
   }
 
-  List<ByteString> of(String assetId) {
+  static List<ByteString> of(Sql sql, String assetId) {
     return sql.list(OF_ASSET, row -> ByteString.copyFrom(row.bytes(1)), assetId);
   }
 }

@@ -1,20 +1,25 @@
 package dev.assetmanagerd.registry;
 
+import static dev.assetmanagerd.registry.CommandType.command;
+import static dev.assetmanagerd.registry.Table.table;
+
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.log.v1.AssetRegistered;
 import dev.assetmanagerd.log.v1.AssetsTouched;
+import dev.assetmanagerd.log.v1.AuditedChange;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.RegisterAsset;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.TouchAssets;
 import dev.assetmanagerd.registry.BlobRows.Reservation;
+import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /** Registers assets, and notes their use. */
-final class AssetCommands {
+final class AssetHandler {
   private static final String INSERT =
       """
       INSERT INTO assets (id, name, type, status, backend, location, size_bytes, checksum,
@@ -31,31 +36,50 @@ final class AssetCommands {
           + " WHERE id = ?2 AND status = 2"
           + " AND (last_accessed_at < ?1 OR used_at < ?3)";
 
+  private static final List<Table> TABLES =
+      List.of(
+          table(
+              Feature.ASSET_USE,
+              "uses",
+              "SELECT id, used_at FROM assets ORDER BY id",
+              "TI",
+              // Assets that exist already count as used at this moment.
+              "ALTER TABLE assets ADD COLUMN used_at INTEGER NOT NULL DEFAULT " + Table.CLOCK));
+
+  static final RegistryFeature<AssetHandler> FEATURE =
+      new RegistryFeature<>(
+          AssetHandler::new,
+          List.of(
+              command(
+                  RegisterAsset.class,
+                  Feature.BASE,
+                  Audit.id((RegisterAsset command) -> command.getAsset().getId())
+                      .onSuccess(AssetHandler::event),
+                  AssetHandler::register),
+              command(TouchAssets.class, Feature.BASE, Audit.never(), AssetHandler::touch)),
+          TABLES);
+
   private final Sql sql;
   private final BlobRows blobs;
   private final KeptBlobs kept;
-  private final SignatureRows signatures;
-  private final BuildCommands builds;
-  private final UploadCommands uploads;
+  private final SignatureHandler signatures;
+  private final BuildHandler builds;
+  private final UploadHandler uploads;
   private final QuotaBook quotas;
   private final Tally tally;
 
-  AssetCommands(
-      Sql sql, BuildCommands builds, UploadCommands uploads, QuotaBook quotas, Tally tally) {
-    this.sql = sql;
+  AssetHandler(HandlerContext context) {
+    this.sql = context.sql();
     this.blobs = new BlobRows(sql);
     this.kept = new KeptBlobs(sql);
-    this.signatures = new SignatureRows(sql);
-    this.builds = builds;
-    this.uploads = uploads;
-    this.quotas = quotas;
-    this.tally = tally;
+    this.signatures = new SignatureHandler(context);
+    this.builds = new BuildHandler(context);
+    this.uploads = new UploadHandler(context);
+    this.quotas = new QuotaBook(sql);
+    this.tally = context.tally();
   }
 
-  /**
-   * @param caller becomes the owner of the asset; empty for none
-   */
-  Outcome register(RegisterAsset command, String caller, EntryTime time) {
+  Outcome register(RegisterAsset command, EntryTime time) {
     Asset wanted = command.getAsset();
     Outcome malformed = malformed(wanted, time.formatLevel());
     if (malformed != null) {
@@ -81,7 +105,7 @@ final class AssetCommands {
       outcome =
           idTaken(command, holder.get(), reservation.filter(r -> r.live(time.clockMillis())), time);
     } else {
-      outcome = registerNew(command, reservation, caller, time);
+      outcome = registerNew(command, reservation, time.caller(), time);
     }
     if (outcome.hasAssetRegistered()) {
       blobs.unreserve(reservationId);
@@ -89,9 +113,7 @@ final class AssetCommands {
       if (!uploadId.isEmpty()) {
         uploads.complete(uploadId, outcome.getAssetRegistered().getAsset().getId(), time);
       }
-      if (signatures.addAll(command)
-          && holder.isPresent()
-          && time.formatLevel() >= FormatLevels.SIGNATURE_LISTS) {
+      if (signatures.addAll(command) && holder.isPresent() && time.has(Feature.SIGNATURE_LISTS)) {
         outcome =
             outcome.toBuilder()
                 .setAssetRegistered(outcome.getAssetRegistered().toBuilder().setSigned(true))
@@ -187,7 +209,7 @@ final class AssetCommands {
     int count = 0;
     for (String id : command.getAssetIdsList()) {
       count +=
-          time.formatLevel() < AssetUse.LEVEL
+          !time.has(Feature.ASSET_USE)
               ? sql.update(TOUCH, time.wallSeconds(), id)
               : sql.update(TOUCH_ON_BOTH_CLOCKS, time.wallSeconds(), id, time.clockMillis());
     }
@@ -253,8 +275,7 @@ final class AssetCommands {
 
   /** Registering an existing asset counts as use. */
   private Asset used(Asset asset, EntryTime time) {
-    if (time.formatLevel() < AssetUse.LEVEL
-        || asset.getStatus() != AssetStatus.ASSET_STATUS_AVAILABLE) {
+    if (!time.has(Feature.ASSET_USE) || asset.getStatus() != AssetStatus.ASSET_STATUS_AVAILABLE) {
       return asset;
     }
     AssetUse.note(sql, asset.getId(), time);
@@ -359,5 +380,12 @@ final class AssetCommands {
     AssetUse.begin(sql, asset.getId(), time);
     tally.assetAdded(asset.getTypeValue(), asset.getStatusValue(), asset.getSizeBytes());
     LabelRows.insert(sql, asset);
+  }
+
+  private static AuditedChange.@Nullable Builder event(RegisterAsset command, Outcome outcome) {
+    AssetRegistered registered = outcome.getAssetRegistered();
+    return registered.getExisted() && !registered.getSigned()
+        ? null
+        : Audit.event(registered.getAsset().getId());
   }
 }
