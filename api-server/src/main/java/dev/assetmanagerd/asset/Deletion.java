@@ -87,7 +87,7 @@ public final class Deletion {
               false,
               "asset "
                   + id
-                  + " is the present or the next target of channel "
+                  + " is the current or the next target of channel "
                   + refusal.getChannel()
                   + "; move or delete the channel first");
       case WHY_TOO_YOUNG, WHY_UNSPECIFIED, UNRECOGNIZED ->

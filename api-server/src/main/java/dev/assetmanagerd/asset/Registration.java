@@ -185,7 +185,7 @@ public final class Registration {
   private static void checkNoCompanion(StorageBackend backend, String location) {
     if (backend != StorageBackend.STORAGE_BACKEND_HTTP && BlobCompanion.isCompanion(location)) {
       throw ApiErrors.invalid(
-          "location", location, "is the name of metadata beside a blob, which is no asset itself");
+          "location", location, "is the metadata file of a blob, and cannot be an asset");
     }
   }
 
@@ -204,8 +204,7 @@ public final class Registration {
       throw ApiErrors.invalid(
           "location",
           location,
-          "is a numbered name, which are given out to uploads alone, and no asset has it; put the"
-              + " file under a name of your own");
+          "is a numbered name that no asset has; only uploads get such names, so choose another");
     }
   }
 
@@ -215,7 +214,7 @@ public final class Registration {
       throw ApiErrors.failedPrecondition(
           "location: "
               + ApiErrors.quoted(location)
-              + " is the name of bytes with another digest than those there, which have "
+              + " is named after another digest; the bytes there have "
               + digest);
     }
   }

@@ -151,7 +151,7 @@ public final class StoredContent {
       throw ApiErrors.resourceExhausted(
           "location: the bytes of "
               + MAX_ADMITTED
-              + " locations are being read, or wait for it, on this node; nothing was changed");
+              + " locations are being read or queued on this node; nothing was changed");
     }
     try {
       return CallReads.await(

@@ -76,7 +76,7 @@ final class FileNames {
           "asset_ids",
           "asset "
               + ApiErrors.quoted(asset.getId())
-              + ": its location ends in no name for a file; give it one in "
+              + ": its location does not end in a file name; set one with "
               + PrepareHeaders.TARGET_NAMES_NAME);
     }
     return name;

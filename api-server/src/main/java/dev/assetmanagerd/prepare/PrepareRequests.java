@@ -51,7 +51,7 @@ final class PrepareRequests {
     for (String id : headers.targetNames().keySet()) {
       if (!ids.contains(id)) {
         throw ApiErrors.invalid(
-            PrepareHeaders.TARGET_NAMES_NAME, id, "is none of the asset_ids of the call");
+            PrepareHeaders.TARGET_NAMES_NAME, id, "is not in the asset_ids of the call");
       }
     }
   }

@@ -60,7 +60,7 @@ final class VmDirectory {
     try {
       return Path.of(text);
     } catch (InvalidPathException e) {
-      throw ApiErrors.invalid("target_path", text, "is no path on this host");
+      throw ApiErrors.invalid("target_path", text, "is not a valid path");
     }
   }
 

@@ -174,7 +174,7 @@ final class OpenUploads {
             .orElseThrow(
                 () ->
                     ApiErrors.failedPrecondition(
-                        "direct: the store of this cluster does not take bytes from clients"));
+                        "direct: the store of this cluster does not support direct uploads"));
     if (sizeBytes == 0 && !checksum.equals(RunningDigest.begin().hex())) {
       throw ApiErrors.invalid("metadata.size_bytes", "must be given for a direct upload");
     }
@@ -281,7 +281,7 @@ final class OpenUploads {
                     ApiErrors.notFound(
                         "upload_id: there is no upload "
                             + ApiErrors.quoted(id)
-                            + "; it has ended, or never was"));
+                            + "; it has ended, or never existed"));
     return new Found(state, view.uploadParts(id), view.clusterTimeMillis());
   }
 

@@ -91,7 +91,7 @@ final class QuotaService implements QuotaServiceGrpc.AsyncService {
     String caller = Fields.requiredText("subject.caller", subject.getCaller(), MAX_CALLER_CHARS);
     int star = caller.indexOf('*');
     if (star >= 0 && star < caller.length() - 1) {
-      throw ApiErrors.invalid("subject.caller", caller, "may have a \"*\" at its end alone");
+      throw ApiErrors.invalid("subject.caller", caller, "may have a \"*\" only at its end");
     }
     return subject;
   }

@@ -44,7 +44,7 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
 
   private void begin(UploadAssetMetadata metadata) throws IOException {
     if (wanted != null) {
-      throw ApiErrors.invalid("metadata", "came twice; it is the first message and no other");
+      throw ApiErrors.invalid("metadata", "came twice; only the first message may have it");
     }
     wanted = uploads.validate(metadata).toBuilder().setSizeBytes(metadata.getSizeBytes()).build();
     signatures = AssetRequests.signatures(metadata);

@@ -167,8 +167,7 @@ final class UploadCompletion {
       SpooledFile bytes = spool.finish();
       if (bytes.sizeBytes() != upload.getOffset() || !bytes.digest().hex().equals(checksum)) {
         throw ApiErrors.dataLoss(
-            "upload_id: the store gave other bytes of the upload than were written to it; abort it"
-                + " where completing it again ends the same");
+            "upload_id: the store returned bytes that differ from those written; retry CompleteUpload; if it fails again, abort the upload");
       }
       return publisher.publish(scope, wanted(upload), publisher.spooled(bytes), upload);
     }
@@ -204,12 +203,12 @@ final class UploadCompletion {
             .orElseThrow(
                 () ->
                     ApiErrors.failedPrecondition(
-                        "upload_id: it is direct, and the store of this node cannot do that"));
+                        "upload_id: the upload is direct, and the store of this node does not support direct uploads"));
     long announced = OpenUploads.metadata(upload).getSizeBytes();
     Optional<BlobStat> stat = direct.stat(upload.getId());
     if (stat.isEmpty()) {
       throw ApiErrors.failedPrecondition(
-          "upload_id: the store has no bytes of it yet; make the request that was signed");
+          "upload_id: the store has no bytes of the upload yet; send the signed request first");
     }
     Sha256 digest = new Sha256(upload.getChecksum());
     try (DirectUploads.Taken taken =
@@ -268,7 +267,7 @@ final class UploadCompletion {
       }
       if (!again.equals(found)) {
         throw ApiErrors.unchanged(
-            "upload_id: the store gave other bytes of the upload when they were read again");
+            "upload_id: the store returned different bytes when the upload was read again");
       }
     }
     throw otherBytes(announced.hex(), found.hex());

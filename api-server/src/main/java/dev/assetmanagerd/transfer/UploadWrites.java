@@ -98,7 +98,7 @@ final class UploadWrites implements AutoCloseable {
     }
     if (header.getOffset() != upload.getOffset()) {
       throw ApiErrors.failedPrecondition(
-          "offset: the upload goes on at offset %d, not at %d"
+          "offset: the upload continues at offset %d, not at %d"
               .formatted(upload.getOffset(), header.getOffset()));
     }
     return upload;

@@ -62,7 +62,7 @@ final class WriteCall implements InboundStream.Handler<WriteUploadRequest, Write
 
   private void begin(WriteUploadHeader header) {
     if (upload != null) {
-      throw ApiErrors.invalid("header", "came twice; it is the first message and no other");
+      throw ApiErrors.invalid("header", "came twice; only the first message may have it");
     }
     UploadState begun = writes.begin(header);
     upload = begun;

@@ -175,7 +175,7 @@ class ResumableUploadTest {
             StatusRuntimeException.class, () -> write(upload.getId(), 50, bytes(100, 1)));
 
     assertThat(failure.getStatus().getCode()).isEqualTo(Status.Code.FAILED_PRECONDITION);
-    assertThat(failure).hasMessageContaining("goes on at offset 100");
+    assertThat(failure).hasMessageContaining("continues at offset 100");
   }
 
   @Test

@@ -81,7 +81,7 @@ final class BuildStepHandler {
     return switch (command.getStepCase()) {
       case STARTED ->
           command.getStarted().getBuildId().isEmpty()
-              ? Outcomes.invalid("started.build_id", "the build has no id of builderd")
+              ? Outcomes.invalid("started.build_id", "the build id from builderd is missing")
               : null;
       case PROGRESS -> {
         int percent = command.getProgress().getPercent();

@@ -131,7 +131,7 @@ final class Connections {
           .ifPresent(
               id -> {
                 throw new RegistryException(
-                    file + " is damaged: asset " + id + " counts other leases than it has");
+                    file + " is damaged: asset " + id + " has a wrong lease count");
               });
       sql.first(
               """
@@ -142,7 +142,7 @@ final class Connections {
           .ifPresent(
               id -> {
                 throw new RegistryException(
-                    file + " is damaged: session " + id + " counts other leases than it has");
+                    file + " is damaged: session " + id + " has a wrong lease count");
               });
       if (Progress.read(sql).clusterTimeMillis() < 0) {
         throw new RegistryException(file + " is damaged: its cluster clock is negative");

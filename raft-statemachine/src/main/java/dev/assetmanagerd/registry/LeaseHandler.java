@@ -215,13 +215,13 @@ final class LeaseHandler {
       return Outcomes.invalid("ttl_seconds", ttlSeconds + " is negative");
     }
     if (ttlSeconds > (Long.MAX_VALUE - time.clockMillis()) / 1000) {
-      return Outcomes.invalid("ttl_seconds", ttlSeconds + " is more than the clock can count");
+      return Outcomes.invalid("ttl_seconds", ttlSeconds + " is too large");
     }
     if (sessionId.isEmpty()) {
       return null;
     }
     if (ttlSeconds != 0) {
-      return Outcomes.invalid("ttl_seconds", "a lease that lives with a session has none");
+      return Outcomes.invalid("ttl_seconds", "must be 0 for a lease of a session");
     }
     Optional<SessionRow> session = SessionRow.findLive(sql, sessionId, time.clockMillis());
     return session.isEmpty()

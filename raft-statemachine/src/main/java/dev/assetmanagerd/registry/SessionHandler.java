@@ -217,7 +217,7 @@ final class SessionHandler {
     }
     long left = Long.MAX_VALUE - time.clockMillis();
     if (ttl > left || grace > left - ttl) {
-      return Outcomes.invalid("ttl_millis", ttl + " is more than the clock can count");
+      return Outcomes.invalid("ttl_millis", ttl + " is too large");
     }
     return null;
   }

@@ -253,7 +253,7 @@ final class UploadHandler {
                 .setRule(Rule.RULE_UPLOAD_OFFSET)
                 .setField(field)
                 .setMessage(
-                    "the upload goes on at offset %d, not at %d"
+                    "the upload continues at offset %d, not at %d"
                         .formatted(upload.getOffset(), given))
                 .setUploadOffset(upload.getOffset()))
         .build();

@@ -17,14 +17,14 @@ final class Invariants {
 
   static {
     CHEAP.put(
-        "an asset counts other leases than it has",
+        "an asset has a wrong lease count",
         "SELECT id FROM assets AS a WHERE lease_count <>"
             + " (SELECT count(*) FROM leases WHERE asset_id = a.id)");
     CHEAP.put(
         "a lease holds an asset that is being deleted",
         "SELECT l.id FROM leases AS l JOIN assets AS a ON a.id = asset_id WHERE a.status = 3");
     CHEAP.put(
-        "a session counts other leases than it has",
+        "a session has a wrong lease count",
         "SELECT id FROM sessions AS s WHERE lease_count <>"
             + " (SELECT count(*) FROM leases WHERE session_id = s.id)");
     CHEAP.put(

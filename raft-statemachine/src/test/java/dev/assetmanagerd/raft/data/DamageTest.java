@@ -130,7 +130,7 @@ class DamageTest {
             "the registry is damaged",
             test -> Files.writeString(test.database(), "not a database at all")),
         damage(
-            "the registry counts other leases than it has",
+            "the registry has a wrong lease count",
             "counts other leases",
             test -> test.sql("UPDATE assets SET lease_count = 7 WHERE rowid = 5")),
         damage(
