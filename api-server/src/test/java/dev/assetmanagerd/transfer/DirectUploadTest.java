@@ -217,7 +217,7 @@ class DirectUploadTest {
       OpenUploadResponse opened = open(node);
       Status missing = failureOfComplete(node, opened);
       assertThat(missing.getCode()).isEqualTo(Status.Code.FAILED_PRECONDITION);
-      assertThat(missing.getDescription()).contains("no bytes of it yet");
+      assertThat(missing.getDescription()).contains("no bytes of the upload yet");
       assertThat(send(opened.getRequest(), content)).isEqualTo(200);
 
       node.service.registry.pass(UPLOAD_TTL);

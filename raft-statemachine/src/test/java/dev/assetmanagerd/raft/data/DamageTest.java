@@ -131,7 +131,7 @@ class DamageTest {
             test -> Files.writeString(test.database(), "not a database at all")),
         damage(
             "the registry has a wrong lease count",
-            "counts other leases",
+            "wrong lease count",
             test -> test.sql("UPDATE assets SET lease_count = 7 WHERE rowid = 5")),
         damage(
             "who the members are is lost with the begin of the log",
