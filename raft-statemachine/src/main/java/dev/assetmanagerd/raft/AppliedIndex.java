@@ -1,5 +1,7 @@
 package dev.assetmanagerd.raft;
 
+import static dev.assetmanagerd.raft.ClusterUnavailableException.stopping;
+
 import java.util.ArrayList;
 import java.util.List;
 import java.util.PriorityQueue;
@@ -99,11 +101,6 @@ final class AppliedIndex {
       left = new ArrayList<>(waiters);
     }
     left.forEach(waiter -> waiter.future().completeExceptionally(stopping()));
-  }
-
-  private static ClusterUnavailableException stopping() {
-    return new ClusterUnavailableException(
-        ClusterUnavailableException.Reason.STOPPING, false, "this node is stopping");
   }
 
   private synchronized void forget(Waiter waiter) {

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.raft;
 
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.LogEntry;
 import dev.assetmanagerd.log.v1.Outcome;
@@ -22,8 +23,8 @@ import org.slf4j.LoggerFactory;
  * them in one transaction together with the last position, then completes their futures in log
  * order: group commit.
  *
- * <p>Whatever fails here, business rejections not being failures, ends it for good: nothing further
- * is applied, and the failure is reported once. A replica that guesses has diverged.
+ * <p>Any failure ends the thread, because the replica could diverge: nothing further is applied,
+ * and the failure is reported once. A rejection by a business rule is not a failure.
  *
  * <p>Thread-safe.
  */
@@ -60,7 +61,7 @@ final class ApplyThread {
     CLOSED
   }
 
-  /** What is to be done at a position that the log names, before anything after it is applied. */
+  /** Begins replica checks at exact log positions, before a later entry is applied. */
   interface Checks {
     /** Called on the applying thread when exactly the entries up to the position are applied. */
     void begin(String checkId, LogPosition position);
@@ -97,7 +98,7 @@ final class ApplyThread {
     applied.onAwaited(this::hurry);
   }
 
-  /** Has every transaction from now on reported. */
+  /** Sets the receiver of the durations of transactions. */
   void timings(RegistryTimings reported) {
     timings = reported;
   }
@@ -123,10 +124,7 @@ final class ApplyThread {
     history.beginAfter(from.index());
     history.applied(from.index());
     applied.advance(from.index());
-    Thread started = new Thread(() -> run(writer), "registry-applier");
-    started.setDaemon(true);
-    thread = started;
-    started.start();
+    thread = Threads.start("registry-applier", () -> run(writer));
   }
 
   /**
@@ -325,19 +323,19 @@ final class ApplyThread {
     }
   }
 
-  /** Every entry of the log comes here once: where one is missing, the replica would differ. */
+  /** Checks that no entry is skipped or repeated, because the replica would diverge. */
   private static void requireNext(List<CommittedEntry> batch, long index) {
     long expected = index;
     for (CommittedEntry committed : batch) {
       if (committed.position().index() != expected) {
         throw new IllegalStateException(
-            "entry %s came where %d is next".formatted(committed.position(), expected));
+            "got entry %s, but expected index %d".formatted(committed.position(), expected));
       }
       expected++;
     }
   }
 
-  /** The check that an entry asks for; null for hardly any. */
+  /** Returns the id of the replica check that an entry requests; null if it requests none. */
   private static @Nullable String checkId(CommittedEntry committed) {
     LogEntry entry = committed.entry();
     if (entry == null || entry.getFormatLevel() == FormatLevels.BASE) {

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * moment before it was committed.
  */
 final class ClockSkew {
-  /** This and the time between two calls of {@link #look} are the largest possible error. */
+  /** This and the time between two calls of {@link #poll} are the largest possible error. */
   private static final Duration FRESH = Duration.ofSeconds(1);
 
   private record Seen(long index, long leaderMillis, long ownMillis) {}
@@ -27,7 +27,7 @@ final class ClockSkew {
   private volatile @Nullable Seen latest;
   private volatile OptionalLong skew = OptionalLong.empty();
 
-  /** Entries after this index were made a moment ago. Used by {@link #look} only. */
+  /** Entries after this index were made a moment ago. Used by {@link #poll} only. */
   private long caughtUpWith = Long.MAX_VALUE;
 
   /**
@@ -53,7 +53,7 @@ final class ClockSkew {
   }
 
   /** Call this about twice a second, on one thread at a time. */
-  void look() {
+  void poll() {
     Seen seen = latest;
     if (leading.getAsBoolean()) {
       skew = OptionalLong.of(0);

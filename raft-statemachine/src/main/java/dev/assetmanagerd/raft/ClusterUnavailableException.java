@@ -43,6 +43,15 @@ public final class ClusterUnavailableException extends RuntimeException {
     this.retryAfter = retryAfter;
   }
 
+  static ClusterUnavailableException stopping() {
+    return new ClusterUnavailableException(Reason.STOPPING, false, "this node is stopping");
+  }
+
+  static ClusterUnavailableException noLeader() {
+    return new ClusterUnavailableException(
+        Reason.NO_LEADER, false, "no leader was known before the deadline");
+  }
+
   public Reason reason() {
     return reason;
   }

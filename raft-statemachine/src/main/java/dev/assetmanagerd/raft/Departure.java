@@ -24,7 +24,7 @@ final class Departure {
   private final ClusterName cluster;
   private final BooleanSupplier waiting;
   private final Runnable onRemoved;
-  private final long patienceNanos;
+  private final long timeoutNanos;
   private final LongSupplier nanoTime;
   private CompletableFuture<Boolean> asked = CompletableFuture.completedFuture(false);
   private volatile long heardNanos;
@@ -33,7 +33,7 @@ final class Departure {
    * @param cluster only a leader of this cluster is believed
    * @param waiting whether this node has never been a member, so that it cannot have been removed
    * @param onRemoved called, at least once, when the leader says that this node is not a member
-   * @param patience time without a leader before the first question, and between questions
+   * @param timeout time without a leader before the first question, and between questions
    */
   Departure(
       RaftView raft,
@@ -41,28 +41,28 @@ final class Departure {
       ClusterName cluster,
       BooleanSupplier waiting,
       Runnable onRemoved,
-      Duration patience,
+      Duration timeout,
       LongSupplier nanoTime) {
     this.raft = raft;
     this.link = link;
     this.cluster = cluster;
     this.waiting = waiting;
     this.onRemoved = onRemoved;
-    this.patienceNanos = patience.toNanos();
+    this.timeoutNanos = timeout.toNanos();
     this.nanoTime = nanoTime;
     this.heardNanos = nanoTime.getAsLong();
   }
 
   /** Call this regularly. Returns at once. */
-  void look() {
+  void poll() {
     long now = nanoTime.getAsLong();
     long elapsedMillis = raft.millisSinceLeader();
     if (!listed()) {
       var unused = ask();
     } else if (raft.leading()
-        || (elapsedMillis >= 0 && TimeUnit.MILLISECONDS.toNanos(elapsedMillis) < patienceNanos)) {
+        || (elapsedMillis >= 0 && TimeUnit.MILLISECONDS.toNanos(elapsedMillis) < timeoutNanos)) {
       heardNanos = now;
-    } else if (now - heardNanos > patienceNanos) {
+    } else if (now - heardNanos > timeoutNanos) {
       heardNanos = now;
       var unused = ask();
     }

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.raft;
 
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.raft.ClusterUnavailableException.Reason;
 import io.grpc.Deadline;
 import java.io.IOException;
@@ -7,9 +8,7 @@ import java.time.Duration;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.ratis.proto.RaftProtos.CommitInfoProto;
@@ -81,13 +80,9 @@ final class Handover {
     if (!division.getInfo().isLeader() || division.getRaftConf().getCurrentPeers().size() < 2) {
       return;
     }
-    try {
-      var unused = transfer(null, settle).get(settle.toMillis(), TimeUnit.MILLISECONDS);
-    } catch (ExecutionException | TimeoutException e) {
-      LOG.info("leadership was not handed over before stopping: {}", e.toString());
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+    Await.failure(transfer(null, settle), settle)
+        .ifPresent(
+            e -> LOG.info("leadership was not handed over before stopping: {}", e.toString()));
   }
 
   /** Waits for entries in flight first, so that no caller gets an unknown outcome. */

@@ -21,7 +21,7 @@ final class KnownMembers {
   private final Membership membership;
   private final String self;
   private final PeerLink link;
-  private @Nullable List<PeerSpec> told;
+  private @Nullable List<PeerSpec> reported;
 
   KnownMembers(DataDirectory directory, Membership membership, String self, PeerLink link) {
     this.directory = directory;
@@ -50,17 +50,17 @@ final class KnownMembers {
   }
 
   /** Tells the link about the members, as soon as they are in the log. */
-  synchronized void tell() {
-    noteOwn();
+  synchronized void refresh() {
+    recordOwnMembership();
     List<PeerSpec> others = others();
-    if (!others.equals(told)) {
-      told = others;
+    if (!others.equals(reported)) {
+      reported = others;
       link.others(others);
     }
   }
 
   /** The configuration must name this node, because a snapshot may be older than its admission. */
-  private void noteOwn() {
+  private void recordOwnMembership() {
     if (directory.waitsToBeAdded()
         && membership.current().addedSince(directory.joinedBehind(), self)) {
       try {

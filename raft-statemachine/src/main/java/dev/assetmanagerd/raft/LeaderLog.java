@@ -65,8 +65,8 @@ final class LeaderLog {
   }
 
   /** Reports the entries that are applied from now on. */
-  void listen(EntryListener told) {
-    listener = told;
+  void listen(EntryListener listener) {
+    this.listener = listener;
   }
 
   /**
@@ -148,9 +148,9 @@ final class LeaderLog {
     if (!reply.isSuccess() || outcomes == null) {
       throw failure(proposal, reply.getException());
     }
-    EntryListener told = listener;
-    if (told != null) {
-      told.onApplied(proposal.entry(), reply.getLogIndex(), proposal.times());
+    EntryListener current = listener;
+    if (current != null) {
+      current.onApplied(proposal.entry(), reply.getLogIndex(), proposal.times());
     }
     return ProposeResponse.newBuilder()
         .addAllOutcomes(outcomes)

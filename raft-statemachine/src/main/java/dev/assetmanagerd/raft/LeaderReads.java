@@ -1,5 +1,7 @@
 package dev.assetmanagerd.raft;
 
+import static dev.assetmanagerd.raft.ClusterUnavailableException.stopping;
+
 import dev.assetmanagerd.raft.ratis.EarlyElection;
 import dev.assetmanagerd.raft.ratis.LeadershipEvidence;
 import java.time.Duration;
@@ -131,11 +133,6 @@ final class LeaderReads {
       waiters.clear();
     }
     left.forEach(waiter -> waiter.index().completeExceptionally(stopping()));
-  }
-
-  private static ClusterUnavailableException stopping() {
-    return new ClusterUnavailableException(
-        ClusterUnavailableException.Reason.STOPPING, false, "this node is stopping");
   }
 
   /**

@@ -37,8 +37,8 @@ final class LeaderTasks {
    */
   void schedule(ObjLongConsumer<Runnable> every) {
     every.accept(clock::tick, CLOCK_MILLIS);
-    every.accept(expiry::look, CLOCK_MILLIS);
-    every.accept(members::look, MEMBER_WATCH_MILLIS);
-    every.accept(members::lookIfRestored, CLOCK_MILLIS);
+    every.accept(expiry::poll, CLOCK_MILLIS);
+    every.accept(members::poll, MEMBER_WATCH_MILLIS);
+    every.accept(members::pollIfRestored, CLOCK_MILLIS);
   }
 }

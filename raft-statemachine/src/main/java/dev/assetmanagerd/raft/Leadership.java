@@ -1,9 +1,10 @@
 package dev.assetmanagerd.raft;
 
+import dev.assetmanagerd.base.Threads;
+import java.time.Duration;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -15,21 +16,16 @@ import org.slf4j.LoggerFactory;
  */
 final class Leadership implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Leadership.class);
-  private static final long CLOSE_SECONDS = 10;
+  private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(10);
 
   private final RaftView raft;
   private final AppliedIndex applied;
   private final LeadershipListener listener;
   private final ExecutorService thread =
-      Executors.newSingleThreadExecutor(
-          task -> {
-            var created = new Thread(task, "raft-leadership");
-            created.setDaemon(true);
-            return created;
-          });
+      Executors.newSingleThreadExecutor(Threads.named("raft-leadership"));
 
   /** Used on that thread only. */
-  private boolean told;
+  private boolean notified;
 
   Leadership(RaftView raft, AppliedIndex applied, LeadershipListener listener) {
     this.raft = raft;
@@ -39,36 +35,36 @@ final class Leadership implements AutoCloseable {
 
   void ready() {
     long term = raft.term();
-    var unused = applied.await(raft.commitIndex()).thenRun(() -> submit(() -> tellReady(term)));
+    var unused = applied.await(raft.commitIndex()).thenRun(() -> submit(() -> notifyReady(term)));
   }
 
   void lost() {
-    submit(this::tellLost);
+    submit(this::notifyLost);
   }
 
-  private void tellReady(long term) {
-    if (told || !raft.leadingReady() || raft.term() != term) {
+  private void notifyReady(long term) {
+    if (notified || !raft.leadingReady() || raft.term() != term) {
       return;
     }
-    told = true;
+    notified = true;
     LOG.info("{} leads in term {}", raft.self(), term);
     try {
       listener.onLeaderReady(term);
     } catch (RuntimeException e) {
-      LOG.error("starting leader duties failed", e);
+      LOG.error("starting leader jobs failed", e);
     }
   }
 
-  private void tellLost() {
-    if (!told) {
+  private void notifyLost() {
+    if (!notified) {
       return;
     }
-    told = false;
-    LOG.info("{} leads no more", raft.self());
+    notified = false;
+    LOG.info("{} is no longer the leader", raft.self());
     try {
       listener.onLeadershipLost();
     } catch (RuntimeException e) {
-      LOG.error("stopping leader duties failed", e);
+      LOG.error("stopping leader jobs failed", e);
     }
   }
 
@@ -85,12 +81,8 @@ final class Leadership implements AutoCloseable {
   public void close() {
     lost();
     thread.shutdown();
-    try {
-      if (!thread.awaitTermination(CLOSE_SECONDS, TimeUnit.SECONDS)) {
-        LOG.warn("leader duties did not stop within {} s", CLOSE_SECONDS);
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
+    if (!Threads.awaitEnd(thread, CLOSE_TIMEOUT)) {
+      LOG.warn("leader jobs did not stop within {} s", CLOSE_TIMEOUT.toSeconds());
     }
   }
 }

@@ -56,7 +56,7 @@ final class LeaseExpiry {
   /**
    * Sends a batch if leases have expired and no batch is in flight. Call this a few times a second.
    */
-  void look() {
+  void poll() {
     if (!leading.getAsBoolean() || !inFlight.compareAndSet(false, true)) {
       return;
     }
@@ -76,7 +76,7 @@ final class LeaseExpiry {
   }
 
   /**
-   * Continues at once if there are more. After a failure, the next call of {@link #look} continues.
+   * Continues at once if there are more. After a failure, the next call of {@link #poll} continues.
    */
   private void ended(@Nullable ProposeResponse response, @Nullable Throwable failure) {
     inFlight.set(false);
@@ -86,7 +86,7 @@ final class LeaseExpiry {
         && response.getOutcomesList().stream()
             .map(Outcome::getLeasesExpired)
             .anyMatch(expired -> expired.getMore())) {
-      look();
+      poll();
     }
   }
 }

@@ -74,21 +74,11 @@ final class LiveRegistry implements AutoCloseable {
   }
 
   RegistryWriter writer() {
-    lock.readLock().lock();
-    try {
-      return required().writer();
-    } finally {
-      lock.readLock().unlock();
-    }
+    return using(RegistryDatabase::writer);
   }
 
   <T> T read(Function<RegistryView, T> query) {
-    lock.readLock().lock();
-    try {
-      return required().read(query);
-    } finally {
-      lock.readLock().unlock();
-    }
+    return using(open -> open.read(query));
   }
 
   /**
@@ -96,36 +86,24 @@ final class LiveRegistry implements AutoCloseable {
    * opening of a database.
    */
   RegistryTotals totals() {
-    lock.readLock().lock();
-    try {
-      RegistryTotals totals = required().totals();
-      return new RegistryTotals(
-          totals.assets(), totals.leases(), eventsBefore.plus(totals.events()));
-    } finally {
-      lock.readLock().unlock();
-    }
+    return using(
+        open -> {
+          RegistryTotals totals = open.totals();
+          return new RegistryTotals(
+              totals.assets(), totals.leases(), eventsBefore.plus(totals.events()));
+        });
   }
 
   /**
    * A fixed view of the registry as it is now. Close it before the database is closed or replaced.
    */
   RegistrySnapshot snapshot() {
-    lock.readLock().lock();
-    try {
-      return required().snapshot();
-    } finally {
-      lock.readLock().unlock();
-    }
+    return using(RegistryDatabase::snapshot);
   }
 
   /** Copies the database while writing continues; returns the position of the copy. */
   LogPosition copyTo(Path target) {
-    lock.readLock().lock();
-    try {
-      return required().copyTo(target);
-    } finally {
-      lock.readLock().unlock();
-    }
+    return using(open -> open.copyTo(target));
   }
 
   Path file() {
@@ -147,12 +125,18 @@ final class LiveRegistry implements AutoCloseable {
     }
   }
 
-  private RegistryDatabase required() {
-    RegistryDatabase current = database;
-    if (current == null) {
-      throw new RegistryClosedException();
+  /** Keeps the database from being closed or replaced during the work. */
+  private <T> T using(Function<RegistryDatabase, T> work) {
+    lock.readLock().lock();
+    try {
+      RegistryDatabase open = database;
+      if (open == null) {
+        throw new RegistryClosedException();
+      }
+      return work.apply(open);
+    } finally {
+      lock.readLock().unlock();
     }
-    return current;
   }
 
   /**
@@ -162,13 +146,17 @@ final class LiveRegistry implements AutoCloseable {
    */
   private void replaceFile(Path snapshot) throws IOException {
     Path incoming = sibling(".tmp");
-    Files.copy(snapshot, incoming, StandardCopyOption.REPLACE_EXISTING);
-    DurableFiles.syncFile(incoming);
-    Files.deleteIfExists(file);
-    DurableFiles.syncDirectory(DurableFiles.directoryOf(file));
-    Files.deleteIfExists(sibling("-wal"));
-    Files.deleteIfExists(sibling("-shm"));
-    DurableFiles.move(incoming, file);
+    try {
+      Files.copy(snapshot, incoming, StandardCopyOption.REPLACE_EXISTING);
+      DurableFiles.syncFile(incoming);
+      Files.deleteIfExists(file);
+      DurableFiles.syncDirectory(DurableFiles.directoryOf(file));
+      Files.deleteIfExists(sibling("-wal"));
+      Files.deleteIfExists(sibling("-shm"));
+      DurableFiles.move(incoming, file);
+    } finally {
+      DurableFiles.discard(incoming);
+    }
   }
 
   private Path sibling(String suffix) {

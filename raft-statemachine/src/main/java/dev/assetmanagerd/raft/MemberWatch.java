@@ -40,7 +40,7 @@ final class MemberWatch {
   /** Chosen once, so that a repeated proposal cannot store a second offset. */
   private final String offsetNote;
 
-  private volatile boolean lookedAsLeader;
+  private volatile boolean polledAsLeader;
 
   /**
    * @param lineage the cluster's generation
@@ -63,19 +63,19 @@ final class MemberWatch {
     this.log = log;
   }
 
-  /** Makes the first look early after a restore, because watchers wait for the offset. */
-  void lookIfRestored() {
-    if (!lookedAsLeader && IndexOffset.isRestored(lineage)) {
-      look();
+  /** Makes the first poll early after a restore, because watchers wait for the offset. */
+  void pollIfRestored() {
+    if (!polledAsLeader && IndexOffset.isRestored(lineage)) {
+      poll();
     }
   }
 
   /** Notes members that are not noted yet. Call this about once a second. */
-  void look() {
+  void poll() {
     if (!leading.getAsBoolean() || !inFlight.compareAndSet(false, true)) {
       return;
     }
-    lookedAsLeader = true;
+    polledAsLeader = true;
     boolean sent = false;
     try {
       List<Command> notes = missing();
@@ -86,13 +86,13 @@ final class MemberWatch {
                     (done, failure) -> {
                       inFlight.set(false);
                       if (failure != null) {
-                        LOG.debug("cannot note members yet", failure);
+                        LOG.debug("cannot record the members yet", failure);
                       }
                     });
         sent = true;
       }
     } catch (RegistryException e) {
-      LOG.warn("cannot read the noted members", e);
+      LOG.warn("cannot read the recorded members", e);
     } finally {
       if (!sent) {
         inFlight.set(false);

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.raft;
 
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.raft.ClusterUnavailableException.Reason;
 import dev.assetmanagerd.raft.ratis.LeadershipEvidence;
 import java.io.IOException;
@@ -8,7 +9,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -51,9 +51,9 @@ public final class Membership {
   private final ClientId clientId = ClientId.randomId();
   private final AtomicLong callIds = new AtomicLong();
 
-  /** Notes, durably, that this node is no longer the only member. */
+  /** Records, durably, that this node is no longer the only member. */
   interface BeforeGrowing {
-    void note() throws IOException;
+    void run() throws IOException;
   }
 
   /**
@@ -158,7 +158,7 @@ public final class Membership {
     if (!grows(from, to)) {
       return set(from, to, PRIORITY);
     }
-    return noteOwnAddresses(from)
+    return logOwnAddresses(from)
         .thenCompose(noted -> snapshots.take(current().index()))
         .thenCompose(index -> set(from, to, PRIORITY));
   }
@@ -168,7 +168,7 @@ public final class Membership {
    * snapshot for a new member, because a member keeps the first Raft address that it learns of
    * another.
    */
-  private CompletableFuture<Void> noteOwnAddresses(List<Member> members) {
+  private CompletableFuture<Void> logOwnAddresses(List<Member> members) {
     if (membersOf(raft.members()).equals(current())) {
       return CompletableFuture.completedFuture(null);
     }
@@ -193,7 +193,7 @@ public final class Membership {
 
   private CompletableFuture<RaftClientReply> set(SetConfigurationRequest.Arguments arguments) {
     try {
-      beforeGrowing.note();
+      beforeGrowing.run();
       return server.setConfigurationAsync(
           new SetConfigurationRequest(
               clientId,
@@ -218,10 +218,7 @@ public final class Membership {
       return null;
     }
     Throwable cause = reply == null ? failure : reply.getException();
-    if (cause instanceof CompletionException && cause.getCause() != null) {
-      cause = cause.getCause();
-    }
-    throw translated(cause);
+    throw translated(cause == null ? null : Await.cause(cause));
   }
 
   private static RuntimeException translated(@Nullable Throwable cause) {
@@ -231,7 +228,7 @@ public final class Membership {
       return new ClusterUnavailableException(
           Reason.NO_LEADER,
           true,
-          "this node leads no more"
+          "this node is no longer the leader"
               + (leader == null ? "" : "; " + leader.getId() + " may be the leader now"));
     }
     if (cause instanceof ReconfigurationInProgressException

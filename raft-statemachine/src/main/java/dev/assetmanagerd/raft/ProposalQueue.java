@@ -1,5 +1,8 @@
 package dev.assetmanagerd.raft;
 
+import static dev.assetmanagerd.raft.ClusterUnavailableException.stopping;
+
+import dev.assetmanagerd.base.Backoff;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.node.v1.ProposeRequest;
 import dev.assetmanagerd.node.v1.ProposeResponse;
@@ -52,8 +55,7 @@ final class ProposalQueue {
    */
   private static final long SLOW_MILLIS = 50;
 
-  private static final long BACKOFF_MILLIS_MIN = 5;
-  private static final long BACKOFF_MILLIS_MAX = 200;
+  private static final Backoff BACKOFF = Backoff.ofMillis(5, 200);
 
   /** How long a batch whose commands have all expired may still occupy its place. */
   private static final long GRACE_MILLIS = 1_000;
@@ -213,7 +215,7 @@ final class ProposalQueue {
       return new ClusterUnavailableException(
           Reason.OVERLOADED,
           false,
-          "%d commands of %d bytes wait already".formatted(waiting.size(), waitingBytes));
+          "%d commands of %d bytes are already waiting".formatted(waiting.size(), waitingBytes));
     }
     for (PendingCommand pending : added) {
       if (pending.bytes() <= COMMAND_BYTES_MAX) {
@@ -327,16 +329,15 @@ final class ProposalQueue {
       return;
     }
     pumpScheduled = true;
-    long delay = Math.min(BACKOFF_MILLIS_MIN << Math.min(failuresInARow, 10), BACKOFF_MILLIS_MAX);
-    var unused =
-        timers.after(
-            delay,
-            () -> {
-              synchronized (this) {
-                pumpScheduled = false;
-              }
-              executor.execute(this::pump);
-            });
+    long delay = BACKOFF.pause(failuresInARow).toMillis();
+    timers.after(
+        delay,
+        () -> {
+          synchronized (this) {
+            pumpScheduled = false;
+          }
+          executor.execute(this::pump);
+        });
   }
 
   private void send(List<PendingCommand> batch, @Nullable String leader) {
@@ -416,13 +417,8 @@ final class ProposalQueue {
           Reason.DEADLINE, true, "no outcome was known at the deadline");
     }
     return raft.leaderId() == null
-        ? new ClusterUnavailableException(
-            Reason.NO_LEADER, false, "no leader was known before the deadline")
+        ? ClusterUnavailableException.noLeader()
         : new ClusterUnavailableException(
             Reason.DEADLINE, false, "the command was not proposed before the deadline");
-  }
-
-  private static ClusterUnavailableException stopping() {
-    return new ClusterUnavailableException(Reason.STOPPING, false, "this node is stopping");
   }
 }

@@ -6,10 +6,10 @@ import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.raft.data.DataDirectory;
 import dev.assetmanagerd.raft.data.RemovedException;
 import dev.assetmanagerd.raft.data.SnapshotFiles;
+import dev.assetmanagerd.raft.ratis.ConnectionWatchdog;
 import dev.assetmanagerd.raft.ratis.DurableVotes;
 import dev.assetmanagerd.raft.ratis.EarlyElection;
 import dev.assetmanagerd.raft.ratis.LeadershipEvidence;
-import dev.assetmanagerd.raft.ratis.StalledLines;
 import dev.assetmanagerd.registry.LogPosition;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
@@ -42,7 +42,7 @@ final class RaftEngine {
 
   private static final long WATCH_MILLIS = 500;
   private static final long OBSERVE_MILLIS = 100;
-  private static final long LINES_MILLIS = 500;
+  private static final long CONNECTIONS_MILLIS = 500;
   private static final long SNAPSHOT_CHECK_MILLIS = 1_000;
 
   final CompletableFuture<Throwable> terminated = new CompletableFuture<>();
@@ -81,7 +81,7 @@ final class RaftEngine {
   private final RaftServer server;
   private final Leadership leadership;
   private final LeaderTasks leaderTasks;
-  private final StalledLines stalledLines;
+  private final ConnectionWatchdog watchdog;
   private final DurableVotes votes;
   private final KnownMembers known;
   private final Departure departure;
@@ -170,8 +170,8 @@ final class RaftEngine {
               directory::markGrown,
               index -> applied.await(index).thenCompose(reached -> snapshotter.submit()));
       known = new KnownMembers(directory, membership, raft.self(), link);
-      stalledLines =
-          StalledLines.of(
+      watchdog =
+          ConnectionWatchdog.of(
               server,
               division,
               () -> raft.silent(options.electionTimeoutMin().toMillis()),
@@ -190,7 +190,7 @@ final class RaftEngine {
       stateMachine.markStarted();
       var chance = new SecureRandom();
       electionTimer.every(
-          EarlyElection.LOOK_MILLIS, whileTakingPart(() -> early.look(division, chance)));
+          EarlyElection.POLL_MILLIS, whileTakingPart(() -> early.poll(division, chance)));
       electionTimer.every(
           Math.max(1, TimeUnit.NANOSECONDS.toMillis(leaseNanos) * 2 / 3), leaderReads::renewLease);
     } catch (IOException e) {
@@ -228,7 +228,7 @@ final class RaftEngine {
     }
     var engine = new RaftEngine(options, directory, link, listener, clock);
     directory.markBootstrapped();
-    engine.known.tell();
+    engine.known.refresh();
     engine.schedule();
     return engine;
   }
@@ -258,10 +258,10 @@ final class RaftEngine {
   private void schedule() {
     timers.every(WATCH_MILLIS, this::watch);
     timers.every(OBSERVE_MILLIS, freshness::observe);
-    timers.every(WATCH_MILLIS, clockSkew::look);
-    timers.every(OBSERVE_MILLIS, known::tell);
-    timers.every(WATCH_MILLIS, whileTakingPart(departure::look));
-    every(stalledLines::look, LINES_MILLIS);
+    timers.every(WATCH_MILLIS, clockSkew::poll);
+    timers.every(OBSERVE_MILLIS, known::refresh);
+    timers.every(WATCH_MILLIS, whileTakingPart(departure::poll));
+    every(watchdog::poll, CONNECTIONS_MILLIS);
     leaderTasks.schedule(this::every);
     timers.every(SNAPSHOT_CHECK_MILLIS, whileTakingPart(snapshotter::takeIfDue));
   }
@@ -315,14 +315,6 @@ final class RaftEngine {
     proposals.close();
   }
 
-  /**
-   * Whether the node waits for a cluster to add it. It has never been a member, and founds no
-   * cluster.
-   */
-  boolean waitsToBeAdded() {
-    return directory.waitsToBeAdded();
-  }
-
   /** Stops taking part in the cluster. The process then exits. */
   void fail(Throwable reason) {
     if (!stopping && terminated.complete(reason)) {
@@ -340,13 +332,13 @@ final class RaftEngine {
    * @param reason for people
    */
   void quarantine(String reason) {
-    Throwable told = new IllegalStateException(reason);
+    Throwable failure = new IllegalStateException(reason);
     try {
       directory.markDamaged(reason);
     } catch (IOException e) {
-      told = new IllegalStateException(reason + "; this cannot be recorded on disk", e);
+      failure = new IllegalStateException(reason + "; this cannot be recorded on disk", e);
     }
-    fail(told);
+    fail(failure);
   }
 
   private void onEvidence() {
@@ -390,21 +382,18 @@ final class RaftEngine {
     @Override
     public void leaderReady() {
       leadership.ready();
-      callbacks.execute(
-          () -> {
-            leaderReads.evaluate();
-            proposals.wake();
-          });
+      callbacks.execute(this::roleChanged);
     }
 
     @Override
     public void notLeader() {
       leadership.lost();
-      callbacks.execute(
-          () -> {
-            leaderReads.evaluate();
-            proposals.wake();
-          });
+      callbacks.execute(this::roleChanged);
+    }
+
+    private void roleChanged() {
+      leaderReads.evaluate();
+      proposals.wake();
     }
 
     @Override
@@ -418,7 +407,7 @@ final class RaftEngine {
       if (wired && leaderId != null) {
         callbacks.execute(
             () -> {
-              known.tell();
+              known.refresh();
               proposals.wake();
             });
       }
@@ -434,7 +423,7 @@ final class RaftEngine {
     @Override
     public void membersChanged() {
       if (wired) {
-        callbacks.execute(known::tell);
+        callbacks.execute(known::refresh);
       }
     }
 

@@ -1,8 +1,8 @@
 package dev.assetmanagerd.raft;
 
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.raft.data.SnapshotFiles;
 import java.io.IOException;
-import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -27,12 +27,10 @@ public record RaftFiles(long logBytes, long registryBytes, Optional<Snapshot> sn
   public record Snapshot(long index, long sizeBytes, long modifiedMillis) {}
 
   /** Lists a few directories, and reads no file. */
-  static RaftFiles look(Path log, Path registry, SnapshotFiles snapshots) throws IOException {
+  static RaftFiles measure(Path log, Path registry, SnapshotFiles snapshots) throws IOException {
     long logBytes = 0;
-    try (DirectoryStream<Path> segments = Files.newDirectoryStream(log, "log_*")) {
-      for (Path segment : segments) {
-        logBytes += size(segment);
-      }
+    for (Path segment : DurableFiles.list(log, "log_*")) {
+      logBytes += size(segment);
     }
     Path wal = registry.resolveSibling(registry.getFileName() + "-wal");
     return new RaftFiles(logBytes, size(registry) + size(wal), snapshot(snapshots));

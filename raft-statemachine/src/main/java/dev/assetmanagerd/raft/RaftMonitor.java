@@ -83,7 +83,8 @@ public final class RaftMonitor {
    * @throws IOException if they cannot be read
    */
   public RaftFiles files() throws IOException {
-    return RaftFiles.look(engine.raft.logDirectory(), engine.registry.file(), engine.snapshotFiles);
+    return RaftFiles.measure(
+        engine.raft.logDirectory(), engine.registry.file(), engine.snapshotFiles);
   }
 
   /**

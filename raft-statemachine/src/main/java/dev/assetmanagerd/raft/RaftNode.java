@@ -156,7 +156,7 @@ public final class RaftNode implements ReplicatedRegistry, AutoCloseable {
         deadline,
         () ->
             closing.get()
-                ? new ClusterUnavailableException(Reason.STOPPING, false, "this node is stopping")
+                ? ClusterUnavailableException.stopping()
                 : new ClusterUnavailableException(
                     Reason.DEADLINE,
                     false,
@@ -286,7 +286,7 @@ public final class RaftNode implements ReplicatedRegistry, AutoCloseable {
 
   /** Whether this node waits for a cluster to add it. */
   public boolean waitsToBeAdded() {
-    return engine.waitsToBeAdded();
+    return engine.directory.waitsToBeAdded();
   }
 
   /**

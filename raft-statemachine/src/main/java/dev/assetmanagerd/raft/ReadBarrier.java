@@ -1,5 +1,8 @@
 package dev.assetmanagerd.raft;
 
+import static dev.assetmanagerd.raft.ClusterUnavailableException.stopping;
+
+import dev.assetmanagerd.base.Backoff;
 import dev.assetmanagerd.raft.ClusterUnavailableException.Reason;
 import io.grpc.Deadline;
 import java.util.concurrent.CompletableFuture;
@@ -16,8 +19,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class ReadBarrier {
   private static final int WAITERS_MAX = 65_536;
-  private static final long BACKOFF_MILLIS_MIN = 5;
-  private static final long BACKOFF_MILLIS_MAX = 100;
+  private static final Backoff BACKOFF = Backoff.ofMillis(5, 100);
 
   private final RaftView raft;
   private final LeaderReads leaderReads;
@@ -154,7 +156,7 @@ final class ReadBarrier {
       finish(round);
       return;
     }
-    long delay = Math.min(BACKOFF_MILLIS_MIN << Math.min(round.attempts, 10), BACKOFF_MILLIS_MAX);
+    long delay = BACKOFF.pause(round.attempts).toMillis();
     round.attempts++;
     timers.after(delay, () -> attempt(round));
   }
@@ -182,13 +184,8 @@ final class ReadBarrier {
   private ClusterUnavailableException tooLate() {
     String leader = raft.leaderId();
     return leader == null
-        ? new ClusterUnavailableException(
-            Reason.NO_LEADER, false, "no leader was known before the deadline")
+        ? ClusterUnavailableException.noLeader()
         : new ClusterUnavailableException(
             Reason.DEADLINE, false, "leader " + leader + " did not confirm before the deadline");
-  }
-
-  private static ClusterUnavailableException stopping() {
-    return new ClusterUnavailableException(Reason.STOPPING, false, "this node is stopping");
   }
 }

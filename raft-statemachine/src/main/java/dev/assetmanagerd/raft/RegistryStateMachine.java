@@ -37,8 +37,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What Ratis calls. It decodes, queues and hands on; the rules are in the registry, the writing is
- * {@link ApplyThread}'s.
+ * The state machine that Ratis calls. It decodes committed entries and queues them for the {@link
+ * ApplyThread}.
  *
  * <p>Ratis starts replaying behind {@link #getLatestSnapshot}, not behind the applied index. While
  * the server starts, that method therefore answers with the position of the live database; later
@@ -54,7 +54,7 @@ final class RegistryStateMachine extends BaseStateMachine {
   private final SnapshotFiles storage = new SnapshotFiles();
   private volatile boolean started;
 
-  /** What the rest of the node wants to know. Called on Ratis's threads: hand over at once. */
+  /** Events for the rest of the node. Called on Ratis's threads, which must not be blocked. */
   interface Events {
     void leaderReady();
 
@@ -73,7 +73,7 @@ final class RegistryStateMachine extends BaseStateMachine {
   }
 
   /**
-   * @param timers of the node, for the look at pauses
+   * @param timers of the node, to detect a pause that does not end
    */
   RegistryStateMachine(
       LiveRegistry registry, ApplyThread applyThread, Events events, Timers timers) {
@@ -145,7 +145,7 @@ final class RegistryStateMachine extends BaseStateMachine {
             .setClientRequest(request)
             .setLogData(request.getMessage().getContent())
             .build();
-    // The leader proposes in process only; what came in over the Raft port is none of ours.
+    // The leader proposes in process only; requests from the Raft port are refused.
     if (!(request.getMessage() instanceof ProposedEntry)) {
       transaction.setException(new IOException("entries are proposed by the leader itself"));
     }
@@ -252,7 +252,7 @@ final class RegistryStateMachine extends BaseStateMachine {
       }
     } catch (IOException e) {
       events.failed(e);
-      throw new UncheckedIOException("what was received of a snapshot cannot be kept", e);
+      throw new UncheckedIOException("a received snapshot cannot be saved", e);
     } catch (RuntimeException | Error e) {
       events.failed(e); // Ratis only logs it, and nothing would ever be applied again
       throw e;
@@ -272,7 +272,7 @@ final class RegistryStateMachine extends BaseStateMachine {
   private void takeOverInstalledSnapshot() throws IOException {
     SingleFileSnapshotInfo snapshot = storage.loadLatestSnapshot();
     if (snapshot == null) {
-      throw new IOException("no snapshot to take over");
+      throw new IOException("there is no snapshot to install");
     }
     Path file = snapshot.getFile().getPath();
     SnapshotFiles.sync(file);
@@ -311,7 +311,7 @@ final class RegistryStateMachine extends BaseStateMachine {
     try {
       storage.keepMembers(term, index, configuration);
     } catch (IOException | RuntimeException e) {
-      events.failed(new IOException("who the members are cannot be kept", e));
+      events.failed(new IOException("the list of members cannot be saved", e));
     }
     MembersDetail.Builder members =
         MembersDetail.newBuilder()

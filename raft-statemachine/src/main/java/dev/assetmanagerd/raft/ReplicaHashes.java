@@ -1,6 +1,7 @@
 package dev.assetmanagerd.raft;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.node.v1.ReplicaHash;
 import dev.assetmanagerd.registry.LogPosition;
 import dev.assetmanagerd.registry.RegistryException;
@@ -91,9 +92,7 @@ final class ReplicaHashes implements ApplyThread.Checks, AutoCloseable {
       check.ended.complete(null);
       return;
     }
-    Thread thread = new Thread(() -> read(check, snapshot), "registry-hash");
-    thread.setDaemon(true);
-    thread.start();
+    Threads.start("registry-hash", () -> read(check, snapshot));
   }
 
   private void read(Check check, RegistrySnapshot snapshot) {

@@ -1,17 +1,18 @@
 package dev.assetmanagerd.raft;
 
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.raft.data.SnapshotFiles;
 import dev.assetmanagerd.raft.data.SnapshotFiles.Prepared;
 import dev.assetmanagerd.registry.LogPosition;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
@@ -32,7 +33,7 @@ import org.slf4j.LoggerFactory;
 final class Snapshotter implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Snapshotter.class);
   private static final long PUBLISH_TIMEOUT_MILLIS = 60_000;
-  private static final long CLOSE_SECONDS = 30;
+  private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(30);
 
   private final RaftServer server;
   private final RaftGroupId groupId;
@@ -45,17 +46,7 @@ final class Snapshotter implements AutoCloseable {
   private final AtomicLong callIds = new AtomicLong();
   private final AtomicBoolean busy = new AtomicBoolean();
   private final ExecutorService thread =
-      new ThreadPoolExecutor(
-          1,
-          1,
-          0,
-          TimeUnit.SECONDS,
-          new LinkedBlockingQueue<>(16),
-          task -> {
-            var created = new Thread(task, "registry-snapshot");
-            created.setDaemon(true);
-            return created;
-          });
+      Threads.pool("registry-snapshot", 1, new LinkedBlockingQueue<>(16));
 
   Snapshotter(
       RaftServer server,
@@ -160,12 +151,8 @@ final class Snapshotter implements AutoCloseable {
   @Override
   public void close() {
     thread.shutdownNow();
-    try {
-      if (!thread.awaitTermination(CLOSE_SECONDS, TimeUnit.SECONDS)) {
-        LOG.warn("a snapshot did not end within {} s", CLOSE_SECONDS);
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
+    if (!Threads.awaitEnd(thread, CLOSE_TIMEOUT)) {
+      LOG.warn("a snapshot did not end within {} s", CLOSE_TIMEOUT.toSeconds());
     }
   }
 }

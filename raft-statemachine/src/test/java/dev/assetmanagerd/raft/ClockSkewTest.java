@@ -19,13 +19,13 @@ class ClockSkewTest {
   void newEntryRevealsTheLeadersClock() {
     applied = 10;
     staleness = Duration.ofMillis(100);
-    skew.look();
+    skew.poll();
     assertThat(skew.millis()).isEmpty();
 
     wall = NOON + 500;
     skew.committed(11, NOON + 30_000);
     applied = 11;
-    skew.look();
+    skew.poll();
 
     assertThat(skew.millis()).hasValue(-29_500);
   }
@@ -34,27 +34,27 @@ class ClockSkewTest {
   void oldEntriesDoNotRevealTheClock() {
     skew.committed(5, NOON - 3_600_000);
     applied = 5;
-    skew.look();
+    skew.poll();
     assertThat(skew.millis()).as("never had everything").isEmpty();
 
     staleness = Duration.ZERO;
-    skew.look();
+    skew.poll();
     assertThat(skew.millis()).as("has had everything since").isEmpty();
-    skew.look();
+    skew.poll();
     assertThat(skew.millis()).as("an entry from before").isEmpty();
 
     staleness = Duration.ofMinutes(1);
-    skew.look();
+    skew.poll();
     skew.committed(6, NOON - 60_000);
     applied = 6;
-    skew.look();
+    skew.poll();
     assertThat(skew.millis()).as("after a minute without the leader").isEmpty();
   }
 
   @Test
   void leaderHasNoSkew() {
     leading = true;
-    skew.look();
+    skew.poll();
     assertThat(skew.millis()).hasValue(0);
   }
 }

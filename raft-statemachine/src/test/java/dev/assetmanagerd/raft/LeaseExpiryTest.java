@@ -45,28 +45,28 @@ class LeaseExpiryTest {
   @Test
   void nothingIsSentWithoutExpiredLeasesOrLeadership() {
     due = false;
-    expiry.look();
+    expiry.poll();
     due = true;
     leading = false;
-    expiry.look();
+    expiry.poll();
     assertThat(sent).isEmpty();
   }
 
   @Test
   void onlyOneBatchIsPending() {
-    expiry.look();
-    expiry.look();
+    expiry.poll();
+    expiry.poll();
     assertThat(sent).hasSize(1);
 
     sent.get(0).complete(expired(false));
     assertThat(sent).as("all were ended").hasSize(1);
-    expiry.look();
+    expiry.poll();
     assertThat(sent).hasSize(2);
   }
 
   @Test
   void nextBatchFollowsAFullOneWhileLeading() {
-    expiry.look();
+    expiry.poll();
     sent.get(0).complete(expired(true));
     assertThat(sent).hasSize(2);
 
@@ -77,20 +77,20 @@ class LeaseExpiryTest {
 
   @Test
   void failedBatchIsRepeatedAtTheNextCheck() {
-    expiry.look();
+    expiry.poll();
     sent.get(0).completeExceptionally(new IllegalStateException("no"));
     assertThat(sent).hasSize(1);
-    expiry.look();
+    expiry.poll();
     assertThat(sent).hasSize(2);
   }
 
   @Test
   void failedReadIsRepeatedAtTheNextCheck() {
     broken = true;
-    expiry.look();
+    expiry.poll();
     assertThat(sent).isEmpty();
     broken = false;
-    expiry.look();
+    expiry.poll();
     assertThat(sent).hasSize(1);
   }
 }

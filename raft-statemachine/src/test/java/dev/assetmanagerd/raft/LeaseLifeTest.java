@@ -139,7 +139,7 @@ class LeaseLifeTest {
           && database.read(RegistryView::hasDeadlines)) {
         stamp(List.of(), null);
       }
-      expiry.look();
+      expiry.poll();
       if (random.nextInt(40) == 0) {
         long ttl = 1L + random.nextInt(20);
         String id = "lease-" + leases++;
@@ -194,7 +194,7 @@ class LeaseLifeTest {
     }
 
     private void observe() {
-      expiry.look();
+      expiry.poll();
       commit();
       for (Iterator<Held> left = held.iterator(); left.hasNext(); ) {
         Held lease = left.next();

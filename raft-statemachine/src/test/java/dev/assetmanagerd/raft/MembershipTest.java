@@ -50,7 +50,7 @@ class MembershipTest {
           .node(cluster.awaitLeader())
           .transferLeadership("n4", Duration.ofSeconds(10))
           .get(15, TimeUnit.SECONDS);
-      await().atMost(TestCluster.PATIENCE).until(() -> cluster.awaitLeader().equals("n4"));
+      await().atMost(TestCluster.TIMEOUT).until(() -> cluster.awaitLeader().equals("n4"));
       cluster.propose("n1", TestCommands.register("a-2"));
 
       // A former member can return without an invitation.
@@ -102,7 +102,7 @@ class MembershipTest {
         change(cluster, without(cluster, id));
         assertThat(removed.terminated().toCompletableFuture())
             .as("end of %s", id)
-            .succeedsWithin(TestCluster.PATIENCE)
+            .succeedsWithin(TestCluster.TIMEOUT)
             .isInstanceOf(RemovedException.class)
             .asString()
             .contains(id + " was removed from cluster test");
@@ -125,12 +125,12 @@ class MembershipTest {
       long behind = cluster.node(cluster.awaitLeader()).membership().commitIndex();
       RaftNode joiner = cluster.startNew("n4", new Joining("", behind));
       change(cluster, with(cluster, "n4", false));
-      await().atMost(TestCluster.PATIENCE).until(() -> !joiner.waitsToBeAdded());
+      await().atMost(TestCluster.TIMEOUT).until(() -> !joiner.waitsToBeAdded());
       for (String id : List.of(follower, "n4")) {
         cluster.crash(id);
         change(cluster, without(cluster, id));
         assertThat(cluster.start(id).terminated().toCompletableFuture())
-            .succeedsWithin(TestCluster.PATIENCE)
+            .succeedsWithin(TestCluster.TIMEOUT)
             .isInstanceOf(RemovedException.class);
         cluster.stop(id);
       }
@@ -233,7 +233,7 @@ class MembershipTest {
         cluster.propose("n1", TestCommands.register("b-" + System.nanoTime()));
       }
       change(cluster, with(cluster, "n2", true));
-      await().atMost(TestCluster.PATIENCE).until(() -> !joiner.waitsToBeAdded());
+      await().atMost(TestCluster.TIMEOUT).until(() -> !joiner.waitsToBeAdded());
       assertThat(joiner.terminated().toCompletableFuture()).isNotDone();
     }
   }
@@ -247,7 +247,7 @@ class MembershipTest {
       change(cluster, with(cluster, "n4", true));
       change(cluster, without(cluster, "n4"));
       assertThat(cluster.node("n4").terminated().toCompletableFuture())
-          .succeedsWithin(TestCluster.PATIENCE)
+          .succeedsWithin(TestCluster.TIMEOUT)
           .isInstanceOf(RemovedException.class);
       cluster.stop("n4");
       TestDisk.delete(cluster.directory("n4"));
@@ -263,7 +263,7 @@ class MembershipTest {
       RaftNode again = cluster.startNew("n4", new Joining("", behind));
       assertThat(again.waitsToBeAdded()).isTrue();
       change(cluster, with(cluster, "n4", false));
-      await().atMost(TestCluster.PATIENCE).until(() -> !again.waitsToBeAdded());
+      await().atMost(TestCluster.TIMEOUT).until(() -> !again.waitsToBeAdded());
       assertThat(again.membership().current().index()).isGreaterThan(behind);
       change(cluster, with(cluster, "n4", true));
       assertThat(cluster.readsLinearizably("n4", "a-2999")).isTrue();
@@ -291,10 +291,10 @@ class MembershipTest {
 
       // With the vote of the empty n1, n1 or n2 would become the leader.
       RaftNode again = cluster.startFounding("n1", Founding.of("test", Map.of("n1", "second")));
-      await().atMost(TestCluster.PATIENCE).until(again::isLeader);
+      await().atMost(TestCluster.TIMEOUT).until(again::isLeader);
       cluster.propose("n1", TestCommands.register("elsewhere"));
       // It may lead for a moment, with the vote of n3 and the entries that n3 has just accepted.
-      await().atMost(TestCluster.PATIENCE).until(() -> !cluster.node("n2").isLeader());
+      await().atMost(TestCluster.TIMEOUT).until(() -> !cluster.node("n2").isLeader());
       assertThatThrownBy(
               () -> cluster.node("n2").awaitLinearizable(seconds(4)).get(30, TimeUnit.SECONDS))
           .hasCauseInstanceOf(ClusterUnavailableException.class);

@@ -32,7 +32,7 @@ class RaftMonitorTest {
               .orElseThrow();
       cluster.propose(leader, TestCommands.register("a-1"));
       await()
-          .atMost(TestCluster.PATIENCE)
+          .atMost(TestCluster.TIMEOUT)
           .untilAsserted(
               () -> {
                 RaftState state = state(cluster, leader);
@@ -54,7 +54,7 @@ class RaftMonitorTest {
       cluster.crash(other);
       cluster.propose(leader, TestCommands.register("a-2"));
       await()
-          .atMost(TestCluster.PATIENCE)
+          .atMost(TestCluster.TIMEOUT)
           .untilAsserted(
               () -> {
                 assertThat(state(cluster, leader).votersReachable()).isEqualTo(OptionalInt.of(2));
@@ -72,7 +72,7 @@ class RaftMonitorTest {
   private static void clocksAreEqual(TestCluster cluster, String leader, String follower) {
     AtomicLong written = new AtomicLong();
     await()
-        .atMost(TestCluster.PATIENCE)
+        .atMost(TestCluster.TIMEOUT)
         .untilAsserted(
             () -> {
               cluster.propose(leader, TestCommands.register("tick-" + written.incrementAndGet()));

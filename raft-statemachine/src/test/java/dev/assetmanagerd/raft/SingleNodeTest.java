@@ -223,7 +223,7 @@ class SingleNodeTest {
   void singleNodeIsReadyAndUpToDate() throws Exception {
     try (var cluster = new TestCluster(root, 1)) {
       RaftNode node = cluster.start("n1");
-      await().atMost(TestCluster.PATIENCE).until(node::caughtUp);
+      await().atMost(TestCluster.TIMEOUT).until(node::caughtUp);
       assertThat(node.staleness()).isLessThan(Duration.ofSeconds(5));
       assertThat(node.leaderId()).contains("n1");
       await().until(() -> cluster.leadership("n1").events().equals(List.of("ready")));

@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  * from its peers while its callers still reach it.
  */
 public final class TestCluster implements AutoCloseable {
-  public static final Duration PATIENCE = Duration.ofSeconds(40);
+  public static final Duration TIMEOUT = Duration.ofSeconds(40);
 
   /** Ports are not shared with other JVMs, because Ratis ends the process if a port is taken. */
   private static final FreePorts PORTS = new FreePorts();
@@ -243,7 +243,7 @@ public final class TestCluster implements AutoCloseable {
   /** The connected leader. */
   public String awaitLeader() {
     return await("a leader among " + running.keySet())
-        .atMost(PATIENCE)
+        .atMost(TIMEOUT)
         .pollInterval(Duration.ofMillis(20))
         .until(
             () ->
@@ -273,12 +273,12 @@ public final class TestCluster implements AutoCloseable {
    * #awaitLeader}. After an outage, gRPC's pause between attempts to connect adds several seconds.
    */
   public Committed propose(String id, Command command) throws Exception {
-    return outcome(node(id).propose(command, seconds(PATIENCE.toSeconds())));
+    return outcome(node(id).propose(command, seconds(TIMEOUT.toSeconds())));
   }
 
   public boolean readsLinearizably(String id, String assetId) throws Exception {
     RaftNode node = node(id);
-    outcome(node.awaitLinearizable(seconds(PATIENCE.toSeconds())));
+    outcome(node.awaitLinearizable(seconds(TIMEOUT.toSeconds())));
     return node.query(view -> view.asset(assetId)).isPresent();
   }
 
@@ -286,13 +286,13 @@ public final class TestCluster implements AutoCloseable {
    * Waits longer than the call's deadline, so that a failure is the node's and gives its reason.
    */
   private static <T> T outcome(CompletableFuture<T> call) throws Exception {
-    return call.get(PATIENCE.toSeconds() + 5, TimeUnit.SECONDS);
+    return call.get(TIMEOUT.toSeconds() + 5, TimeUnit.SECONDS);
   }
 
   /** Waits until all running nodes have applied the same entries, and compares their registries. */
   public void awaitEqualHashes() {
     await("equal registries")
-        .atMost(PATIENCE)
+        .atMost(TIMEOUT)
         .pollInterval(Duration.ofMillis(100))
         .until(() -> nodes().stream().map(TestCluster::hash).distinct().count() == 1);
   }

@@ -111,11 +111,11 @@ class ThreeNodesTest {
       var stop = new AtomicBoolean();
       CompletableFuture<Void> writing =
           CompletableFuture.runAsync(() -> write(cluster.node(survivor), acknowledged, stop));
-      await().atMost(TestCluster.PATIENCE).until(() -> acknowledged.size() > 50);
+      await().atMost(TestCluster.TIMEOUT).until(() -> acknowledged.size() > 50);
       cluster.crash(leader);
       int before = acknowledged.size();
       await("writes to go on")
-          .atMost(TestCluster.PATIENCE)
+          .atMost(TestCluster.TIMEOUT)
           .until(() -> acknowledged.size() > before + 50);
       stop.set(true);
       writing.get(30, TimeUnit.SECONDS);
@@ -158,7 +158,7 @@ class ThreeNodesTest {
           .node(first)
           .transferLeadership(second, Duration.ofSeconds(10))
           .get(30, TimeUnit.SECONDS);
-      await().atMost(TestCluster.PATIENCE).until(() -> cluster.awaitLeader().equals(second));
+      await().atMost(TestCluster.TIMEOUT).until(() -> cluster.awaitLeader().equals(second));
       await()
           .untilAsserted(
               () -> assertThat(cluster.leadership(first).events()).endsWith("ready", "lost"));
@@ -186,7 +186,7 @@ class ThreeNodesTest {
       cluster.startAll();
       for (String id : cluster.ids()) {
         assertThat(cluster.readsLinearizably(id, "a-29")).as("on %s", id).isTrue();
-        await(id + " is ready").atMost(TestCluster.PATIENCE).until(cluster.node(id)::caughtUp);
+        await(id + " is ready").atMost(TestCluster.TIMEOUT).until(cluster.node(id)::caughtUp);
         assertThat(cluster.node(id).staleness()).isLessThan(Duration.ofSeconds(10));
       }
       cluster.propose("n2", TestCommands.register("after"));
@@ -331,7 +331,7 @@ class ThreeNodesTest {
           .atMost(Duration.ofSeconds(10))
           .until(() -> failure(alone.awaitLinearizable(millis(200))).isPresent());
       await("the leader to notice")
-          .atMost(TestCluster.PATIENCE)
+          .atMost(TestCluster.TIMEOUT)
           .until(() -> alone.leaderId().isEmpty());
       ClusterUnavailableException write =
           failure(alone.propose(TestCommands.register("c"), millis(300))).orElseThrow();
@@ -373,7 +373,7 @@ class ThreeNodesTest {
       String old = cluster.awaitLeader();
       RaftNode node = cluster.node(old);
       await("reads by the lease")
-          .atMost(TestCluster.PATIENCE)
+          .atMost(TestCluster.TIMEOUT)
           .until(() -> node.awaitLinearizable(millis(1000)).isDone());
       var letGo = new CountDownLatch(1);
       cluster.freezeClock(old);
@@ -397,7 +397,7 @@ class ThreeNodesTest {
       Runnable awaitFresh =
           () ->
               await()
-                  .atMost(TestCluster.PATIENCE)
+                  .atMost(TestCluster.TIMEOUT)
                   .until(
                       () ->
                           cluster.ids().stream()
@@ -435,7 +435,7 @@ class ThreeNodesTest {
           .until(() -> cluster.node("n2").leaderId().equals(Optional.of("n1")));
       cluster.heal();
       await()
-          .atMost(TestCluster.PATIENCE)
+          .atMost(TestCluster.TIMEOUT)
           .ignoreExceptions()
           .until(() -> cluster.propose("n1", TestCommands.register("b")) != null);
       assertThat(cluster.readsLinearizably("n2", "b")).isTrue();

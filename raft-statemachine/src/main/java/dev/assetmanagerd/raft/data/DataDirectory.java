@@ -118,7 +118,7 @@ public final class DataDirectory {
    * @throws IOException as {@link #requireWhole} does
    */
   public void prepare(Set<String> peers) throws IOException {
-    Leftovers.clear(root.resolve("db"), raft());
+    Leftovers.clear(root, raft());
     requireWhole(peers);
     markOwned();
     markStarted(peers);
@@ -196,7 +196,7 @@ public final class DataDirectory {
    * @param members ids of the first members of the restored cluster
    */
   synchronized void markStarted(Set<String> members) throws IOException {
-    if (owner.restored().unstarted()) {
+    if (owner.restored()) {
       mark(owner.withRestoredStarted(members));
     }
   }
@@ -208,7 +208,7 @@ public final class DataDirectory {
       return Optional.empty();
     }
     NodeMarker found = NodeMarker.read(marker);
-    return found.restored().unstarted() ? Optional.of(found.lineage()) : Optional.empty();
+    return found.restored() ? Optional.of(found.lineage()) : Optional.empty();
   }
 
   /**
@@ -248,7 +248,7 @@ public final class DataDirectory {
       begun = new DirectoryCheck(group, database(), owner).run();
     }
     Set<String> founders =
-        owner.founders().isEmpty() ? owner.restored().members() : owner.founders().keySet();
+        owner.founders().isEmpty() ? owner.restoredWith() : owner.founders().keySet();
     if (!begun && !founders.isEmpty() && !founders.equals(peers)) {
       throw new IOException(
           "this node founds its cluster with %s, and knows no leader yet. Until then CLUSTER_PEERS must name these members, but it names %s"
@@ -265,13 +265,7 @@ public final class DataDirectory {
     if (DurableFiles.isMissingOrEmpty(group) || !Files.notExists(current.resolve("raft-meta"))) {
       return;
     }
-    boolean log = false;
-    if (Files.isDirectory(current)) {
-      try (DirectoryStream<Path> segments = Files.newDirectoryStream(current, "log_*")) {
-        log = segments.iterator().hasNext();
-      }
-    }
-    if (!log) {
+    if (Leftovers.matching(current, "log_*").isEmpty()) {
       LOG.info("removing {}, left by an interrupted first start", group);
       DurableFiles.deleteRecursively(group);
     }

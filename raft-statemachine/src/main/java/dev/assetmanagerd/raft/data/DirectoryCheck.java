@@ -7,7 +7,6 @@ import dev.assetmanagerd.registry.RegistryException;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.charset.CharacterCodingException;
-import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
@@ -75,7 +74,7 @@ final class DirectoryCheck {
         log.last(),
         applied.index(),
         snapshot.index());
-    long restored = marker.restored().index();
+    long restored = marker.restoredAt();
     return reached > restored || (!log.isEmpty() && log.last() > restored);
   }
 
@@ -83,7 +82,7 @@ final class DirectoryCheck {
   private long checkVotes() throws IOException {
     Path file = current.resolve(VOTES);
     if (!Files.isRegularFile(file)) {
-      throw new DamagedException(file + " is missing, which held the votes of this node");
+      throw new DamagedException(file + " is missing; it held the votes of this node");
     }
     var votes = new Properties();
     try (BufferedReader reader = Files.newBufferedReader(file)) {
@@ -126,7 +125,7 @@ final class DirectoryCheck {
     } else if (stored.isEmpty()) {
       if (!mayBeWithoutMembers(log, reached)) {
         throw new DamagedException(
-            "%s %s, which says who the members of the cluster are, and the Raft log does not tell any more"
+            "%s %s. It lists the members of the cluster, and the Raft log no longer has them"
                 .formatted(file, file.exists() ? "cannot be read" : "is missing"));
       }
       file.delete();
@@ -135,8 +134,7 @@ final class DirectoryCheck {
 
   private boolean mayBeWithoutMembers(LogFiles.Extent log, long reached) {
     boolean fromTheStart = log.isEmpty() ? reached < 0 : log.first() == 0;
-    boolean justRestored =
-        marker.restored().unstarted() || (reached >= 0 && reached <= marker.restored().index());
+    boolean justRestored = marker.restored() || (reached >= 0 && reached <= marker.restoredAt());
     boolean neverMember = marker.joined() && !marker.member();
     return fromTheStart || justRestored || neverMember;
   }
@@ -154,7 +152,7 @@ final class DirectoryCheck {
     long start = Math.max(applied, snapshot);
     if (!log.isEmpty() && log.first() > start + 1) {
       throw new DamagedException(
-          "the registry stands at %d and the Raft log in %s begins at %d: what lies between is lost"
+          "the registry is at entry %d and the Raft log in %s begins at %d: the entries between them are lost"
               .formatted(start, group, log.first()));
     }
   }
@@ -166,16 +164,12 @@ final class DirectoryCheck {
     if (!Files.isDirectory(directory)) {
       return newest;
     }
-    try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, "snapshot.*")) {
-      for (Path file : files) {
-        Matcher name = SNAPSHOT.matcher(String.valueOf(file.getFileName()));
-        if (name.matches() && checkSnapshot(file)) {
-          long index = Long.parseLong(name.group(2));
-          newest =
-              index > newest.index()
-                  ? new LogPosition(Long.parseLong(name.group(1)), index)
-                  : newest;
-        }
+    for (Path file : DurableFiles.list(directory, "snapshot.*")) {
+      Matcher name = SNAPSHOT.matcher(String.valueOf(file.getFileName()));
+      if (name.matches() && checkSnapshot(file)) {
+        long index = Long.parseLong(name.group(2));
+        newest =
+            index > newest.index() ? new LogPosition(Long.parseLong(name.group(1)), index) : newest;
       }
     }
     return newest;
@@ -214,7 +208,7 @@ final class DirectoryCheck {
     try {
       if (RegistryDatabase.isBlank(database)) {
         if (marker.bootstrapped()) {
-          throw new RegistryException(database + " has lost everything");
+          throw new RegistryException(database + " has no tables");
         }
         return LogPosition.NONE;
       }

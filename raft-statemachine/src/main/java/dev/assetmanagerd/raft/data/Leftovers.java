@@ -5,15 +5,17 @@ import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Cleans up after an interrupted snapshot or installation, before Ratis starts. */
+/** Cleans up after an interrupted write, snapshot or installation, before Ratis starts. */
 final class Leftovers {
   private static final Logger LOG = LoggerFactory.getLogger(Leftovers.class);
+
+  /** What a crash leaves while {@link NodeMarker} or {@link Incarnation} is written. */
+  static final String UNFINISHED_MARKERS = "{node,founding}.json.tmp";
 
   private static final String SNAPSHOTS = "sm";
 
@@ -23,22 +25,28 @@ final class Leftovers {
    * Puts back the snapshots that an interrupted installation moved away, and removes everything
    * else.
    *
-   * @param database directory of the live registry; may be missing
+   * @param root the data directory; may be missing
    * @param raft Ratis's directory; may be missing
    */
-  static void clear(Path database, Path raft) throws IOException {
-    removeMatching(database, "*.tmp*");
+  static void clear(Path root, Path raft) throws IOException {
+    clearRoot(root);
+    removeMatching(root.resolve("db"), "*.tmp*");
     if (!Files.isDirectory(raft)) {
       return;
     }
     try (DirectoryStream<Path> groups = Files.newDirectoryStream(raft, Files::isDirectory)) {
       for (Path group : groups) {
         putBackSnapshots(group);
+        removeMatching(group.resolve("current"), "raft-meta*.tmp");
         removeMatching(group, SNAPSHOTS + ".tmp*");
         removeMatching(group.resolve(SNAPSHOTS), "*.tmp*");
         removeMatching(group.resolve("tmp"), "snapshot-*");
       }
     }
+  }
+
+  static void clearRoot(Path root) throws IOException {
+    removeMatching(root, UNFINISHED_MARKERS);
   }
 
   /**
@@ -61,18 +69,12 @@ final class Leftovers {
 
   private static void removeMatching(Path directory, String glob) throws IOException {
     for (Path leftover : matching(directory, glob)) {
-      LOG.info("removing {}, left by an interrupted snapshot", leftover);
+      LOG.info("removing {}, left by an interrupted write", leftover);
       DurableFiles.deleteRecursively(leftover);
     }
   }
 
-  private static List<Path> matching(Path directory, String glob) throws IOException {
-    List<Path> found = new ArrayList<>();
-    if (Files.isDirectory(directory)) {
-      try (DirectoryStream<Path> children = Files.newDirectoryStream(directory, glob)) {
-        children.forEach(found::add);
-      }
-    }
-    return found;
+  static List<Path> matching(Path directory, String glob) throws IOException {
+    return Files.isDirectory(directory) ? DurableFiles.list(directory, glob) : List.of();
   }
 }

@@ -5,7 +5,6 @@ import dev.assetmanagerd.raft.ratis.RatisConfig;
 import dev.assetmanagerd.raft.ratis.TornTail;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
-import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -131,7 +130,7 @@ final class LogFiles {
   private void finish(Segment segment, Segment next) throws IOException {
     if (next.first() != last + 1) {
       throw new DamagedException(
-          "%s is unfinished and ends with entry %d, and %s begins with %d: what lies between is lost"
+          "%s is unfinished and ends with entry %d, and %s begins with %d: the entries between them are lost"
               .formatted(segment.path(), last, next.path(), next.first()));
     }
     Path finished = current.resolve("log_%d-%d".formatted(segment.first(), last));
@@ -145,16 +144,13 @@ final class LogFiles {
 
   private List<Segment> segments() throws IOException {
     List<Segment> segments = new ArrayList<>();
-    try (DirectoryStream<Path> files = Files.newDirectoryStream(current, "log_*")) {
-      for (Path file : files) {
-        Matcher name = NAME.matcher(String.valueOf(file.getFileName()));
-        if (name.matches()) {
-          segments.add(
-              name.group(3) != null
-                  ? new Segment(file, Long.parseLong(name.group(3)), -1)
-                  : new Segment(
-                      file, Long.parseLong(name.group(1)), Long.parseLong(name.group(2))));
-        }
+    for (Path file : DurableFiles.list(current, "log_*")) {
+      Matcher name = NAME.matcher(String.valueOf(file.getFileName()));
+      if (name.matches()) {
+        segments.add(
+            name.group(3) != null
+                ? new Segment(file, Long.parseLong(name.group(3)), -1)
+                : new Segment(file, Long.parseLong(name.group(1)), Long.parseLong(name.group(2))));
       }
     }
     segments.sort(Comparator.comparingLong(Segment::first));
@@ -176,12 +172,12 @@ final class LogFiles {
               ENTRY_MAX,
               CorruptionPolicy.EXCEPTION,
               null,
-              this::note);
+              this::accept);
     } catch (IOException | RuntimeException e) {
       boolean mayBeTorn = newest && segment.open() && last >= applied;
       if (!mayBeTorn || !TornTail.cutOff(segment.path(), end)) {
         throw new DamagedException(
-            "%s cannot be read behind entry %d: %s".formatted(segment.path(), last, e.getMessage()),
+            "%s cannot be read after entry %d: %s".formatted(segment.path(), last, e.getMessage()),
             e);
       }
       LOG.warn(
@@ -192,7 +188,7 @@ final class LogFiles {
     }
   }
 
-  private void note(LogEntryProto entry) {
+  private void accept(LogEntryProto entry) {
     last = entry.getIndex();
     lastTerm = entry.getTerm();
     end += bytes(entry);

@@ -34,12 +34,7 @@ public final class NodeData {
 
   /** Whether there are no data. */
   public boolean isEmpty() throws IOException {
-    for (String part : PARTS) {
-      if (!Files.notExists(root.resolve(part))) {
-        return false;
-      }
-    }
-    return true;
+    return PARTS.stream().map(root::resolve).allMatch(Files::notExists);
   }
 
   /**
@@ -102,11 +97,9 @@ public final class NodeData {
 
   /** Deletes all directories with this prefix, except one. */
   public void forget(String prefix, String kept) throws IOException {
-    try (DirectoryStream<Path> found = Files.newDirectoryStream(root, prefix + "*")) {
-      for (Path directory : found) {
-        if (!directory.equals(root.resolve(kept))) {
-          DurableFiles.deleteRecursively(directory);
-        }
+    for (Path directory : DurableFiles.list(root, prefix + "*")) {
+      if (!directory.equals(root.resolve(kept))) {
+        DurableFiles.deleteRecursively(directory);
       }
     }
   }

@@ -1,6 +1,8 @@
 package dev.assetmanagerd.raft.data;
 
-import com.google.gson.JsonArray;
+import com.google.gson.FieldNamingPolicy;
+import com.google.gson.Gson;
+import com.google.gson.GsonBuilder;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParseException;
@@ -12,16 +14,18 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Collection;
 import java.util.Collections;
+import java.util.List;
+import java.util.Map;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.UUID;
-import java.util.function.Consumer;
 import org.apache.ratis.protocol.RaftGroupId;
 
 /**
- * The content of {@code node.json}: whose data directory it is, and its state.
+ * The content of {@code node.json}: whose data directory it is, and its state. Older programs read
+ * the file too, so the names and the order of the components must stay.
  *
  * @param clusterId name of the cluster
  * @param nodeId id of the node
@@ -38,7 +42,9 @@ import org.apache.ratis.protocol.RaftGroupId;
  * @param founders incarnation of each first member if this node is one of them; otherwise empty
  * @param joinedBehind last log index that was committed before the node was added; -1 if it was not
  *     added, or by an older program
- * @param restored about the backup that the data come from
+ * @param restored whether the data come from a backup, and no node has started with them yet
+ * @param restoredAt index of the last entry in the backup; -1 if the data are not from a backup
+ * @param restoredWith ids of the members that a restored node first started with; otherwise empty
  */
 record NodeMarker(
     String clusterId,
@@ -52,69 +58,20 @@ record NodeMarker(
     String removed,
     SortedMap<String, String> founders,
     long joinedBehind,
-    Restored restored) {
-  /**
-   * Data that were restored from a backup.
-   *
-   * @param unstarted whether no node has started with the data yet
-   * @param index of the last entry in the backup; -1 if the data are not from a backup
-   * @param members ids of the members that the node first started with; empty before that
-   */
-  record Restored(boolean unstarted, long index, SortedSet<String> members) {
-    static final Restored NOT = new Restored(false, -1, Collections.emptySortedSet());
+    boolean restored,
+    long restoredAt,
+    SortedSet<String> restoredWith) {
+  private static final Gson GSON =
+      new GsonBuilder()
+          .setFieldNamingPolicy(FieldNamingPolicy.LOWER_CASE_WITH_UNDERSCORES)
+          .create();
 
-    Restored {
-      members = Collections.unmodifiableSortedSet(new TreeSet<>(members));
-    }
-  }
+  /** The value of each field that a file omits. */
+  private static final Map<String, JsonElement> DEFAULTS = fresh("", "").toJson().asMap();
 
   NodeMarker {
-    founders = Collections.unmodifiableSortedMap(new TreeMap<>(founders));
-  }
-
-  /** A mutable copy for the changes of {@link #with}. */
-  private static final class Draft {
-    private String lineage;
-    private boolean bootstrapped;
-    private boolean joined;
-    private boolean member;
-    private boolean grown;
-    private String damaged;
-    private String removed;
-    private SortedMap<String, String> founders;
-    private long joinedBehind;
-    private Restored restored;
-
-    Draft(NodeMarker from) {
-      lineage = from.lineage;
-      bootstrapped = from.bootstrapped;
-      joined = from.joined;
-      member = from.member;
-      grown = from.grown;
-      damaged = from.damaged;
-      removed = from.removed;
-      founders = from.founders;
-      joinedBehind = from.joinedBehind;
-      restored = from.restored;
-    }
-  }
-
-  private NodeMarker with(Consumer<Draft> changes) {
-    var draft = new Draft(this);
-    changes.accept(draft);
-    return new NodeMarker(
-        clusterId,
-        nodeId,
-        draft.lineage,
-        draft.bootstrapped,
-        draft.joined,
-        draft.member,
-        draft.grown,
-        draft.damaged,
-        draft.removed,
-        draft.founders,
-        draft.joinedBehind,
-        draft.restored);
+    founders = Collections.unmodifiableSortedMap(new TreeMap<>(Map.copyOf(founders))); // no nulls
+    restoredWith = Collections.unmodifiableSortedSet(new TreeSet<>(restoredWith));
   }
 
   /** For an unused directory of a cluster's first generation. */
@@ -131,7 +88,9 @@ record NodeMarker(
         "",
         Collections.emptySortedMap(),
         -1,
-        Restored.NOT);
+        false,
+        -1,
+        Collections.emptySortedSet());
   }
 
   /**
@@ -144,51 +103,51 @@ record NodeMarker(
   }
 
   NodeMarker withLineage(String newLineage) {
-    return with(draft -> draft.lineage = newLineage);
+    return with("lineage", newLineage);
   }
 
   NodeMarker withBootstrapped() {
-    return with(draft -> draft.bootstrapped = true);
+    return with("bootstrapped", true);
   }
 
   NodeMarker withDamaged(String reason) {
-    return with(draft -> draft.damaged = reason);
+    return with("damaged", reason);
   }
 
   NodeMarker withJoined(long behind) {
-    return with(
-        draft -> {
-          draft.joined = true;
-          draft.grown = true;
-          draft.joinedBehind = behind;
-        });
+    return withGrown().with("joined", true).with("joined_behind", behind);
   }
 
   NodeMarker withMember() {
-    return with(draft -> draft.member = true);
+    return with("member", true);
   }
 
   NodeMarker withGrown() {
-    return with(draft -> draft.grown = true);
+    return with("grown", true);
   }
 
   NodeMarker withRemoved(String reason) {
-    return with(draft -> draft.removed = reason);
+    return with("removed", reason);
   }
 
   NodeMarker withFounders(SortedMap<String, String> all) {
-    return with(draft -> draft.founders = all);
+    return with("founders", all);
   }
 
   /** Restored from a backup that ends with this entry, and not started yet. */
   NodeMarker withRestored(long index) {
-    return with(draft -> draft.restored = new Restored(true, index, Collections.emptySortedSet()));
+    return with("restored", true).with("restored_at", index);
   }
 
   /** Restored, and started with these members. */
   NodeMarker withRestoredStarted(Collection<String> members) {
-    return with(
-        draft -> draft.restored = new Restored(false, restored.index, new TreeSet<>(members)));
+    return with("restored", false).with("restored_with", List.copyOf(members));
+  }
+
+  private NodeMarker with(String field, Object value) {
+    JsonObject json = toJson();
+    json.add(field, GSON.toJsonTree(value));
+    return GSON.fromJson(json, NodeMarker.class);
   }
 
   /**
@@ -197,103 +156,35 @@ record NodeMarker(
    * @throws IOException if it cannot be read, or {@link #write} did not make it
    */
   static NodeMarker read(Path file) throws IOException {
+    String text = Files.readString(file);
     try {
-      JsonObject json = JsonParser.parseString(Files.readString(file)).getAsJsonObject();
-      return new NodeMarker(
-          text(json, "cluster_id"),
-          text(json, "node_id"),
-          text(json, "lineage"),
-          flag(json, "bootstrapped"),
-          flag(json, "joined"),
-          flag(json, "member"),
-          flag(json, "grown"),
-          text(json, "damaged"),
-          text(json, "removed"),
-          founders(json),
-          json.has("joined_behind") ? json.get("joined_behind").getAsLong() : -1,
-          restored(json));
-    } catch (JsonParseException
-        | IllegalStateException
-        | UnsupportedOperationException
-        | NumberFormatException
-        | ClassCastException e) {
+      JsonObject json = JsonParser.parseString(text).getAsJsonObject();
+      DEFAULTS.forEach(
+          (field, omitted) -> {
+            JsonElement found = json.asMap().putIfAbsent(field, omitted);
+            if (found != null && found.getClass() != omitted.getClass()) {
+              throw new JsonParseException(field + " has the wrong type: " + found);
+            }
+          });
+      return GSON.fromJson(json, NodeMarker.class);
+    } catch (RuntimeException e) { // Gson wraps what the constructor throws in a plain one
       throw new IOException(file + " is damaged", e);
     }
   }
 
-  /** Replaces the file durably. */
+  /** Replaces the file durably. Omits default values, except that of {@code bootstrapped}. */
   void write(Path file) throws IOException {
-    var json = new JsonObject();
-    json.addProperty("cluster_id", clusterId);
-    json.addProperty("node_id", nodeId);
-    if (!lineage.isEmpty()) {
-      json.addProperty("lineage", lineage);
-    }
-    json.addProperty("bootstrapped", bootstrapped);
-    if (joined) {
-      json.addProperty("joined", true);
-    }
-    if (member) {
-      json.addProperty("member", true);
-    }
-    if (grown) {
-      json.addProperty("grown", true);
-    }
-    if (!damaged.isEmpty()) {
-      json.addProperty("damaged", damaged);
-    }
-    if (!removed.isEmpty()) {
-      json.addProperty("removed", removed);
-    }
-    if (!founders.isEmpty()) {
-      var incarnations = new JsonObject();
-      founders.forEach(incarnations::addProperty);
-      json.add("founders", incarnations);
-    }
-    if (joinedBehind >= 0) {
-      json.addProperty("joined_behind", joinedBehind);
-    }
-    if (restored.unstarted()) {
-      json.addProperty("restored", true);
-    }
-    if (restored.index() >= 0) {
-      json.addProperty("restored_at", restored.index());
-    }
-    if (!restored.members().isEmpty()) {
-      var members = new JsonArray();
-      restored.members().forEach(members::add);
-      json.add("restored_with", members);
-    }
+    JsonObject json = toJson();
+    DEFAULTS.forEach(
+        (field, omitted) -> {
+          if (!field.equals("bootstrapped")) {
+            json.asMap().remove(field, omitted);
+          }
+        });
     DurableFiles.write(file, json + "\n");
   }
 
-  private static SortedMap<String, String> founders(JsonObject json) {
-    SortedMap<String, String> founders = new TreeMap<>();
-    if (json.has("founders")) {
-      json.getAsJsonObject("founders")
-          .entrySet()
-          .forEach(founder -> founders.put(founder.getKey(), founder.getValue().getAsString()));
-    }
-    return founders;
-  }
-
-  private static Restored restored(JsonObject json) {
-    SortedSet<String> members = new TreeSet<>();
-    if (json.has("restored_with")) {
-      json.getAsJsonArray("restored_with").forEach(member -> members.add(member.getAsString()));
-    }
-    return new Restored(
-        flag(json, "restored"),
-        json.has("restored_at") ? json.get("restored_at").getAsLong() : -1,
-        members);
-  }
-
-  private static boolean flag(JsonObject json, String field) {
-    JsonElement value = json.get(field);
-    return value != null && value.getAsBoolean();
-  }
-
-  private static String text(JsonObject json, String field) {
-    return json.has(field) ? json.get(field).getAsString() : "";
+  private JsonObject toJson() {
+    return GSON.toJsonTree(this).getAsJsonObject();
   }
 }

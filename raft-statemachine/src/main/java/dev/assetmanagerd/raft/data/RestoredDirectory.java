@@ -5,7 +5,6 @@ import dev.assetmanagerd.registry.LogPosition;
 import dev.assetmanagerd.registry.RegistryDatabase;
 import java.io.File;
 import java.io.IOException;
-import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -72,22 +71,19 @@ public final class RestoredDirectory {
           "%s is not empty, it holds %s: a restore needs an empty data directory, and never replaces data"
               .formatted(directory.root, found.get().getFileName()));
     }
+    Leftovers.clearRoot(directory.root);
     Files.createDirectory(directory.work);
     DurableFiles.syncDirectory(directory.root);
     return directory;
   }
 
   private static Optional<Path> anythingIn(Path directory) throws IOException {
-    try (DirectoryStream<Path> children = Files.newDirectoryStream(directory)) {
-      for (Path child : children) {
-        if (!child.endsWith(LOCK)
-            && !child.endsWith(LOST_AND_FOUND)
-            && !Incarnation.isFile(child)) {
-          return Optional.of(child);
-        }
-      }
-    }
-    return Optional.empty();
+    List<Path> children = DurableFiles.list(directory, "*");
+    children.removeAll(Leftovers.matching(directory, Leftovers.UNFINISHED_MARKERS));
+    return children.stream()
+        .filter(child -> !child.endsWith(LOCK) && !child.endsWith(LOST_AND_FOUND))
+        .filter(child -> !Incarnation.isFile(child))
+        .findFirst();
   }
 
   /** Refuses a directory in which a restore is running or was interrupted. */

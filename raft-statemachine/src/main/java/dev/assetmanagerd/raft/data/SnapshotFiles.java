@@ -4,7 +4,6 @@ import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.registry.LogPosition;
 import java.io.File;
 import java.io.IOException;
-import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.atomic.AtomicReference;
@@ -80,10 +79,8 @@ public final class SnapshotFiles extends SimpleStateMachineStorage {
     if (directory == null || !Files.isDirectory(directory)) {
       return;
     }
-    try (DirectoryStream<Path> received = Files.newDirectoryStream(directory, "snapshot-*")) {
-      for (Path snapshot : received) {
-        DurableFiles.syncTree(snapshot);
-      }
+    for (Path snapshot : DurableFiles.list(directory, "snapshot-*")) {
+      DurableFiles.syncTree(snapshot);
     }
     DurableFiles.syncDirectory(directory);
   }

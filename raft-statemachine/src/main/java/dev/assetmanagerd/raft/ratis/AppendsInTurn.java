@@ -1,8 +1,8 @@
 package dev.assetmanagerd.raft.ratis;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.assetmanagerd.base.Await;
 import java.io.IOException;
-import java.io.InterruptedIOException;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
@@ -179,8 +179,7 @@ final class AppendsInTurn {
       } catch (TimeoutException e) {
         throw new IOException("a snapshot cannot be installed while entries are written", e);
       } catch (InterruptedException e) {
-        Thread.currentThread().interrupt();
-        throw new InterruptedIOException("interrupted while entries are written");
+        throw Await.interrupted("for entries to be written", e);
       }
       return server.installSnapshot(request);
     }

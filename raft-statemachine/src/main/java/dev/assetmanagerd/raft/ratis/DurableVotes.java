@@ -60,7 +60,7 @@ public final class DurableVotes implements GrpcServices.Customizer {
     try {
       sync.votes();
     } catch (IOException | RuntimeException e) {
-      var failure = new IllegalStateException("a vote cannot be kept", e);
+      var failure = new IllegalStateException("a vote cannot be saved", e);
       onFailure.accept(failure);
       throw failure;
     }

@@ -32,8 +32,8 @@ import org.slf4j.LoggerFactory;
  * <p>Ratis's method is not public. If it is missing, the node does not start. Thread-safe.
  */
 public final class EarlyElection {
-  /** How often to call {@link #look}. */
-  public static final long LOOK_MILLIS = 40;
+  /** How often to call {@link #poll}. */
+  public static final long POLL_MILLIS = 40;
 
   private static final Logger LOG = LoggerFactory.getLogger(EarlyElection.class);
   private static final String KEY = "assetmanagerd.early.election";
@@ -51,7 +51,7 @@ public final class EarlyElection {
   private final AtomicInteger unanswered = new AtomicInteger();
   private volatile @Nullable Heard latest;
 
-  // Only the thread that looks uses these.
+  // Only the polling thread uses these.
 
   private long attemptNanos = System.nanoTime();
   private long term;
@@ -93,7 +93,7 @@ public final class EarlyElection {
       CheckedFunction<AppendEntriesRequestProto, CompletableFuture<T>, IOException> next)
       throws IOException {
     unanswered.incrementAndGet();
-    note(request);
+    remember(request);
     try {
       return next.apply(request).whenComplete((reply, failure) -> unanswered.decrementAndGet());
     } catch (IOException | RuntimeException e) {
@@ -102,7 +102,7 @@ public final class EarlyElection {
     }
   }
 
-  private synchronized void note(AppendEntriesRequestProto request) {
+  private synchronized void remember(AppendEntriesRequestProto request) {
     Heard before = latest;
     if (before == null || request.getLeaderTerm() >= before.term()) {
       latest =
@@ -115,7 +115,7 @@ public final class EarlyElection {
   }
 
   /** Call this on one thread, which may wait for the network. */
-  public void look(RaftServer.Division division, Random chance) {
+  public void poll(RaftServer.Division division, Random chance) {
     long current = division.getInfo().getCurrentTerm();
     if (current != term) {
       term = current;

@@ -8,6 +8,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.grpc.GrpcFactory;
@@ -147,14 +148,15 @@ public final class LeadershipEvidence {
     return follower == null ? -1 : follower.contactMillis();
   }
 
-  private boolean majority(RaftConfiguration members, RaftPeerId self, FollowerTest test) {
+  private boolean majority(RaftConfiguration members, RaftPeerId self, Predicate<Follower> test) {
     // While members change, both the old and the new majority count.
     return majorityOf(members.getCurrentPeers(), self, test)
         && (members.getPreviousPeers().isEmpty()
             || majorityOf(members.getPreviousPeers(), self, test));
   }
 
-  private boolean majorityOf(Collection<RaftPeer> peers, RaftPeerId self, FollowerTest test) {
+  private boolean majorityOf(
+      Collection<RaftPeer> peers, RaftPeerId self, Predicate<Follower> test) {
     int count = 0;
     for (RaftPeer peer : peers) {
       if (peer.getId().equals(self)) {
@@ -162,15 +164,11 @@ public final class LeadershipEvidence {
         continue;
       }
       Follower follower = followers.get(peer.getId());
-      if (follower != null && test.holds(follower)) {
+      if (follower != null && test.test(follower)) {
         count++;
       }
     }
     return count > peers.size() / 2;
-  }
-
-  private interface FollowerTest {
-    boolean holds(Follower follower);
   }
 
   /** One follower in one term of this node's leadership. */

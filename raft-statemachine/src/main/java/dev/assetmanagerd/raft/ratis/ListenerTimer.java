@@ -1,7 +1,7 @@
 package dev.assetmanagerd.raft.ratis;
 
+import dev.assetmanagerd.base.Await;
 import java.io.IOException;
-import java.io.InterruptedIOException;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -24,7 +24,7 @@ final class ListenerTimer {
   /**
    * The thread may wait for the lock, which Ratis also holds while it writes a snapshot's chunks.
    */
-  private static final long PATIENCE_MILLIS = TimeUnit.SECONDS.toMillis(10);
+  private static final long TIMEOUT_MILLIS = TimeUnit.SECONDS.toMillis(10);
 
   private ListenerTimer() {}
 
@@ -60,14 +60,13 @@ final class ListenerTimer {
 
   private static void awaitEnd(Thread timer) throws IOException {
     try {
-      timer.join(PATIENCE_MILLIS);
+      timer.join(TIMEOUT_MILLIS);
     } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new InterruptedIOException("interrupted while %s ends".formatted(timer.getName()));
+      throw Await.interrupted("for the end of " + timer.getName(), e);
     }
     if (timer.isAlive()) {
       throw new IOException(
-          "%s has not ended within %d ms".formatted(timer.getName(), PATIENCE_MILLIS));
+          "%s has not ended within %d ms".formatted(timer.getName(), TIMEOUT_MILLIS));
     }
   }
 }

@@ -18,11 +18,11 @@ import java.util.function.ObjLongConsumer;
  * <p>Loading an installed snapshot, however long, is not a pause.
  */
 public final class PauseWatch {
-  /** The pause is reported after this many looks. It normally takes milliseconds. */
-  static final int LOOKS_MAX = 30;
+  /** The pause is reported after this many polls. It normally takes milliseconds. */
+  static final int POLLS_MAX = 30;
 
-  /** Looks are counted instead of time, because a suspended process makes no progress either. */
-  private static final long LOOK_MILLIS = 1_000;
+  /** Polls are counted instead of time, because a suspended process makes no progress either. */
+  private static final long POLL_MILLIS = 1_000;
 
   private final ObjLongConsumer<Runnable> later;
   private final BooleanSupplier paused;
@@ -43,24 +43,24 @@ public final class PauseWatch {
 
   /** Call this when a pause begins. */
   public void begin() {
-    lookLater(pauses.incrementAndGet(), 1);
+    pollLater(pauses.incrementAndGet(), 1);
   }
 
-  private void lookLater(long pause, int look) {
-    later.accept(() -> look(pause, look), LOOK_MILLIS);
+  private void pollLater(long pause, int poll) {
+    later.accept(() -> poll(pause, poll), POLL_MILLIS);
   }
 
-  private void look(long pause, int look) {
+  private void poll(long pause, int poll) {
     if (!paused.getAsBoolean() || pause != pauses.get()) {
       return;
     }
-    if (look < LOOKS_MAX) {
-      lookLater(pause, look + 1);
+    if (poll < POLLS_MAX) {
+      pollLater(pause, poll + 1);
     } else {
       onStuck.accept(
           new IllegalStateException(
-              "a snapshot was received, and not put in its place within %d s"
-                  .formatted(LOOKS_MAX * LOOK_MILLIS / 1000)));
+              "a snapshot was received, but not installed within %d s"
+                  .formatted(POLLS_MAX * POLL_MILLIS / 1000)));
     }
   }
 }

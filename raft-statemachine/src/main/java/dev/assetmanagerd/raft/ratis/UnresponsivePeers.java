@@ -15,7 +15,7 @@ import java.util.function.LongSupplier;
  * <p>Without it, a member whose host lost power can stay without a leader for hours after its
  * return: nobody closed the old connection, and Ratis waits on it without a time limit, for the
  * reply to a snapshot or to a handshake. So silent members are sent a harmless question. A busy
- * member answers it; a member that does not answer for {@link #PATIENCE} gets a new connection.
+ * member answers it; a member that does not answer for {@link #TIMEOUT} gets a new connection.
  *
  * <p>Not reported. {@code LostHostTest} in cluster-tests reproduces it. Delete this class when
  * Ratis supports gRPC's keepalive.
@@ -24,45 +24,45 @@ import java.util.function.LongSupplier;
  */
 final class UnresponsivePeers {
   /** Longer than a member under load takes to answer. */
-  static final Duration PATIENCE = Duration.ofSeconds(10);
+  static final Duration TIMEOUT = Duration.ofSeconds(10);
 
-  private final Function<String, CompletableFuture<Boolean>> knock;
+  private final Function<String, CompletableFuture<Boolean>> probe;
   private final LongSupplier nanoTime;
 
   /** For each silent member: when it became silent, or when its connection was last renewed. */
   private final Map<String, Long> since = new ConcurrentHashMap<>();
 
   /**
-   * @param knock asks a member the question; completes with true if it answers
+   * @param probe asks a member the question; completes with true if it answers
    */
-  UnresponsivePeers(Function<String, CompletableFuture<Boolean>> knock, LongSupplier nanoTime) {
-    this.knock = knock;
+  UnresponsivePeers(Function<String, CompletableFuture<Boolean>> probe, LongSupplier nanoTime) {
+    this.probe = probe;
     this.nanoTime = nanoTime;
   }
 
   /**
    * Asks the silent members, without waiting for them. Returns those that have not answered for
-   * {@link #PATIENCE}; each is returned again after the same time.
+   * {@link #TIMEOUT}; each is returned again after the same time.
    *
    * @param silent ids of members
    */
-  List<String> look(Collection<String> silent) {
+  List<String> poll(Collection<String> silent) {
     long now = nanoTime.getAsLong();
     since.keySet().retainAll(silent);
     silent.forEach(member -> since.putIfAbsent(member, now));
-    List<String> deaf =
+    List<String> unresponsive =
         silent.stream()
-            .filter(member -> now - since.getOrDefault(member, now) >= PATIENCE.toNanos())
+            .filter(member -> now - since.getOrDefault(member, now) >= TIMEOUT.toNanos())
             .toList();
-    deaf.forEach(member -> since.put(member, now));
+    unresponsive.forEach(member -> since.put(member, now));
     silent.forEach(this::ask);
-    return deaf;
+    return unresponsive;
   }
 
   /** A member that answers starts afresh the next time it is looked at. */
   private void ask(String member) {
     var unused =
-        knock
+        probe
             .apply(member)
             .thenAccept(
                 answered -> {

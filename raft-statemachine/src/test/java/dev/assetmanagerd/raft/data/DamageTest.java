@@ -97,20 +97,20 @@ class DamageTest {
             test -> Files.delete(test.openSegment())),
         damage(
             "the end of the last entry is zeros",
-            "cannot be read behind entry",
+            "cannot be read after entry",
             test ->
                 overwrite(test.openSegment(), endOfData(test.openSegment()) - 40, new byte[40])),
         damage(
             "a bit of the last entry has flipped",
-            "cannot be read behind entry",
+            "cannot be read after entry",
             test -> flip(test.openSegment(), endOfData(test.openSegment()) - 40)),
         damage(
             "applied entries have become zeros",
-            "cannot be read behind entry",
+            "cannot be read after entry",
             test -> overwrite(test.openSegment(), 8, new byte[4096])),
         damage(
             "a bit of a closed segment has flipped",
-            "cannot be read behind entry",
+            "cannot be read after entry",
             test -> flip(test.closedSegment(), Files.size(test.closedSegment()) / 2)),
         damage(
             "a closed segment is cut off",
@@ -124,7 +124,7 @@ class DamageTest {
             "a page of the registry is overwritten",
             "the registry is damaged",
             DamageTest::spoilPage),
-        damage("the registry has nothing in it", "has lost everything", DamageTest::emptyDatabase),
+        damage("the registry has nothing in it", "has no tables", DamageTest::emptyDatabase),
         damage(
             "the registry is another file",
             "the registry is damaged",
@@ -135,19 +135,19 @@ class DamageTest {
             test -> test.sql("UPDATE assets SET lease_count = 7 WHERE rowid = 5")),
         damage(
             "who the members are is lost with the begin of the log",
-            "is missing, which says who the members of the cluster are",
+            "is missing. It lists the members of the cluster",
             test -> Files.delete(test.current().resolve("raft-meta.conf"))),
         damage(
             "who the members are cannot be read, and the begin of the log is gone",
-            "cannot be read, which says who the members of the cluster are",
+            "cannot be read. It lists the members of the cluster",
             test -> truncate(test.current().resolve("raft-meta.conf"), 20)),
         damage(
             "two segments are unfinished, and entries between them are lost",
-            "what lies between is lost",
+            "the entries between them are lost",
             DamageTest::unfinishAndLose),
         damage(
             "two segments are unfinished, and the first is cut off",
-            "what lies between is lost",
+            "the entries between them are lost",
             test -> {
               Path first = unfinish(test.lastClosedSegment());
               truncate(first, Files.size(first) - 7);
@@ -213,7 +213,7 @@ class DamageTest {
       cluster.awaitLeader();
       spoilPage();
       await("the node to stop after reading the damaged page")
-          .atMost(TestCluster.PATIENCE)
+          .atMost(TestCluster.TIMEOUT)
           .pollInterval(Duration.ofMillis(50))
           .until(
               () -> {
@@ -417,7 +417,7 @@ class DamageTest {
     try (var cluster = new TestCluster(root, 1, SNAPSHOT_THRESHOLD)) {
       RaftNode node = cluster.start("n1");
       await("what was there before")
-          .atMost(TestCluster.PATIENCE)
+          .atMost(TestCluster.TIMEOUT)
           .untilAsserted(
               () -> assertThat(node.status(true).getStateHash()).isEqualTo(before.getStateHash()));
     }

@@ -67,7 +67,7 @@ class SnapshotInstallTest {
       RaftNode node = cluster.start(lagging);
 
       assertThat(node.terminated().toCompletableFuture())
-          .succeedsWithin(TestCluster.PATIENCE)
+          .succeedsWithin(TestCluster.TIMEOUT)
           .satisfies(reason -> assertThat(reason).hasMessage("the disk does not take it"));
     }
   }

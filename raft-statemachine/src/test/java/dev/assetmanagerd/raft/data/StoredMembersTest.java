@@ -87,7 +87,7 @@ class StoredMembersTest {
     try (var cluster = new TestCluster(root, 1).startAll()) {
       cluster.propose(cluster.awaitLeader(), TestCommands.register("a-1"));
       await("Ratis's applying thread")
-          .atMost(TestCluster.PATIENCE)
+          .atMost(TestCluster.TIMEOUT)
           .until(() -> threads.stream().anyMatch(name -> name.contains("StateMachineUpdater")));
     }
   }

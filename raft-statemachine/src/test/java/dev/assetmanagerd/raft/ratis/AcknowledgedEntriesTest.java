@@ -50,7 +50,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 class AcknowledgedEntriesTest {
   private static final int ROUNDS = 50;
-  private static final long PATIENCE_SECONDS = 20;
+  private static final long TIMEOUT_SECONDS = 20;
 
   /** Prevents elections. */
   private static final Duration NEVER = Duration.ofDays(1);
@@ -154,7 +154,7 @@ class AcknowledgedEntriesTest {
       requireTrue(replacing);
       send("n3", term + 1, replaced, 0, committed).await();
       await("it is applied")
-          .atMost(PATIENCE_SECONDS, TimeUnit.SECONDS)
+          .atMost(TIMEOUT_SECONDS, TimeUnit.SECONDS)
           .until(() -> applied.containsKey(replaced.getIndex()));
       assertThat(applied.get(replaced.getIndex() - 1)).isEqualTo("n3 in " + (term + 1));
     }
@@ -176,7 +176,7 @@ class AcknowledgedEntriesTest {
   private record Sent(
       List<LogEntryProto> entries, CompletableFuture<AppendEntriesReplyProto> reply) {
     AppendResult await() throws Exception {
-      return reply.get(PATIENCE_SECONDS, TimeUnit.SECONDS).getResult();
+      return reply.get(TIMEOUT_SECONDS, TimeUnit.SECONDS).getResult();
     }
   }
 

@@ -67,7 +67,7 @@ class AppendsInTurnTest {
     assertThat(taken).containsExactly(5L);
 
     mayTake.values().forEach(go -> go.complete(null));
-    assertThat(CompletableFuture.allOf(former, next)).succeedsWithin(TestCluster.PATIENCE);
+    assertThat(CompletableFuture.allOf(former, next)).succeedsWithin(TestCluster.TIMEOUT);
     assertThat(taken).containsExactly(5L, 6L);
   }
 
@@ -113,7 +113,7 @@ class AppendsInTurnTest {
     reply(5).complete(WRITTEN);
     assertThat(reply).isNotDone();
     flushed.set(10);
-    assertThat(reply).succeedsWithin(TestCluster.PATIENCE).isEqualTo(WRITTEN);
+    assertThat(reply).succeedsWithin(TestCluster.TIMEOUT).isEqualTo(WRITTEN);
   }
 
   @Test
@@ -128,7 +128,7 @@ class AppendsInTurnTest {
         .until(AppendsInTurnTest::installerWaits);
     assertThat(snapshot).isNotDone();
     reply(5).complete(WRITTEN);
-    assertThat(snapshot).succeedsWithin(TestCluster.PATIENCE);
+    assertThat(snapshot).succeedsWithin(TestCluster.TIMEOUT);
     assertThat(entries).isCompletedWithValue(WRITTEN);
   }
 
@@ -161,7 +161,7 @@ class AppendsInTurnTest {
     await("it waits").until(() -> someoneWaitsFor(AppendsInTurn.class));
     assertThat(next).isNotDone();
     mayTake.values().forEach(go -> go.complete(null));
-    assertThat(CompletableFuture.allOf(former, next)).succeedsWithin(TestCluster.PATIENCE);
+    assertThat(CompletableFuture.allOf(former, next)).succeedsWithin(TestCluster.TIMEOUT);
   }
 
   @Test

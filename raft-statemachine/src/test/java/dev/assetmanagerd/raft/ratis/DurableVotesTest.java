@@ -44,7 +44,7 @@ class DurableVotesTest {
         });
     try (var cluster = new TestCluster(root, 3).startAll()) {
       await("the end of n2 or n3")
-          .atMost(TestCluster.PATIENCE)
+          .atMost(TestCluster.TIMEOUT)
           .until(() -> ended(cluster.node("n2")) || ended(cluster.node("n3")));
       assertThat(cluster.nodes()).noneMatch(RaftNode::isLeader);
     }

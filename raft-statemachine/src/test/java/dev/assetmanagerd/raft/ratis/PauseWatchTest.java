@@ -18,7 +18,7 @@ class PauseWatchTest {
   @Test
   void endlessPauseIsReportedOnce() {
     watch.begin();
-    assertThat(looksUntilEnd()).isEqualTo(PauseWatch.LOOKS_MAX);
+    assertThat(pollsUntilEnd()).isEqualTo(PauseWatch.POLLS_MAX);
     assertThat(stuck).singleElement().asString().contains("a snapshot was received");
   }
 
@@ -27,11 +27,11 @@ class PauseWatchTest {
     for (int pause = 0; pause < 3; pause++) {
       paused = true;
       watch.begin();
-      for (int look = 1; look < PauseWatch.LOOKS_MAX; look++) {
+      for (int poll = 1; poll < PauseWatch.POLLS_MAX; poll++) {
         scheduled.remove().run();
       }
       paused = false;
-      looksUntilEnd();
+      pollsUntilEnd();
     }
     assertThat(stuck).isEmpty();
   }
@@ -39,7 +39,7 @@ class PauseWatchTest {
   @Test
   void eachPauseIsMeasuredFromItsStart() {
     watch.begin();
-    for (int look = 1; look < PauseWatch.LOOKS_MAX; look++) {
+    for (int poll = 1; poll < PauseWatch.POLLS_MAX; poll++) {
       scheduled.remove().run();
     }
     watch.begin();
@@ -47,12 +47,12 @@ class PauseWatchTest {
     assertThat(stuck).isEmpty();
   }
 
-  private int looksUntilEnd() {
-    int looks = 0;
+  private int pollsUntilEnd() {
+    int polls = 0;
     while (!scheduled.isEmpty()) {
       scheduled.remove().run();
-      looks++;
+      polls++;
     }
-    return looks;
+    return polls;
   }
 }

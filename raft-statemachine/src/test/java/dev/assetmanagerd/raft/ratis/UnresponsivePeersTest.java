@@ -14,7 +14,7 @@ final class UnresponsivePeersTest {
   private CompletableFuture<Boolean> answer = new CompletableFuture<>();
   private long nanos;
 
-  private final UnresponsivePeers lines =
+  private final UnresponsivePeers peers =
       new UnresponsivePeers(
           member -> {
             asked.add(member);
@@ -25,39 +25,39 @@ final class UnresponsivePeersTest {
 
   @Test
   void onlySilentMembersAreContacted() {
-    assertThat(lines.look(Set.of("b"))).isEmpty();
+    assertThat(peers.poll(Set.of("b"))).isEmpty();
     assertThat(asked).containsExactly("b");
   }
 
   @Test
   void unansweredCallsAreReportedPeriodically() {
-    lines.look(Set.of("b"));
-    pass(UnresponsivePeers.PATIENCE.minusMillis(1));
-    assertThat(lines.look(Set.of("b"))).isEmpty();
+    peers.poll(Set.of("b"));
+    pass(UnresponsivePeers.TIMEOUT.minusMillis(1));
+    assertThat(peers.poll(Set.of("b"))).isEmpty();
     pass(Duration.ofMillis(1));
-    assertThat(lines.look(Set.of("b"))).containsExactly("b");
-    assertThat(lines.look(Set.of("b"))).isEmpty();
-    pass(UnresponsivePeers.PATIENCE);
-    assertThat(lines.look(Set.of("b"))).containsExactly("b");
+    assertThat(peers.poll(Set.of("b"))).containsExactly("b");
+    assertThat(peers.poll(Set.of("b"))).isEmpty();
+    pass(UnresponsivePeers.TIMEOUT);
+    assertThat(peers.poll(Set.of("b"))).containsExactly("b");
   }
 
   @Test
   void answeringMemberIsNotReported() {
-    lines.look(Set.of("b"));
+    peers.poll(Set.of("b"));
     answer.complete(true);
-    pass(UnresponsivePeers.PATIENCE.multipliedBy(2));
-    assertThat(lines.look(Set.of("b"))).isEmpty();
+    pass(UnresponsivePeers.TIMEOUT.multipliedBy(2));
+    assertThat(peers.poll(Set.of("b"))).isEmpty();
     answer.complete(false);
-    pass(UnresponsivePeers.PATIENCE);
-    assertThat(lines.look(Set.of("b"))).containsExactly("b");
+    pass(UnresponsivePeers.TIMEOUT);
+    assertThat(peers.poll(Set.of("b"))).containsExactly("b");
   }
 
   @Test
   void contactRestartsTheWait() {
-    lines.look(Set.of("b"));
-    pass(UnresponsivePeers.PATIENCE);
-    assertThat(lines.look(Set.of())).isEqualTo(List.of());
-    assertThat(lines.look(Set.of("b"))).isEmpty();
+    peers.poll(Set.of("b"));
+    pass(UnresponsivePeers.TIMEOUT);
+    assertThat(peers.poll(Set.of())).isEqualTo(List.of());
+    assertThat(peers.poll(Set.of("b"))).isEmpty();
   }
 
   private void pass(Duration time) {

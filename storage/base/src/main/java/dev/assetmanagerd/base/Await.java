@@ -88,4 +88,12 @@ public final class Await {
     }
     return failure instanceof IOException io ? io : new IOException(failure);
   }
+
+  /** Converts the interrupt of a wait for I/O, and sets the thread's flag again. */
+  public static InterruptedIOException interrupted(String waitingFor, InterruptedException e) {
+    Thread.currentThread().interrupt();
+    var interrupted = new InterruptedIOException("interrupted while waiting " + waitingFor);
+    interrupted.initCause(e);
+    return interrupted;
+  }
 }

@@ -3,6 +3,7 @@ package dev.assetmanagerd.base;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryIteratorException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
@@ -14,15 +15,20 @@ import java.nio.file.SimpleFileVisitor;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** File operations whose result survives a power cut, and the deletion of trees. */
 public final class DurableFiles {
   /** For tests, which cannot cut the power: told of each path after it is synced. */
   public static final List<Consumer<Path>> WATCHERS = new CopyOnWriteArrayList<>();
+
+  private static final Logger log = LoggerFactory.getLogger(DurableFiles.class);
 
   /** Does something to a file. */
   public interface Step {
@@ -85,6 +91,26 @@ public final class DurableFiles {
     } catch (IOException e) {
       failure.addSuppressed(e);
     }
+  }
+
+  /** Deletes a file that nobody needs, if it exists. A failure is only logged. */
+  public static void discard(Path file) {
+    try {
+      Files.deleteIfExists(file);
+    } catch (IOException e) {
+      log.warn("Cannot delete {}: {}", file, e.toString());
+    }
+  }
+
+  /** Returns the entries of a directory whose names match a glob, in a list that may be changed. */
+  public static List<Path> list(Path directory, String glob) throws IOException {
+    List<Path> found = new ArrayList<>();
+    try (DirectoryStream<Path> entries = Files.newDirectoryStream(directory, glob)) {
+      entries.forEach(found::add);
+    } catch (DirectoryIteratorException e) {
+      throw e.getCause();
+    }
+    return found;
   }
 
   /** Deletes a file or a directory with all below it, if it exists. Follows no symbolic link. */

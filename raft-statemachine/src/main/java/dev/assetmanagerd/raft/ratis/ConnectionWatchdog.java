@@ -27,11 +27,11 @@ import org.slf4j.LoggerFactory;
  * <p>Not reported. The partitions of the chaos suite in cluster-tests cover it. Delete this class
  * when Ratis supports gRPC's keepalive.
  */
-public final class StalledLines {
-  private static final Logger LOG = LoggerFactory.getLogger(StalledLines.class);
+public final class ConnectionWatchdog {
+  private static final Logger LOG = LoggerFactory.getLogger(ConnectionWatchdog.class);
 
   private final Supplier<Set<String>> silent;
-  private final UnresponsivePeers deafLines;
+  private final UnresponsivePeers unresponsive;
   private final Supplier<Map<String, String>> addresses;
   private final Supplier<Set<InetSocketAddress>> stuck;
   private final Consumer<String> reconnect;
@@ -39,37 +39,37 @@ public final class StalledLines {
   /** Last known addresses by host, because the resolver may be unreachable too. */
   private final Map<String, InetAddress> resolved = new HashMap<>();
 
-  private final AtomicBoolean looking = new AtomicBoolean();
+  private final AtomicBoolean polling = new AtomicBoolean();
 
   /**
    * @param silent ids of members that have not been heard for a while; if there are none, nothing
    *     else is asked
-   * @param deafLines finds connections on which nothing is sent, so that TCP cannot notice a
+   * @param unresponsive finds connections on which nothing is sent, so that TCP cannot notice a
    *     failure
    * @param addresses of the other members' Raft servers, by id
    * @param stuck remote ends of connections on which TCP retransmits in vain
    * @param reconnect replaces the connection to a member
    */
-  StalledLines(
+  ConnectionWatchdog(
       Supplier<Set<String>> silent,
-      UnresponsivePeers deafLines,
+      UnresponsivePeers unresponsive,
       Supplier<Map<String, String>> addresses,
       Supplier<Set<InetSocketAddress>> stuck,
       Consumer<String> reconnect) {
     this.silent = silent;
-    this.deafLines = deafLines;
+    this.unresponsive = unresponsive;
     this.addresses = addresses;
     this.stuck = stuck;
     this.reconnect = reconnect;
   }
 
   /** Watches the connections of a Raft server. The other parameters are as in the constructor. */
-  public static StalledLines of(
+  public static ConnectionWatchdog of(
       RaftServer server,
       RaftServer.Division division,
       Supplier<Set<String>> silent,
       Supplier<Map<String, String>> addresses) {
-    return new StalledLines(
+    return new ConnectionWatchdog(
         silent,
         new UnresponsivePeers(new PeerProbe(server, division)::at, System::nanoTime),
         addresses,
@@ -88,19 +88,19 @@ public final class StalledLines {
   }
 
   /** Call this about twice a second, on a thread that may wait for the resolver. */
-  public void look() {
-    if (!looking.compareAndSet(false, true)) {
+  public void poll() {
+    if (!polling.compareAndSet(false, true)) {
       return;
     }
     try {
       Set<String> missed = silent.get();
-      deafLines.look(missed).forEach(reconnect);
+      unresponsive.poll(missed).forEach(reconnect);
       Set<InetSocketAddress> ends = missed.isEmpty() ? Set.of() : stuck.get();
       if (!ends.isEmpty()) {
         reconnectThose(ends);
       }
     } finally {
-      looking.set(false);
+      polling.set(false);
     }
   }
 

@@ -14,7 +14,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
 
-final class StalledLinesTest {
+final class ConnectionWatchdogTest {
   private static final Map<String, String> ADDRESSES =
       Map.of("b", "10.0.0.2:9101", "c", "10.0.0.3:9101");
 
@@ -23,44 +23,44 @@ final class StalledLinesTest {
 
   @Test
   void onlyTheStuckConnectionIsReplaced() {
-    lines(Set.of("b", "c"), () -> third(9101)).look();
+    watchdog(Set.of("b", "c"), () -> third(9101)).poll();
     assertThat(reconnected).containsExactly("c");
   }
 
   @Test
   void connectionsToOtherPortsAreIgnored() {
-    lines(Set.of("b", "c"), () -> third(8081)).look();
+    watchdog(Set.of("b", "c"), () -> third(8081)).poll();
     assertThat(reconnected).isEmpty();
   }
 
   @Test
   void kernelIsNotQueriedWhileAllMembersAnswer() {
-    lines(
+    watchdog(
             Set.of(),
             () -> {
               throw new AssertionError("asked");
             })
-        .look();
+        .poll();
     assertThat(reconnected).isEmpty();
   }
 
   @Test
   void connectionOfASilentMemberIsReplaced() {
-    StalledLines lines = lines(Set.of("b"), Set::of);
-    lines.look();
+    ConnectionWatchdog watchdog = watchdog(Set.of("b"), Set::of);
+    watchdog.poll();
     assertThat(reconnected).isEmpty();
-    nanos = UnresponsivePeers.PATIENCE.toNanos();
-    lines.look();
+    nanos = UnresponsivePeers.TIMEOUT.toNanos();
+    watchdog.poll();
     assertThat(reconnected).containsExactly("b");
   }
 
   @Test
   void checksContinueAfterAFailure() throws Exception {
     List<Set<InetSocketAddress>> answers = new ArrayList<>();
-    var lines = lines(Set.of("b"), () -> answers.remove(0));
-    assertThatThrownBy(lines::look).isInstanceOf(IndexOutOfBoundsException.class);
+    var watchdog = watchdog(Set.of("b"), () -> answers.remove(0));
+    assertThatThrownBy(watchdog::poll).isInstanceOf(IndexOutOfBoundsException.class);
     answers.add(Set.of(end(2, 9101)));
-    lines.look();
+    watchdog.poll();
     assertThat(reconnected).containsExactly("b");
   }
 
@@ -72,10 +72,11 @@ final class StalledLinesTest {
     }
   }
 
-  private StalledLines lines(Set<String> silent, Supplier<Set<InetSocketAddress>> stuck) {
-    var deaf =
+  private ConnectionWatchdog watchdog(Set<String> silent, Supplier<Set<InetSocketAddress>> stuck) {
+    var unresponsive =
         new UnresponsivePeers(member -> CompletableFuture.completedFuture(false), () -> nanos);
-    return new StalledLines(() -> silent, deaf, () -> ADDRESSES, stuck, reconnected::add);
+    return new ConnectionWatchdog(
+        () -> silent, unresponsive, () -> ADDRESSES, stuck, reconnected::add);
   }
 
   private static InetSocketAddress end(int last, int port) throws UnknownHostException {
