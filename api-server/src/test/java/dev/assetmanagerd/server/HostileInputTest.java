@@ -539,7 +539,7 @@ class HostileInputTest {
         HttpResponse<String> answer = open.call(call.method(), call.json());
         assertThat(answer.statusCode()).as(answer.body()).isEqualTo(400);
         assertThat(answer.body())
-            .contains("location: ", "redirects to where it must not", "invalid_argument");
+            .contains("location: ", "redirects to a forbidden location", "invalid_argument");
       }
       assertThat(insideReached).as("requests to a server inside").hasValue(0);
 

@@ -51,7 +51,7 @@ class NfsStartTest {
     assertThatExceptionOfType(StartException.class)
         .isThrownBy(() -> BlobStores.open(config(Map.of("NFS_REQUIRE_MOUNT", "false"))).close())
         .withMessageContaining(PREFIX + "NFS_PATH")
-        .withMessageContaining("no directory");
+        .withMessageContaining("not a directory");
   }
 
   private Path blobs() {

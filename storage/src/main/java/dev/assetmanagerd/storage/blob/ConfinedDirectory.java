@@ -1,10 +1,10 @@
 package dev.assetmanagerd.storage.blob;
 
+import static dev.assetmanagerd.storage.file.FileModes.lstat;
+
 import java.io.IOException;
 import java.nio.file.FileSystemException;
-import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
-import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
@@ -36,7 +36,7 @@ final class ConfinedDirectory {
 
   /** Finds the directory that contains a location. */
   Optional<Found> findParent(String relative) throws IOException {
-    Optional<Found> current = Optional.of(new Found(realRoot, attributes(realRoot)));
+    Optional<Found> current = Optional.of(new Found(realRoot, lstat(realRoot)));
     String[] names = relative.split("/", -1);
     for (int i = 0; i < names.length - 1; i++) {
       current = step(current.get(), names[i], relative);
@@ -54,12 +54,12 @@ final class ConfinedDirectory {
   private Optional<Found> step(Found directory, String name, String location) throws IOException {
     try {
       Path next = directory.path().resolve(name);
-      BasicFileAttributes attributes = attributes(next);
+      BasicFileAttributes attributes = lstat(next);
       if (!attributes.isSymbolicLink()) {
         return Optional.of(new Found(next, attributes));
       }
       Path real = follow(next, location);
-      return Optional.of(new Found(real, attributes(real)));
+      return Optional.of(new Found(real, lstat(real)));
     } catch (NoSuchFileException e) {
       return Optional.empty();
     } catch (InvalidPathException e) {
@@ -83,9 +83,5 @@ final class ConfinedDirectory {
 
   private boolean isHidden(Path real) {
     return realRoot.relativize(real).getName(0).toString().startsWith(".");
-  }
-
-  private static BasicFileAttributes attributes(Path path) throws IOException {
-    return Files.readAttributes(path, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
   }
 }

@@ -1,5 +1,7 @@
 package dev.assetmanagerd.storage.blob;
 
+import static dev.assetmanagerd.storage.file.FileModes.lstat;
+
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.file.StaleHandles;
 import java.io.IOException;
@@ -40,7 +42,7 @@ final class DirectoryQuarantine {
    * @param now current time by the store's clock
    */
   boolean take(Path file, BlobStat expected, Instant now) throws IOException {
-    createDirectory();
+    SharedDirectoryBlobStore.createDirectory(directory);
     Path aside = directory.resolve(SetAsideName.of(expected.location(), now));
     if (!isSame(file, expected) || !move(file, aside)) {
       return false;
@@ -57,22 +59,9 @@ final class DirectoryQuarantine {
     return true;
   }
 
-  private void createDirectory() throws IOException {
-    try {
-      Files.createDirectory(directory);
-    } catch (FileAlreadyExistsException e) {
-      if (!Files.isDirectory(directory, LinkOption.NOFOLLOW_LINKS)) {
-        throw new BlobStoreUnavailableException(directory, "it is not a directory", e);
-      }
-    }
-  }
-
   private static boolean isSame(Path file, BlobStat expected) throws IOException {
     try {
-      BasicFileAttributes now =
-          StaleHandles.retrying(
-              () ->
-                  Files.readAttributes(file, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS));
+      BasicFileAttributes now = StaleHandles.retrying(() -> lstat(file));
       return now.isRegularFile()
           && now.size() == expected.sizeBytes()
           && now.lastModifiedTime().toInstant().equals(expected.lastModified());

@@ -55,15 +55,7 @@ public final class Hashing {
 
   /** Digests a channel from its current position to its end. The caller closes it. */
   public static Content sha256(ReadableByteChannel channel) throws IOException {
-    MessageDigest digest = newSha256();
-    ByteBuffer buffer = ByteBuffer.allocate(BUFFER_BYTES);
-    long size = 0;
-    while (channel.read(buffer) >= 0) {
-      size += buffer.position();
-      digest.update(buffer.flip());
-      buffer.clear();
-    }
-    return new Content(size, finish(digest));
+    return sha256(channel, bytes -> {});
   }
 
   /**
@@ -72,27 +64,17 @@ public final class Hashing {
    * @param pace gets the number of bytes after each read, and may wait
    */
   public static Content sha256(ReadableByteChannel channel, LongConsumer pace) throws IOException {
-    return sha256(
-        new ReadableByteChannel() {
-          @Override
-          public int read(ByteBuffer target) throws IOException {
-            int n = channel.read(target);
-            if (n > 0) {
-              pace.accept(n);
-            }
-            return n;
-          }
-
-          @Override
-          public boolean isOpen() {
-            return channel.isOpen();
-          }
-
-          @Override
-          public void close() throws IOException {
-            channel.close();
-          }
-        });
+    MessageDigest digest = newSha256();
+    ByteBuffer buffer = ByteBuffer.allocate(BUFFER_BYTES);
+    long size = 0;
+    for (int n = channel.read(buffer); n >= 0; n = channel.read(buffer.clear())) {
+      if (n > 0) {
+        pace.accept(n);
+      }
+      size += n;
+      digest.update(buffer.flip());
+    }
+    return new Content(size, finish(digest));
   }
 
   /** Starts to compute a SHA-256. */

@@ -6,6 +6,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.regex.Pattern;
 
 /**
  * Checks the syntax of a location in a store of files: a relative path of plain names, or an
@@ -18,7 +19,30 @@ public final class LocationSyntax {
   private static final int MAX_BYTES = 1024;
   private static final int MAX_NAME_BYTES = 255; // NAME_MAX of all file systems of interest
 
+  private static final Pattern ULID = Pattern.compile("[0-9A-HJKMNP-TV-Z]{26}");
+  private static final Pattern PLAIN_NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,254}");
+
   private LocationSyntax() {}
+
+  public static boolean isUlid(String id) {
+    return ULID.matcher(id).matches();
+  }
+
+  /** Checks the id of an upload or of a part before it becomes a path segment. */
+  public static String requireUlid(String id) {
+    if (!isUlid(id)) {
+      throw new IllegalArgumentException("an id of " + id.length() + " characters is not a ULID");
+    }
+    return id;
+  }
+
+  /** Checks the name of a file that is not a blob. */
+  public static String requirePlainName(String name) {
+    if (!PLAIN_NAME.matcher(name).matches()) {
+      throw new IllegalArgumentException("\"" + name + "\" is not a plain name");
+    }
+    return name;
+  }
 
   /**
    * Checks a location in a store that has no absolute paths.

@@ -48,6 +48,13 @@ public record Sha256(String hex) {
         && NUMBER_SYNTAX.matcher(location.substring(location().length())).matches();
   }
 
+  /** Throws unless {@link #isLocation} is true. */
+  public void requireLocation(String location) throws InvalidLocationException {
+    if (!isLocation(location)) {
+      throw new InvalidLocationException(location, "is not a location of digest " + this);
+    }
+  }
+
   /** Returns whether a location belongs to any digest. */
   public static boolean isLocationOfAny(String location) {
     int slash = location.indexOf('/');

@@ -1,5 +1,7 @@
 package dev.assetmanagerd.storage.blob;
 
+import static dev.assetmanagerd.storage.file.FileModes.lstat;
+
 import dev.assetmanagerd.storage.file.StaleHandles;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -43,10 +45,7 @@ final class ShardListing {
 
   private static Optional<BlobStat> stat(Path file) {
     try {
-      BasicFileAttributes attributes =
-          StaleHandles.retrying(
-              () ->
-                  Files.readAttributes(file, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS));
+      BasicFileAttributes attributes = StaleHandles.retrying(() -> lstat(file));
       return attributes.isRegularFile()
           ? Optional.of(
               new BlobStat(

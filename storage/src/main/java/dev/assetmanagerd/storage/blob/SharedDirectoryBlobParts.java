@@ -1,5 +1,7 @@
 package dev.assetmanagerd.storage.blob;
 
+import static dev.assetmanagerd.storage.blob.LocationSyntax.requireUlid;
+
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.file.FileModes;
 import dev.assetmanagerd.storage.file.StaleHandles;
@@ -7,9 +9,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.ReadableByteChannel;
-import java.nio.file.DirectoryIteratorException;
 import java.nio.file.DirectoryNotEmptyException;
-import java.nio.file.DirectoryStream;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -17,7 +17,6 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Optional;
-import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
@@ -29,8 +28,6 @@ import java.util.stream.Stream;
  */
 final class SharedDirectoryBlobParts implements BlobParts {
   static final String NAME = ".uploads";
-
-  private static final Pattern ULID = Pattern.compile("[0-9A-HJKMNP-TV-Z]{26}");
 
   private final Path root;
   private final Path uploads;
@@ -51,7 +48,7 @@ final class SharedDirectoryBlobParts implements BlobParts {
       throws IOException {
     try {
       Path directory = directory(uploadId);
-      Path target = directory.resolve(ulid(partId));
+      Path target = directory.resolve(requireUlid(partId));
       requirePresent.run();
       StagingArea.requireWhole(staged, sizeBytes);
       if (Files.exists(target, LinkOption.NOFOLLOW_LINKS)) {
@@ -64,14 +61,14 @@ final class SharedDirectoryBlobParts implements BlobParts {
       StaleHandles.retryingAction(() -> SharedDirectoryBlobStore.rename(staged, target, sizeBytes));
       StaleHandles.retryingAction(() -> DurableFiles.syncDirectory(directory));
     } finally {
-      StagingArea.discard(staged);
+      DurableFiles.discard(staged);
     }
   }
 
   @Override
   public ReadableByteChannel openPart(String uploadId, String partId) throws IOException {
     Path directory = directory(uploadId);
-    Path file = directory.resolve(ulid(partId));
+    Path file = directory.resolve(requireUlid(partId));
     if (!isDirectory(uploads) || !isDirectory(directory)) {
       requirePresent.run();
       throw new NoSuchFileException(file.toString());
@@ -105,7 +102,7 @@ final class SharedDirectoryBlobParts implements BlobParts {
       return Stream.empty();
     }
     return StaleHandles.retrying(() -> Files.list(uploads))
-        .filter(directory -> ULID.matcher(name(directory)).matches())
+        .filter(directory -> LocationSyntax.isUlid(name(directory)))
         .filter(SharedDirectoryBlobParts::isDirectory)
         .flatMap(directory -> upload(directory).stream());
   }
@@ -127,12 +124,8 @@ final class SharedDirectoryBlobParts implements BlobParts {
   }
 
   private static void deleteFiles(Path directory) throws IOException {
-    try (DirectoryStream<Path> files = Files.newDirectoryStream(directory)) {
-      for (Path file : files) {
-        Files.deleteIfExists(file);
-      }
-    } catch (DirectoryIteratorException e) {
-      throw e.getCause();
+    for (Path file : DurableFiles.list(directory, "*")) {
+      Files.deleteIfExists(file);
     }
   }
 
@@ -159,14 +152,7 @@ final class SharedDirectoryBlobParts implements BlobParts {
   }
 
   private Path directory(String uploadId) {
-    return uploads.resolve(ulid(uploadId));
-  }
-
-  private static String ulid(String id) {
-    if (!ULID.matcher(id).matches()) {
-      throw new IllegalArgumentException("an id of " + id.length() + " characters is no ULID");
-    }
-    return id;
+    return uploads.resolve(requireUlid(uploadId));
   }
 
   private static String name(Path path) {

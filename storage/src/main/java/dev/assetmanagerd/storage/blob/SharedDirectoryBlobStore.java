@@ -1,5 +1,7 @@
 package dev.assetmanagerd.storage.blob;
 
+import static dev.assetmanagerd.storage.file.FileModes.lstat;
+
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.blob.ConfinedDirectory.Found;
 import dev.assetmanagerd.storage.file.FileModes;
@@ -17,7 +19,6 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -42,9 +43,6 @@ import org.slf4j.LoggerFactory;
  */
 public final class SharedDirectoryBlobStore implements BlobStore {
   private static final Logger log = LoggerFactory.getLogger(SharedDirectoryBlobStore.class);
-
-  /** A younger staged file may belong to a slow upload. */
-  private static final Duration MIN_LEFTOVER_AGE = Duration.ofHours(1);
 
   private final Path root;
   private final List<Path> rootSpellings;
@@ -131,13 +129,14 @@ public final class SharedDirectoryBlobStore implements BlobStore {
       }
       Files.createDirectories(staging.directory());
       staging.deleteOwn();
+      staging.deleteOwnProbes();
       staging.probe();
       if (marker.isPresent()) {
         marker.get().claim(staging);
       }
       return new SharedDirectoryBlobStore(absolute, realRoot, staging);
     } catch (FileAlreadyExistsException e) {
-      throw new BlobStoreUnavailableException(absolute, e.getMessage() + " is no directory", e);
+      throw new BlobStoreUnavailableException(absolute, e.getMessage() + " is not a directory", e);
     } catch (BlobStoreUnavailableException e) {
       throw e;
     } catch (IOException e) {
@@ -157,10 +156,6 @@ public final class SharedDirectoryBlobStore implements BlobStore {
 
   @Override
   public int cleanUp(Duration olderThan) throws IOException {
-    if (olderThan.compareTo(MIN_LEFTOVER_AGE) < 0) {
-      throw new IllegalArgumentException(
-          "files younger than " + MIN_LEFTOVER_AGE + " may be in use, asked for " + olderThan);
-    }
     return staging.deleteOlderThan(olderThan);
   }
 
@@ -197,9 +192,7 @@ public final class SharedDirectoryBlobStore implements BlobStore {
   @Override
   public void put(Path staged, String location, Sha256 digest, long sizeBytes) throws IOException {
     try {
-      if (!digest.isLocation(location)) {
-        throw new InvalidLocationException(location, "is not a location of digest " + digest);
-      }
+      digest.requireLocation(location);
       requirePresent();
       StagingArea.requireWhole(staged, sizeBytes);
       Path shard = durableShard(digest);
@@ -211,7 +204,7 @@ public final class SharedDirectoryBlobStore implements BlobStore {
       // yet.
       StaleHandles.retryingAction(() -> DurableFiles.syncDirectory(shard));
     } finally {
-      StagingArea.discard(staged);
+      DurableFiles.discard(staged);
     }
   }
 
@@ -289,7 +282,7 @@ public final class SharedDirectoryBlobStore implements BlobStore {
     Path path = found.get().path();
     try {
       openFile(path).close();
-      return Optional.of(new Found(path, attributes(path)));
+      return Optional.of(new Found(path, lstat(path)));
     } catch (AccessDeniedException e) {
       return found; // it exists; reading it fails with the reason
     } catch (NoSuchFileException e) {
@@ -315,19 +308,24 @@ public final class SharedDirectoryBlobStore implements BlobStore {
   private Path durableShard(Sha256 digest) throws IOException {
     Path shard = root.resolve(digest.hex().substring(0, 2));
     if (!Files.isDirectory(shard, LinkOption.NOFOLLOW_LINKS)) {
-      try {
-        Files.createDirectory(shard);
-      } catch (FileAlreadyExistsException e) {
-        if (!Files.isDirectory(shard, LinkOption.NOFOLLOW_LINKS)) {
-          throw new BlobStoreUnavailableException(shard, "it is not a directory", e);
-        }
-      }
+      createDirectory(shard);
     }
     if (!durableShards.contains(shard)) {
       StaleHandles.retryingAction(() -> DurableFiles.syncDirectory(root));
       durableShards.add(shard);
     }
     return shard;
+  }
+
+  /** Creates a directory of the store, unless another node has done so. */
+  static void createDirectory(Path directory) throws IOException {
+    try {
+      Files.createDirectory(directory);
+    } catch (FileAlreadyExistsException e) {
+      if (!Files.isDirectory(directory, LinkOption.NOFOLLOW_LINKS)) {
+        throw new BlobStoreUnavailableException(directory, "it is not a directory", e);
+      }
+    }
   }
 
   private void publish(Path staged, Path target, long sizeBytes) throws IOException {
@@ -341,7 +339,7 @@ public final class SharedDirectoryBlobStore implements BlobStore {
         FileModes.copy(staged, copy, "r--r--r--");
         StaleHandles.retryingAction(() -> rename(copy, target, sizeBytes));
       } finally {
-        StagingArea.discard(copy);
+        DurableFiles.discard(copy);
       }
     }
   }
@@ -359,17 +357,13 @@ public final class SharedDirectoryBlobStore implements BlobStore {
 
   static boolean isWhole(Path file, long sizeBytes) throws IOException {
     try {
-      Optional<Found> found = confirmed(Optional.of(new Found(file, attributes(file))));
+      Optional<Found> found = confirmed(Optional.of(new Found(file, lstat(file))));
       return found.isPresent()
           && found.get().attributes().isRegularFile()
           && found.get().attributes().size() == sizeBytes;
     } catch (NoSuchFileException e) {
       return false;
     }
-  }
-
-  private static BasicFileAttributes attributes(Path file) throws IOException {
-    return Files.readAttributes(file, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
   }
 
   private static String nameOf(Path file) {

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.storage.blob;
 
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.file.FileModes;
 import dev.assetmanagerd.storage.file.IoSteps;
 import java.io.IOException;
@@ -24,7 +25,7 @@ public record SpooledFile(Path path, long sizeBytes, Sha256 digest) {
    */
   public Path duplicate(IoSteps steps) throws IOException {
     Path duplicate = path.resolveSibling(StagedName.sibling(String.valueOf(path.getFileName())));
-    return steps.run("link a file", () -> linkOrCopy(duplicate), SpooledFile::deleteLate);
+    return steps.run("link a file", () -> linkOrCopy(duplicate), DurableFiles::discard);
   }
 
   private Path linkOrCopy(Path duplicate) throws IOException {
@@ -34,9 +35,5 @@ public record SpooledFile(Path path, long sizeBytes, Sha256 digest) {
       FileModes.copy(path, duplicate, "rw-------");
       return duplicate;
     }
-  }
-
-  private static void deleteLate(Path duplicate) {
-    IoSteps.DIRECT.cleanUp("delete " + duplicate, () -> Files.deleteIfExists(duplicate));
   }
 }

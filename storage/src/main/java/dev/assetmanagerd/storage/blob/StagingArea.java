@@ -1,13 +1,13 @@
 package dev.assetmanagerd.storage.blob;
 
+import static dev.assetmanagerd.storage.file.FileModes.lstat;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.assetmanagerd.base.DurableFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.AtomicMoveNotSupportedException;
-import java.nio.file.DirectoryIteratorException;
-import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
@@ -27,6 +27,9 @@ public final class StagingArea {
   static final String NAME = ".staging";
 
   private static final Logger log = LoggerFactory.getLogger(StagingArea.class);
+
+  /** A younger file may belong to a slow upload. */
+  private static final Duration MIN_LEFTOVER_AGE = Duration.ofHours(1);
 
   private final Path directory;
   private final String nodeId;
@@ -81,57 +84,56 @@ public final class StagingArea {
 
   /** Deletes what this node's earlier processes left behind. */
   public int deleteOwn() throws IOException {
-    return delete(file -> StagedName.isOf(nodeId, nameOf(file)));
+    return delete(directory, "*", file -> StagedName.isOf(nodeId, nameOf(file)));
   }
 
-  /** Deletes files of any node that have not changed for a while. */
+  /** Deletes the file of a {@link #probe} during which this node was killed. */
+  void deleteOwnProbes() throws IOException {
+    delete(
+        DurableFiles.directoryOf(directory),
+        ".*",
+        file -> StagedName.isOf(nodeId, nameOf(file).substring(1)));
+  }
+
+  /** Deletes files of any node that have not changed for a while, at least an hour. */
   public int deleteOlderThan(Duration age) throws IOException {
+    if (age.compareTo(MIN_LEFTOVER_AGE) < 0) {
+      throw new IllegalArgumentException(
+          "files younger than " + MIN_LEFTOVER_AGE + " may be in use, asked for " + age);
+    }
     FileTime limit = FileTime.from(now().minus(age));
-    return delete(file -> StagedName.isStaged(nameOf(file)) && isOlder(file, limit));
+    return delete(
+        directory, "*", file -> StagedName.isStaged(nameOf(file)) && isOlder(file, limit));
   }
 
   /** Returns the current time by the file server's clock, which also sets the times of files. */
   Instant now() throws IOException {
     Path now = newFile();
     try {
-      touch(now);
+      write(now, new byte[] {1});
       return Files.getLastModifiedTime(now, LinkOption.NOFOLLOW_LINKS).toInstant();
     } finally {
       Files.deleteIfExists(now);
     }
   }
 
-  private int delete(Predicate<Path> which) throws IOException {
+  private static int delete(Path parent, String glob, Predicate<Path> which) throws IOException {
     int deleted = 0;
-    try (DirectoryStream<Path> files = Files.newDirectoryStream(directory)) {
-      for (Path file : files) {
-        if (which.test(file) && Files.deleteIfExists(file)) {
-          log.info("Deleted {}, left over from an upload that did not end", file);
-          deleted++;
-        }
+    for (Path file : DurableFiles.list(parent, glob)) {
+      if (which.test(file) && Files.deleteIfExists(file)) {
+        log.info("Deleted {}, left over from an upload that did not end", file);
+        deleted++;
       }
-    } catch (DirectoryIteratorException e) {
-      throw e.getCause();
     }
     return deleted;
   }
 
   /** Checks that a staged file has the announced size. */
   public static void requireWhole(Path staged, long sizeBytes) throws IOException {
-    BasicFileAttributes attributes =
-        Files.readAttributes(staged, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
+    BasicFileAttributes attributes = lstat(staged);
     if (!attributes.isRegularFile() || attributes.size() != sizeBytes) {
       throw new IOException(
           staged + " must be a file of " + sizeBytes + " bytes, but has " + attributes.size());
-    }
-  }
-
-  /** Deletes a staged file. If that fails, the next start of the node deletes it. */
-  public static void discard(Path staged) {
-    try {
-      Files.deleteIfExists(staged);
-    } catch (IOException e) {
-      log.warn("Cannot delete staged file {}: {}", staged, e.toString());
     }
   }
 
@@ -141,17 +143,13 @@ public final class StagingArea {
     } catch (NoSuchFileException e) {
       return false; // its upload has just ended
     } catch (IOException e) {
-      log.warn("Cannot tell the age of {}: {}", file, e.toString());
+      log.warn("Cannot read the age of {}: {}", file, e.toString());
       return false;
     }
   }
 
   private static String nameOf(Path file) {
     return String.valueOf(file.getFileName());
-  }
-
-  private static void touch(Path file) throws IOException {
-    write(file, new byte[] {1});
   }
 
   /** Creates a small file and flushes it. */

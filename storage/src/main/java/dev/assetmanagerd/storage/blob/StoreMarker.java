@@ -1,5 +1,6 @@
 package dev.assetmanagerd.storage.blob;
 
+import static dev.assetmanagerd.storage.file.FileModes.lstat;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.assetmanagerd.base.DurableFiles;
@@ -9,7 +10,6 @@ import java.nio.charset.CharacterCodingException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
-import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
@@ -79,13 +79,9 @@ final class StoreMarker {
     if (!owner.equals(clusterId)) {
       throw new BlobStoreUnavailableException(
           root,
-          "it is the store of cluster \""
-              + owner
-              + "\", as "
-              + NAME
-              + " in it says, and not of \""
-              + clusterId
-              + "\"; if that cluster is gone for good, delete the file",
+          ("it is the store of cluster \"%s\", as %s in it says, and not of \"%s\"; if that cluster"
+                  + " is gone for good, delete the file")
+              .formatted(owner, NAME, clusterId),
           null);
     }
     return true;
@@ -147,9 +143,8 @@ final class StoreMarker {
 
   private Optional<String> read() throws IOException {
     try {
-      // One look: another node may create the file between two.
-      BasicFileAttributes found =
-          Files.readAttributes(file, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
+      // One stat: another node may create the file between two.
+      BasicFileAttributes found = lstat(file);
       if (!found.isRegularFile() || found.size() > MAX_BYTES) {
         throw notUnderstood(null);
       }
@@ -171,7 +166,7 @@ final class StoreMarker {
   private BlobStoreUnavailableException notUnderstood(@Nullable Exception cause) {
     return new BlobStoreUnavailableException(
         root,
-        NAME + " in it is no marker that this version understands; it says whose store it is",
+        NAME + ", which names the cluster that owns it, is damaged or from a newer version",
         cause);
   }
 }

@@ -1,8 +1,8 @@
 package dev.assetmanagerd.storage.blob;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.assetmanagerd.base.Await;
 import java.io.IOException;
-import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.util.ArrayDeque;
@@ -196,11 +196,7 @@ final class WriteBehind {
         throw new IOException("the disk accepted no data for " + STALL_LIMIT_SECONDS + " s");
       }
     } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      InterruptedIOException interrupted =
-          new InterruptedIOException("interrupted while waiting for the disk");
-      interrupted.initCause(e);
-      throw interrupted;
+      throw Await.interrupted("for the disk", e);
     }
   }
 

@@ -72,7 +72,7 @@ public final class BoundedBlobStore implements BlobStore {
 
   @Override
   public Optional<BlobStat> stat(String location) throws IOException {
-    return steps.run("look at a blob", () -> store.stat(location));
+    return steps.run("stat a blob", () -> store.stat(location));
   }
 
   @Override
@@ -87,13 +87,7 @@ public final class BoundedBlobStore implements BlobStore {
 
   @Override
   public void dropCached(String location) throws IOException {
-    var unused =
-        steps.run(
-            "have a file read from its disk",
-            () -> {
-              store.dropCached(location);
-              return true;
-            });
+    steps.runAction("drop a file from the page cache", () -> store.dropCached(location));
   }
 
   @Override

@@ -2,6 +2,7 @@ package dev.assetmanagerd.storage.bounded;
 
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
+import dev.assetmanagerd.storage.blob.LocationSyntax;
 import dev.assetmanagerd.storage.blob.SteppedFile;
 import dev.assetmanagerd.storage.file.IoSteps;
 import java.io.IOException;
@@ -15,7 +16,6 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.OptionalLong;
-import java.util.regex.Pattern;
 
 /**
  * Keeps named files in a directory whose file system may hang. Every call has a time limit; large
@@ -27,7 +27,6 @@ import java.util.regex.Pattern;
  * <p>Thread-safe; blocks for I/O.
  */
 public final class BoundedDirectory {
-  private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,254}");
   private static final int BUFFER_BYTES = 256 * 1024;
 
   private final Path directory;
@@ -49,7 +48,7 @@ public final class BoundedDirectory {
    * @throws IOException if there is no such directory, or it is not writable
    */
   public void check() throws IOException {
-    steps.runAction("look at the directory", this::requireWritable);
+    steps.runAction("check the directory", this::requireWritable);
   }
 
   private void requireWritable() throws IOException {
@@ -72,7 +71,7 @@ public final class BoundedDirectory {
     Path target = target(name);
     Path partial = partial(target);
     steps.runAction(
-        "look at the directory",
+        "check the directory",
         () -> {
           requireWritable();
           Files.deleteIfExists(partial);
@@ -88,7 +87,12 @@ public final class BoundedDirectory {
 
   private Path publish(Path partial, Path target) throws IOException {
     Files.move(partial, target, StandardCopyOption.ATOMIC_MOVE);
-    DurableFiles.syncDirectory(directory);
+    try {
+      DurableFiles.syncDirectory(directory);
+    } catch (IOException | RuntimeException e) {
+      DurableFiles.deleteAfter(e, target);
+      throw e;
+    }
     return target;
   }
 
@@ -125,7 +129,7 @@ public final class BoundedDirectory {
   public OptionalLong size(String name) throws IOException {
     Path file = target(name);
     return steps.run(
-        "look for a file",
+        "stat a file",
         () -> Files.notExists(file) ? OptionalLong.empty() : OptionalLong.of(Files.size(file)));
   }
 
@@ -143,10 +147,7 @@ public final class BoundedDirectory {
   }
 
   private Path target(String name) {
-    if (!NAME.matcher(name).matches()) {
-      throw new IllegalArgumentException("\"" + name + "\" is not a plain name");
-    }
-    return directory.resolve(name);
+    return directory.resolve(LocationSyntax.requirePlainName(name));
   }
 
   private static Path partial(Path file) {

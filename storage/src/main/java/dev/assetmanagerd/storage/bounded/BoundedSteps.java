@@ -1,12 +1,12 @@
 package dev.assetmanagerd.storage.bounded;
 
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.file.DiskFailure;
 import dev.assetmanagerd.storage.file.IoSteps;
 import dev.assetmanagerd.storage.file.StaleHandles.IoAction;
 import dev.assetmanagerd.storage.file.StaleHandles.IoCall;
 import java.io.IOException;
-import java.io.InterruptedIOException;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -48,7 +48,7 @@ public final class BoundedSteps implements IoSteps, AutoCloseable {
   private static final long MAX_UNFLUSHED_BYTES = 64L << 20;
 
   private static final int MAX_BACKLOG = 4096;
-  private static final Duration CLEAN_UP_PATIENCE = Duration.ofSeconds(2);
+  private static final Duration CLEAN_UP_TIMEOUT = Duration.ofSeconds(2);
   private static final long THREAD_LIFE_SECONDS = 60;
 
   private final String store;
@@ -117,7 +117,7 @@ public final class BoundedSteps implements IoSteps, AutoCloseable {
     if (places.tryAcquire()) {
       try {
         start(step);
-        var unused = step.result.get(CLEAN_UP_PATIENCE.toMillis(), TimeUnit.MILLISECONDS);
+        var unused = step.result.get(CLEAN_UP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
       } catch (TimeoutException e) {
@@ -151,7 +151,7 @@ public final class BoundedSteps implements IoSteps, AutoCloseable {
         throw hangs("there is no thread left to " + what);
       }
     } catch (InterruptedException e) {
-      throw interrupted(what, e);
+      throw Await.interrupted("to " + what, e);
     }
   }
 
@@ -197,9 +197,10 @@ public final class BoundedSteps implements IoSteps, AutoCloseable {
     } catch (TimeoutException e) {
       timedOut.incrementAndGet();
       return abandon(
-          step, hangs("to %s has taken more than %s".formatted(step.what, seconds(timeout))));
+          step,
+          hangs("the attempt to %s has taken more than %s".formatted(step.what, seconds(timeout))));
     } catch (InterruptedException e) {
-      return abandon(step, interrupted(step.what, e));
+      return abandon(step, Await.interrupted("to " + step.what, e));
     }
   }
 
@@ -228,14 +229,6 @@ public final class BoundedSteps implements IoSteps, AutoCloseable {
       throw error;
     }
     return new IOException(cause);
-  }
-
-  private static InterruptedIOException interrupted(String what, InterruptedException e) {
-    Thread.currentThread().interrupt();
-    InterruptedIOException interrupted =
-        new InterruptedIOException("interrupted while waiting to " + what);
-    interrupted.initCause(e);
-    return interrupted;
   }
 
   /** Reports failures of the device or server as an unavailable store. */

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.storage.bounded;
 
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.file.IoSteps;
 import dev.assetmanagerd.storage.file.StaleHandles.IoAction;
 import java.io.IOException;
@@ -20,7 +21,7 @@ record StagedStep(IoSteps steps, Path staged) {
               action.run();
             } finally {
               // Normally the action has consumed the file, and this does nothing.
-              IoSteps.DIRECT.cleanUp("delete " + staged, () -> Files.deleteIfExists(staged));
+              DurableFiles.discard(staged);
             }
           });
     } finally {

@@ -18,7 +18,6 @@ import java.util.OptionalLong;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
@@ -44,7 +43,7 @@ import org.slf4j.LoggerFactory;
 public final class BlobCache implements LocalBlobs, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(BlobCache.class);
   private static final Duration KEEPING_INTERVAL = Duration.ofSeconds(10);
-  private static final long STOP_SECONDS = 10;
+  private static final Duration STOP_TIMEOUT = Duration.ofSeconds(10);
 
   private final BlobCacheOptions options;
   private final CacheFiles files;
@@ -78,12 +77,7 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
         new Fetcher(files, contents, room, verifier, options, counters, ranges, nanoClock);
     this.flights = new Flights(fetcher, contents, counters, options, nanoClock);
     this.keeper = Threads.timer("cache-keeper");
-    var unused =
-        keeper.scheduleWithFixedDelay(
-            this::keep,
-            KEEPING_INTERVAL.toMillis(),
-            KEEPING_INTERVAL.toMillis(),
-            TimeUnit.MILLISECONDS);
+    Threads.repeat(keeper, KEEPING_INTERVAL, KEEPING_INTERVAL, this::keep);
   }
 
   /**
@@ -130,13 +124,8 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     if (held.sizeBytes != wantedBytes) {
       contents.release(held);
       throw new WrongBytesException(
-          "the bytes of digest "
-              + held.digest
-              + " are "
-              + held.sizeBytes
-              + ", but "
-              + wantedBytes
-              + " are wanted");
+          "blob %s has %s bytes, but %s were expected"
+              .formatted(held.digest, held.sizeBytes, wantedBytes));
     }
     return held(held);
   }
@@ -338,12 +327,8 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     keeper.shutdownNow();
     flights.close();
     ranges.shutdownNow();
-    try {
-      if (!keeper.awaitTermination(STOP_SECONDS, TimeUnit.SECONDS)) {
-        log.warn("The cache is closed while it is still being trimmed");
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
+    if (!Threads.awaitEnd(keeper, STOP_TIMEOUT)) {
+      log.warn("The cache is closed while it is still being trimmed");
     }
     try {
       contents.saveIndex();

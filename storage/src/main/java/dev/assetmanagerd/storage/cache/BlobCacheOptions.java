@@ -31,7 +31,7 @@ public record BlobCacheOptions(
 
   public BlobCacheOptions {
     if (maxBytes < 0 || concurrency < 1 || maxWaiting < 1 || rangeBytes < 1 || rangesAtATime < 1) {
-      throw new IllegalArgumentException("a bound of a cache has to be positive");
+      throw new IllegalArgumentException("the limits of a cache must be positive");
     }
   }
 

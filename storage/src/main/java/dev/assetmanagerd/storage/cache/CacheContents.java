@@ -1,5 +1,6 @@
 package dev.assetmanagerd.storage.cache;
 
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.CacheFullException.Reason;
 import java.io.IOException;
@@ -120,7 +121,7 @@ final class CacheContents {
       lost(entry);
       return Optional.empty();
     } catch (IOException e) {
-      log.warn("Cannot look at {} in the cache: {}", digest, e.toString());
+      log.warn("Cannot read the attributes of {} in the cache: {}", digest, e.toString());
       modified = Long.MIN_VALUE;
     }
     synchronized (this) {
@@ -247,22 +248,16 @@ final class CacheContents {
   synchronized CacheFullException allInUse(long bytes) {
     return new CacheFullException(
         Reason.ALL_IN_USE,
-        "no room for "
-            + bytes
-            + " bytes in the cache: of "
-            + maxBytes
-            + " bytes "
-            + reservedBytes
-            + " are being fetched, and the "
-            + entryBytes
-            + " bytes that are there are in use or leased",
+        ("no room for %s bytes in the cache: of %s bytes %s are being fetched, and the %s bytes"
+                + " that are there are in use or leased")
+            .formatted(bytes, maxBytes, reservedBytes, entryBytes),
         null);
   }
 
   /** Releases reserved space. Call it once. */
   synchronized void giveBack(Reservation reservation) {
     if (!reservations.remove(reservation)) {
-      throw new IllegalStateException("given back already: " + reservation.sizeBytes + " bytes");
+      throw new IllegalStateException("already released: " + reservation.sizeBytes + " bytes");
     }
     reservedBytes -= reservation.sizeBytes;
     givenBack++;
@@ -316,7 +311,7 @@ final class CacheContents {
       holdAgain(entry);
       giveBack(reservation);
     }
-    files.discard(sealed); // if it was not needed
+    DurableFiles.discard(sealed); // if it was not needed
     try {
       files.syncName(digest);
     } catch (IOException e) {
@@ -374,7 +369,7 @@ final class CacheContents {
       counters.evictedBytes.add(entry.usedBytes);
     }
     log.debug("evicted {} ({} bytes)", entry.digest, entry.usedBytes);
-    files.discard(gone);
+    DurableFiles.discard(gone);
     return Math.max(1, entry.usedBytes);
   }
 

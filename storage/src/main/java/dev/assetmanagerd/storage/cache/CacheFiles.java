@@ -1,5 +1,7 @@
 package dev.assetmanagerd.storage.cache;
 
+import static dev.assetmanagerd.storage.file.FileModes.lstat;
+
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.blob.Sha256;
@@ -9,7 +11,6 @@ import dev.assetmanagerd.storage.file.SparseFiles;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.channels.FileChannel;
-import java.nio.file.DirectoryIteratorException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -129,10 +130,8 @@ final class CacheFiles implements AutoCloseable {
 
   private void clearPartial() throws IOException {
     Files.deleteIfExists(DurableFiles.temporaryOf(root.resolve("index")));
-    try (DirectoryStream<Path> left = Files.newDirectoryStream(partial)) {
-      for (Path file : left) {
-        Files.delete(file);
-      }
+    for (Path file : DurableFiles.list(partial, "*")) {
+      Files.delete(file);
     }
   }
 
@@ -151,10 +150,8 @@ final class CacheFiles implements AutoCloseable {
   /** Finds all files under digests. Everything else in the directory is left alone. */
   List<Found> scan() throws IOException {
     List<Found> found = new ArrayList<>();
-    try (DirectoryStream<Path> shards = Files.newDirectoryStream(root, "[0-9a-f][0-9a-f]")) {
-      for (Path shard : shards) {
-        scan(shard, found);
-      }
+    for (Path shard : DurableFiles.list(root, "[0-9a-f][0-9a-f]")) {
+      scan(shard, found);
     }
     return found;
   }
@@ -166,7 +163,7 @@ final class CacheFiles implements AutoCloseable {
     try (DirectoryStream<Path> files = Files.newDirectoryStream(shard)) {
       for (Path file : files) {
         String name = String.valueOf(file.getFileName());
-        BasicFileAttributes attributes = attributes(file);
+        BasicFileAttributes attributes = lstat(file);
         if (name.matches("[0-9a-f]{64}")
             && path(new Sha256(name)).equals(file)
             && attributes.isRegularFile()) {
@@ -203,7 +200,7 @@ final class CacheFiles implements AutoCloseable {
       return file;
     } catch (IOException e) {
       if (file != null) {
-        discard(file);
+        DurableFiles.discard(file);
       }
       throw new CacheDiskException("cannot make a file of " + sizeBytes + " bytes", e);
     }
@@ -221,8 +218,9 @@ final class CacheFiles implements AutoCloseable {
   long publish(Path sealed, Sha256 digest) throws IOException {
     Path target = path(digest);
     makeDirectoryOf(digest);
+    long modified = modifiedNanos(lstat(sealed)); // first: a failure must leave no uncounted file
     Files.move(sealed, target, StandardCopyOption.ATOMIC_MOVE);
-    return modifiedNanos(attributes(target));
+    return modified;
   }
 
   /** Creates the directory that a blob will be in. */
@@ -235,9 +233,7 @@ final class CacheFiles implements AutoCloseable {
     DurableFiles.syncDirectory(path(digest).resolveSibling(""));
   }
 
-  /**
-   * Removes a file from its final name. The caller must {@linkplain #discard discard} the result.
-   */
+  /** Removes a file from its final name. The caller must delete the result. */
   Path takeOut(Sha256 digest) throws IOException {
     restore();
     Path gone = partial.resolve(names.incrementAndGet() + ".out");
@@ -257,16 +253,13 @@ final class CacheFiles implements AutoCloseable {
    * there.
    */
   List<Path> quarantined() throws IOException {
-    List<Path> files = new ArrayList<>();
-    try (DirectoryStream<Path> all = Files.newDirectoryStream(quarantine)) {
-      all.forEach(files::add);
+    try {
+      List<Path> files = DurableFiles.list(quarantine, "*");
+      files.sort(Comparator.comparing(CacheFiles::setAside).thenComparing(Path::toString));
+      return files;
     } catch (NoSuchFileException e) {
       return List.of();
-    } catch (DirectoryIteratorException e) {
-      throw e.getCause();
     }
-    files.sort(Comparator.comparing(CacheFiles::setAside).thenComparing(Path::toString));
-    return files;
   }
 
   private static String setAside(Path file) {
@@ -275,7 +268,7 @@ final class CacheFiles implements AutoCloseable {
   }
 
   long modifiedNanos(Sha256 digest, long sizeBytes) throws IOException {
-    BasicFileAttributes attributes = attributes(path(digest));
+    BasicFileAttributes attributes = lstat(path(digest));
     if (!attributes.isRegularFile() || attributes.size() != sizeBytes) {
       return Long.MIN_VALUE;
     }
@@ -285,15 +278,6 @@ final class CacheFiles implements AutoCloseable {
   FileChannel openToRead(Sha256 digest) throws IOException {
     return FileChannel.open(
         path(digest), Set.of(StandardOpenOption.READ, LinkOption.NOFOLLOW_LINKS));
-  }
-
-  /** Deletes a file that nobody needs. If that fails, the next start deletes it. */
-  void discard(Path file) {
-    try {
-      Files.deleteIfExists(file);
-    } catch (IOException e) {
-      log.warn("Cannot delete {}: {}", file, e.toString());
-    }
   }
 
   /** Returns the space that a file takes on the disk; 0 if it is gone. */
@@ -307,14 +291,10 @@ final class CacheFiles implements AutoCloseable {
 
   static long sizeOf(Path file) throws IOException {
     try {
-      return attributes(file).size();
+      return lstat(file).size();
     } catch (NoSuchFileException e) {
       return 0;
     }
-  }
-
-  private static BasicFileAttributes attributes(Path file) throws IOException {
-    return Files.readAttributes(file, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
   }
 
   private static long modifiedNanos(BasicFileAttributes attributes) {

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.storage.cache;
 
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.CacheFullException.Reason;
 import dev.assetmanagerd.storage.file.DiskFailure;
@@ -140,7 +141,7 @@ final class Download {
     Sha256 found = blob.finish();
     if (!found.equals(flight.digest)) {
       throw new WrongBytesException(
-          source.name() + " gave bytes of digest " + found + " for " + flight.digest);
+          source.name() + " sent bytes with digest " + found + " for " + flight.digest);
     }
     try {
       files.seal(blob.path());
@@ -199,7 +200,7 @@ final class Download {
   private void discard() {
     if (partial != null) {
       flight.partial = null;
-      files.discard(partial.path());
+      DurableFiles.discard(partial.path());
       partial = null;
     }
   }
@@ -229,8 +230,8 @@ final class Download {
      * elsewhere.
      */
     IOException summary() {
-      IOException told = broken != null ? broken : wrong != null ? wrong : missing;
-      return told == null ? new NoSuchFileException(flight.digest + " (no source)") : told;
+      IOException reported = broken != null ? broken : wrong != null ? wrong : missing;
+      return reported == null ? new NoSuchFileException(flight.digest + " (no source)") : reported;
     }
   }
 }

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.storage.cache;
 
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.BlobCache.Recheck;
 import java.io.IOException;
@@ -106,7 +107,7 @@ final class Fetcher {
       throw new CacheDiskException("cannot add a file to the cache", e);
     } finally {
       if (!published) {
-        files.discard(sealed);
+        DurableFiles.discard(sealed);
       }
     }
   }

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.storage.cache;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.blob.Sha256;
@@ -31,10 +32,10 @@ import org.slf4j.LoggerFactory;
  */
 final class Flights implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(Flights.class);
-  private static final long STOP_SECONDS = 10;
+  private static final Duration STOP_TIMEOUT = Duration.ofSeconds(10);
 
   /** How often to check whether a caller has given up. */
-  private static final long LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+  private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
   private final Fetcher fetcher;
   private final CacheContents contents;
@@ -127,10 +128,8 @@ final class Flights implements AutoCloseable {
     } catch (RejectedExecutionException e) {
       counters.refused.increment();
       throw new CacheBusyException(
-          options.concurrency()
-              + " blobs are being fetched and "
-              + options.maxWaiting()
-              + " more wait; this one is refused");
+          "%s blobs are being fetched and %s more wait; this one is refused"
+              .formatted(options.concurrency(), options.maxWaiting()));
     }
     flights.put(wanted.digest(), flight);
     return new Seat(flight, true);
@@ -172,8 +171,7 @@ final class Flights implements AutoCloseable {
       landed = true;
       return entry;
     } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new InterruptedIOException("interrupted while waiting for " + flight.digest);
+      throw Await.interrupted("for " + flight.digest, e);
     } finally {
       if (!landed) {
         flight.leave().ifPresent(task -> drop(flight, task));
@@ -186,16 +184,13 @@ final class Flights implements AutoCloseable {
     long nanos = left(deadlineNanos);
     while (true) {
       try {
-        long step = Math.min(left(deadlineNanos), LOOK_NANOS);
+        long step = Math.min(left(deadlineNanos), POLL_NANOS);
         return flight.landed().get(step, TimeUnit.NANOSECONDS);
       } catch (TimeoutException e) {
         if (left(deadlineNanos) == 0) {
           throw new InterruptedIOException(
-              "blob "
-                  + flight.digest
-                  + " was not here within "
-                  + TimeUnit.NANOSECONDS.toMillis(nanos)
-                  + " ms");
+              "blob %s did not arrive within %s ms"
+                  .formatted(flight.digest, TimeUnit.NANOSECONDS.toMillis(nanos)));
         }
         if (givenUp.getAsBoolean()) {
           throw new CancellationException("the caller no longer waits for blob " + flight.digest);
@@ -240,12 +235,8 @@ final class Flights implements AutoCloseable {
       left = new ArrayList<>(flights.values());
     }
     left.forEach(flight -> flight.fail(closed()));
-    try {
-      if (!threads.awaitTermination(STOP_SECONDS, TimeUnit.SECONDS)) {
-        log.warn("The cache is closed while fetches are still running");
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
+    if (!Threads.awaitEnd(threads, STOP_TIMEOUT)) {
+      log.warn("The cache is closed while fetches are still running");
     }
   }
 }

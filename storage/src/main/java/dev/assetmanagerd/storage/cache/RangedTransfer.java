@@ -160,10 +160,10 @@ final class RangedTransfer {
       }
       if (deadlineNanos - now <= 0) {
         throw new InterruptedIOException(
-            "not fetched in time: " + seen + " of " + sizeBytes + " bytes came");
+            "not fetched in time: " + seen + " of " + sizeBytes + " bytes arrived");
       }
       if (stalledAt - now <= 0) {
-        throw new IOException("gave nothing for " + options.stallTimeout().toMillis() + " ms");
+        throw new IOException("sent no data for " + options.stallTimeout().toMillis() + " ms");
       }
       try {
         var unused =

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.storage.cache;
 
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.blob.Sha256;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -43,7 +44,7 @@ final class ReservedFile implements IncomingBlob {
   public void close() {
     if (!ended) {
       ended = true;
-      files.discard(file);
+      DurableFiles.discard(file);
       contents.giveBack(reservation);
     }
   }

@@ -56,10 +56,8 @@ final class Room {
     if (bytes > contents.maxBytes()) {
       throw new CacheFullException(
           Reason.LARGER_THAN_CACHE,
-          "a blob of "
-              + bytes
-              + " bytes is larger than the cache, which has "
-              + contents.maxBytes(),
+          "a blob of %s bytes is larger than the cache, which has %s"
+              .formatted(bytes, contents.maxBytes()),
           null);
     }
     Reservation reservation = new Reservation(bytes, ending);

@@ -6,10 +6,11 @@ import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.PosixFileAttributeView;
 import java.nio.file.attribute.PosixFilePermissions;
 
-/** Gives files exact permissions, regardless of the umask. */
+/** Reads the attributes of files, and gives them exact permissions regardless of the umask. */
 public final class FileModes {
   private FileModes() {}
 
@@ -42,5 +43,10 @@ public final class FileModes {
   public static void setPermissions(Path file, String permissions) throws IOException {
     Files.getFileAttributeView(file, PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS)
         .setPermissions(PosixFilePermissions.fromString(permissions));
+  }
+
+  /** Returns the attributes of a path. A symbolic link is not followed. */
+  public static BasicFileAttributes lstat(Path path) throws IOException {
+    return Files.readAttributes(path, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
   }
 }

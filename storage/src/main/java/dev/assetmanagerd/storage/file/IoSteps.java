@@ -55,14 +55,7 @@ public interface IoSteps {
 
   /** Runs a step without a result. */
   default void runAction(String what, IoAction step) throws IOException {
-    boolean done =
-        run(
-            what,
-            () -> {
-              step.run();
-              return true;
-            });
-    assert done;
+    run(what, step.asCall());
   }
 
   /**

@@ -9,11 +9,7 @@ public final class SourceChangedException extends IOException {
 
   SourceChangedException(Path source, long expectedBytes, long actualBytes) {
     super(
-        source
-            + " changed while it was copied: "
-            + expectedBytes
-            + " bytes before, "
-            + actualBytes
-            + " after");
+        "%s changed while it was copied: %s bytes before, %s after"
+            .formatted(source, expectedBytes, actualBytes));
   }
 }

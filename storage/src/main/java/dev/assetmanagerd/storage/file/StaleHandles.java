@@ -24,6 +24,13 @@ public final class StaleHandles {
   @FunctionalInterface
   public interface IoAction {
     void run() throws IOException;
+
+    default IoCall<Boolean> asCall() {
+      return () -> {
+        run();
+        return true;
+      };
+    }
   }
 
   /**
@@ -43,12 +50,6 @@ public final class StaleHandles {
 
   /** Like {@link #retrying(IoCall)}, for calls without a result. */
   public static void retryingAction(IoAction action) throws IOException {
-    boolean done =
-        retrying(
-            () -> {
-              action.run();
-              return true;
-            });
-    assert done;
+    retrying(action.asCall());
   }
 }

@@ -63,14 +63,7 @@ public final class StepGuard {
 
   /** Runs a step without a result. */
   public void stepAction(String what, IoAction action) throws IOException {
-    boolean done =
-        step(
-            what,
-            () -> {
-              action.run();
-              return true;
-            });
-    assert done;
+    step(what, action.asCall());
   }
 
   /** Releases it, now or when the current step ends. Waits only a moment. */

@@ -1,10 +1,10 @@
 package dev.assetmanagerd.storage.http;
 
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.storage.http.HttpExchanges.Answer;
 import dev.assetmanagerd.storage.http.HttpSourceException.Kind;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
 import java.nio.channels.ReadableByteChannel;
@@ -102,12 +102,12 @@ final class HttpBody implements ReadableByteChannel {
         if (position == partEnd) {
           disconnect(); // servers may send less than was asked for
         } else {
-          noteFailure(HttpExchanges.unavailable(location, "broke off", null));
+          backOffOrThrow(HttpExchanges.unavailable(location, "broke off", null));
         }
       } catch (HttpSourceException e) {
         throw e;
       } catch (IOException e) {
-        noteFailure(HttpExchanges.unavailable(location, "broke off: " + e.getMessage(), e));
+        backOffOrThrow(HttpExchanges.unavailable(location, "broke off: " + e.getMessage(), e));
       }
       connectRepeatedly();
     }
@@ -150,13 +150,13 @@ final class HttpBody implements ReadableByteChannel {
         if (e.kind() != Kind.UNAVAILABLE) {
           throw e;
         }
-        noteFailure(e);
+        backOffOrThrow(e);
       }
     }
   }
 
   /** Waits before the next attempt, or gives up. */
-  private void noteFailure(HttpSourceException failure) throws IOException {
+  private void backOffOrThrow(HttpSourceException failure) throws IOException {
     disconnect();
     if (!isOpen()) {
       throw new ClosedChannelException();
@@ -172,10 +172,7 @@ final class HttpBody implements ReadableByteChannel {
         throw new ClosedChannelException();
       }
     } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      InterruptedIOException interrupted = new InterruptedIOException("interrupted in a pause");
-      interrupted.initCause(e);
-      throw interrupted;
+      throw Await.interrupted("to retry", e);
     }
   }
 

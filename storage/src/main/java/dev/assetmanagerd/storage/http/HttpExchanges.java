@@ -1,5 +1,6 @@
 package dev.assetmanagerd.storage.http;
 
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.storage.blob.InvalidLocationException;
 import dev.assetmanagerd.storage.http.CheckedResolver.ForbiddenAddressException;
 import dev.assetmanagerd.storage.http.HttpSourceException.Kind;
@@ -9,7 +10,6 @@ import java.nio.file.NoSuchFileException;
 import java.security.cert.CertificateException;
 import java.time.Duration;
 import java.util.Map;
-import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
@@ -52,13 +52,7 @@ final class HttpExchanges implements AutoCloseable {
     this.allowPlain = options.allowPlain();
     this.answerTimeout = options.answerTimeout();
     this.client = client(options, resolver, tls);
-    this.watchdog =
-        Executors.newSingleThreadScheduledExecutor(
-            task -> {
-              Thread thread = new Thread(task, "http-source-watchdog");
-              thread.setDaemon(true);
-              return thread;
-            });
+    this.watchdog = Threads.timer("http-source-watchdog");
   }
 
   /**

@@ -78,7 +78,7 @@ record HttpLocation(URI uri) {
           allowPlain && !isTls(),
           MAX_REDIRECT_CHARS);
     } catch (InvalidLocationException e) {
-      throw invalid(shown(), "redirects to where it must not: " + e.getMessage());
+      throw invalid(shown(), "redirects to a forbidden location: " + e.getMessage());
     }
   }
 

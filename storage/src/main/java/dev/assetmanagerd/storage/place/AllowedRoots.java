@@ -132,7 +132,7 @@ final class AllowedRoots {
       throw new PlacementException(
           Reason.OUTSIDE_ROOTS,
           directory,
-          "symbolic link %s is in the hands of user %d, and not of root or this node's user alone"
+          "symbolic link %s can be changed by user %d, who is neither root nor this node's user"
               .formatted(link, owner),
           null);
     }

@@ -8,8 +8,6 @@ import dev.assetmanagerd.storage.file.Reflink;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.place.ReadyCopies.Ready;
 import java.io.IOException;
-import java.nio.file.DirectoryIteratorException;
-import java.nio.file.DirectoryStream;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
@@ -106,7 +104,7 @@ final class CopyDirectory implements AutoCloseable {
     }
     Inode inode = Inode.read(path, Set.of(LinkOption.NOFOLLOW_LINKS));
     if (!inode.attributes().isDirectory() || inode.uid() != Inode.ownUid()) {
-      throw new IOException(path + " is no directory of this process's user");
+      throw new IOException(path + " is not a directory that this process's user owns");
     }
     if (!ContentStamp.isPossibleIn(path)) {
       throw new IOException("the file system has no extended attributes");
@@ -218,7 +216,7 @@ final class CopyDirectory implements AutoCloseable {
       create(source, part, progress, check);
       Files.move(part, path.resolve(name), StandardCopyOption.ATOMIC_MOVE);
     } finally {
-      delete(part);
+      DurableFiles.discard(part);
     }
   }
 
@@ -279,25 +277,15 @@ final class CopyDirectory implements AutoCloseable {
   }
 
   private List<Path> finished(String content) throws IOException {
-    return files(content + ".*").stream()
+    return DurableFiles.list(path, content + ".*").stream()
         .filter(file -> !file.toString().endsWith(UNFINISHED))
         .toList();
-  }
-
-  private List<Path> files(String pattern) throws IOException {
-    List<Path> found = new ArrayList<>();
-    try (DirectoryStream<Path> files = Files.newDirectoryStream(path, pattern)) {
-      files.forEach(found::add);
-    } catch (DirectoryIteratorException e) {
-      throw e.getCause();
-    }
-    return found;
   }
 
   /** Returns whether the disk has room for a copy that nobody needs yet. */
   boolean hasRoomAhead(long bytes) throws IOException {
     long taken = bytes;
-    for (Path copy : files("*.*")) {
+    for (Path copy : DurableFiles.list(path, "*.*")) {
       try {
         taken += SparseFiles.dataBytes(copy);
       } catch (NoSuchFileException e) {
@@ -323,15 +311,15 @@ final class CopyDirectory implements AutoCloseable {
   }
 
   private void deleteUnfinished() throws IOException {
-    for (Path part : files("*" + UNFINISHED)) {
-      delete(part);
+    for (Path part : DurableFiles.list(path, "*" + UNFINISHED)) {
+      DurableFiles.discard(part);
     }
-    for (Path note : files(NOTE + "*")) {
+    for (Path note : DurableFiles.list(path, NOTE + "*")) {
       Path staging = Files.readSymbolicLink(note);
       if (TargetNames.isTemp(staging)) {
         StagingDirectory.removeLogged(staging);
       }
-      delete(note);
+      DurableFiles.discard(note);
     }
   }
 
@@ -339,20 +327,12 @@ final class CopyDirectory implements AutoCloseable {
   private void remove() {
     try (this) {
       deleteUnfinished();
-      for (Path file : files("*")) {
-        delete(file);
+      for (Path file : DurableFiles.list(path, "*")) {
+        DurableFiles.discard(file);
       }
       Files.deleteIfExists(path);
     } catch (IOException e) {
       log.warn("Cannot remove {}: {}", path, e.toString());
-    }
-  }
-
-  static void delete(Path file) {
-    try {
-      Files.deleteIfExists(file);
-    } catch (IOException e) {
-      log.warn("Cannot delete {}: {}", file, e.toString());
     }
   }
 

@@ -111,7 +111,7 @@ final class FileStager {
   static Inode source(Path source) throws IOException {
     Inode inode = Inode.of(source);
     if (inode == null || !inode.attributes().isRegularFile()) {
-      throw new PlacementException(Reason.SOURCE_MISSING, source, "is no regular file", null);
+      throw new PlacementException(Reason.SOURCE_MISSING, source, "is not a regular file", null);
     }
     return inode;
   }

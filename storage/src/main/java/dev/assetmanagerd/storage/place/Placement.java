@@ -108,13 +108,17 @@ public final class Placement {
   }
 
   /**
-   * Tests each allowed root with temporary files.
+   * Tests each allowed root with temporary files. Removes old ones that a killed process left.
    *
    * @param sourceDirectory directory on the file system of the sources; gets a temporary file
    * @param access of the writable files
    * @return one report for each root, in their order
    */
   public List<RootReport> probe(Path sourceDirectory, FileAccess access) {
+    StagingDirectory.sweep(sourceDirectory, abandonedBefore());
+    roots.all().stream()
+        .filter(Files::isDirectory)
+        .forEach(root -> StagingDirectory.sweep(root, abandonedBefore()));
     RootProbe probe = new RootProbe(reflink, access);
     return roots.all().stream().map(root -> probe.probe(root, sourceDirectory)).toList();
   }

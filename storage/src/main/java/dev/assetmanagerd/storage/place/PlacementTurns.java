@@ -1,5 +1,6 @@
 package dev.assetmanagerd.storage.place;
 
+import dev.assetmanagerd.base.Await;
 import java.io.InterruptedIOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -13,10 +14,10 @@ import java.util.function.BooleanSupplier;
  */
 final class PlacementTurns {
   /** How often to check whether the caller of a waiting request has given up. */
-  private static final long LOOK_MILLIS = 100;
+  private static final long POLL_MILLIS = 100;
 
   /** Requests in the order in which they came. The first one for a directory runs. */
-  private final List<Turn> line = new ArrayList<>();
+  private final List<Turn> queue = new ArrayList<>();
 
   /** The place of one request in the queue, until it is closed. */
   final class Turn implements AutoCloseable {
@@ -56,9 +57,7 @@ final class PlacementTurns {
       taken = true;
       return turn;
     } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new InterruptedIOException(
-          "interrupted while waiting for earlier requests for " + directory);
+      throw Await.interrupted("for earlier requests for " + directory, e);
     } finally {
       if (!taken) {
         leave(turn);
@@ -67,9 +66,9 @@ final class PlacementTurns {
   }
 
   private synchronized void await(Turn turn) throws InterruptedException, InterruptedIOException {
-    line.add(turn);
+    queue.add(turn);
     while (of(turn.directory).get(0) != turn) {
-      wait(LOOK_MILLIS);
+      wait(POLL_MILLIS);
       if (!turn.awaited.getAsBoolean()) {
         throw new InterruptedIOException("the caller gave up before the previous request ended");
       }
@@ -82,11 +81,11 @@ final class PlacementTurns {
   }
 
   private List<Turn> of(Path directory) {
-    return line.stream().filter(turn -> turn.directory.equals(directory)).toList();
+    return queue.stream().filter(turn -> turn.directory.equals(directory)).toList();
   }
 
   private synchronized void leave(Turn turn) {
-    line.remove(turn);
+    queue.remove(turn);
     notifyAll();
   }
 }

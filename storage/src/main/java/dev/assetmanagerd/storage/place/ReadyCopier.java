@@ -1,5 +1,6 @@
 package dev.assetmanagerd.storage.place;
 
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.place.Copier.Copy;
 import java.io.IOException;
@@ -90,7 +91,7 @@ final class ReadyCopier implements Copier {
     if (!missing.isEmpty()) {
       directory.deleteStale(); // the new copies may need their space
     }
-    ready.awaitOneMore(directory, missing, awaited);
+    ready.jobs().awaitOneMore(directory, missing, awaited);
     for (Copy copy : copies) {
       // Another caller may be quicker, or the source may keep changing.
       for (int retries = 0; !directory.move(copy.source(), copy.file()); retries++) {
@@ -99,7 +100,7 @@ final class ReadyCopier implements Copier {
           copyAtOnce(directory, copy);
           break;
         }
-        ready.awaitOneMore(directory, List.of(copy.source()), awaited);
+        ready.jobs().awaitOneMore(directory, List.of(copy.source()), awaited);
       }
     }
     return withoutWaiting;
@@ -108,7 +109,7 @@ final class ReadyCopier implements Copier {
   @Override
   public void close() {
     if (note != null) {
-      CopyDirectory.delete(note);
+      DurableFiles.discard(note);
     }
   }
 }

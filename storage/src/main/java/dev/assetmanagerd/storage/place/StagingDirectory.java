@@ -1,5 +1,6 @@
 package dev.assetmanagerd.storage.place;
 
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.place.PlacementException.Reason;
 import java.io.IOException;
 import java.nio.file.DirectoryIteratorException;
@@ -58,6 +59,15 @@ final class StagingDirectory implements AutoCloseable {
 
   private HeldPath make() throws IOException {
     Files.createDirectory(directory, PosixFilePermissions.asFileAttribute(OURS_ALONE));
+    try {
+      return hold();
+    } catch (IOException | RuntimeException e) {
+      DurableFiles.deleteAfter(e, directory);
+      throw e;
+    }
+  }
+
+  private HeldPath hold() throws IOException {
     HeldPath found = HeldPath.of(directory, directory);
     boolean ours = false;
     try {
@@ -173,12 +183,20 @@ final class StagingDirectory implements AutoCloseable {
       if (!(parent instanceof SecureDirectoryStream<Path> secureParent)) {
         throw new IOException("this platform cannot remove files safely");
       }
-      try (SecureDirectoryStream<Path> inside =
-          secureParent.newDirectoryStream(name, LinkOption.NOFOLLOW_LINKS)) {
-        for (Path file : inside) {
-          if (!Files.isDirectory(file, LinkOption.NOFOLLOW_LINKS)) {
-            inside.deleteFile(file.getFileName());
-          }
+      removeFilesIn(secureParent, name, true);
+    }
+  }
+
+  private static void removeFilesIn(SecureDirectoryStream<Path> parent, Path name, boolean outer)
+      throws IOException {
+    try (SecureDirectoryStream<Path> inside =
+        parent.newDirectoryStream(name, LinkOption.NOFOLLOW_LINKS)) {
+      for (Path file : inside) {
+        if (!Files.isDirectory(file, LinkOption.NOFOLLOW_LINKS)) {
+          inside.deleteFile(file.getFileName());
+        } else if (outer && TargetNames.isTemp(file)) { // the staging directory of a warm-up
+          removeFilesIn(inside, file.getFileName(), false);
+          inside.deleteDirectory(file.getFileName());
         }
       }
     }

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.storage.s3;
 
+import dev.assetmanagerd.base.Await;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
@@ -92,10 +93,7 @@ final class BodyQueue implements Subscriber<ByteBuffer> {
     try {
       return signals.poll(timeout.toNanos(), TimeUnit.NANOSECONDS);
     } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      InterruptedIOException interrupted = new InterruptedIOException("reading from S3");
-      interrupted.initCause(e);
-      throw interrupted;
+      throw Await.interrupted("for bytes from S3", e);
     }
   }
 }

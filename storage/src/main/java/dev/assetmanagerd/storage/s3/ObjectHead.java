@@ -28,9 +28,14 @@ record ObjectHead(
     return new ObjectHead(
         size == null ? 0 : size,
         orElse(head.eTag(), ""),
-        orElse(head.lastModified(), Instant.EPOCH).truncatedTo(ChronoUnit.SECONDS),
+        inSeconds(head.lastModified()),
         Optional.ofNullable(head.checksumSHA256()),
         isOfWhole(head));
+  }
+
+  /** Listings have finer times than HEAD, so all are cut to whole seconds. */
+  static Instant inSeconds(@Nullable Instant time) {
+    return orElse(time, Instant.EPOCH).truncatedTo(ChronoUnit.SECONDS);
   }
 
   /**

@@ -2,7 +2,6 @@ package dev.assetmanagerd.storage.s3;
 
 import dev.assetmanagerd.storage.blob.Hashing;
 import java.io.IOException;
-import java.io.InterruptedIOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.StandardOpenOption;
@@ -13,8 +12,6 @@ import java.util.Deque;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeoutException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import software.amazon.awssdk.core.async.AsyncRequestBody;
@@ -57,12 +54,11 @@ final class PartedUpload {
   /**
    * Uploads the file.
    *
+   * @param uploadId from {@link #create}
    * @return the composite checksum that the store must report; empty if it computes none
-   * @throws ExecutionException with the SDK's exception, if the store refuses the upload
    */
-  Optional<String> put(String key, S3Upload.Source source, boolean ifAbsent)
-      throws IOException, ExecutionException, TimeoutException {
-    String uploadId = create(key);
+  Optional<String> put(String key, String uploadId, S3Upload.Source source, boolean ifAbsent)
+      throws IOException {
     boolean completed = false;
     try (FileChannel file = FileChannel.open(source.file(), StandardOpenOption.READ)) {
       PartDigests digests = new PartDigests(file, calls.options().checksums());
@@ -79,8 +75,7 @@ final class PartedUpload {
   }
 
   /** Takes a few bytes through all steps of an upload. This needs no room on a disk. */
-  void putOnePart(String key, byte[] content, boolean ifAbsent)
-      throws IOException, ExecutionException, TimeoutException {
+  void putOnePart(String key, byte[] content, boolean ifAbsent) throws IOException {
     String checksum =
         sha256
             ? Base64.getEncoder().encodeToString(Hashing.newSha256().digest(content))
@@ -89,8 +84,8 @@ final class PartedUpload {
     try {
       Part part =
           start(key, uploadId, AsyncRequestBody.fromBytes(content), 1, content.length, checksum);
-      complete(key, uploadId, List.of(finish(part)), content.length, ifAbsent);
-    } catch (IOException | ExecutionException | TimeoutException e) {
+      complete(key, uploadId, List.of(finish(key, part)), content.length, ifAbsent);
+    } catch (IOException e) {
       abort(key, uploadId);
       throw e;
     }
@@ -117,7 +112,8 @@ final class PartedUpload {
     }
   }
 
-  private String create(String key) throws IOException {
+  /** Begins an upload, and returns its id. */
+  String create(String key) throws IOException {
     CreateMultipartUploadRequest.Builder request =
         CreateMultipartUploadRequest.builder()
             .bucket(calls.options().bucket())
@@ -132,15 +128,14 @@ final class PartedUpload {
   }
 
   private List<CompletedPart> putParts(
-      String key, String uploadId, S3Upload.Source source, PartDigests digests)
-      throws IOException, ExecutionException, TimeoutException {
+      String key, String uploadId, S3Upload.Source source, PartDigests digests) throws IOException {
     long partSize = PartLimits.S3.partBytes(source.sizeBytes(), calls.options().partSizeBytes());
     Deque<Part> inFlight = new ArrayDeque<>();
     List<CompletedPart> done = new ArrayList<>();
     try {
       for (long position = 0; position < source.sizeBytes(); position += partSize) {
         if (inFlight.size() == calls.options().partsInFlight()) {
-          done.add(finish(inFlight.remove()));
+          done.add(finish(key, inFlight.remove()));
         }
         long size = Math.min(partSize, source.sizeBytes() - position);
         int number = done.size() + inFlight.size() + 1;
@@ -148,7 +143,7 @@ final class PartedUpload {
             start(key, uploadId, body(source, position, size), number, size, digests.next(size)));
       }
       while (!inFlight.isEmpty()) {
-        done.add(finish(inFlight.remove()));
+        done.add(finish(key, inFlight.remove()));
       }
       return done;
     } finally {
@@ -185,10 +180,9 @@ final class PartedUpload {
                 .chunkSizeInBytes(READ_BYTES));
   }
 
-  private CompletedPart finish(Part part)
-      throws InterruptedIOException, ExecutionException, TimeoutException {
+  private CompletedPart finish(String key, Part part) throws IOException {
     UploadPartResponse answer =
-        calls.awaitRaw(calls.limit(partBytes(part.sizeBytes())), part.answer());
+        calls.await("putting " + key + " in parts", partBytes(part.sizeBytes()), part.answer());
     CompletedPart.Builder completed =
         CompletedPart.builder().partNumber(part.number()).eTag(answer.eTag());
     if (sha256) {
@@ -199,7 +193,7 @@ final class PartedUpload {
 
   private void complete(
       String key, String uploadId, List<CompletedPart> parts, long sizeBytes, boolean ifAbsent)
-      throws InterruptedIOException, ExecutionException, TimeoutException {
+      throws IOException {
     CompleteMultipartUploadRequest.Builder request =
         CompleteMultipartUploadRequest.builder()
             .bucket(calls.options().bucket())
@@ -210,8 +204,9 @@ final class PartedUpload {
     if (ifAbsent) {
       request.ifNoneMatch("*");
     }
-    calls.awaitRaw(
-        calls.limit(sizeBytes / COPY_SPEED),
+    calls.await(
+        "putting " + key + " in parts",
+        sizeBytes / COPY_SPEED,
         calls.client().completeMultipartUpload(request.build()));
   }
 

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.storage.s3;
 
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.blob.BlobParts;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.blob.StagingArea;
@@ -8,8 +9,6 @@ import java.io.UncheckedIOException;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Path;
-import java.time.Instant;
-import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
@@ -49,7 +48,7 @@ final class S3BlobParts implements BlobParts {
       }
       uploads.put(key, new S3Upload.Source(staged, digest, sizeBytes));
     } finally {
-      StagingArea.discard(staged);
+      DurableFiles.discard(staged);
     }
   }
 
@@ -121,11 +120,7 @@ final class S3BlobParts implements BlobParts {
   }
 
   private Optional<Upload> upload(S3Object part) {
-    Instant time = part.lastModified();
     return keys.uploadOf(part.key())
-        .map(
-            id ->
-                new Upload(
-                    id, (time == null ? Instant.EPOCH : time).truncatedTo(ChronoUnit.SECONDS)));
+        .map(id -> new Upload(id, ObjectHead.inSeconds(part.lastModified())));
   }
 }

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.storage.s3;
 
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.blob.BlobCompanion;
 import dev.assetmanagerd.storage.blob.BlobParts;
 import dev.assetmanagerd.storage.blob.BlobStat;
@@ -17,7 +18,6 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -39,8 +39,6 @@ import software.amazon.awssdk.services.s3.model.S3Object;
  * <p>Thread-safe. Close it after use.
  */
 public final class S3BlobStore implements BlobStore, AutoCloseable {
-  /** Younger leftovers may belong to a slow upload. */
-  private static final Duration MIN_LEFTOVER_AGE = Duration.ofHours(1);
 
   private final S3Resources resources;
   private final S3Calls calls;
@@ -198,13 +196,11 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
   @Override
   public void put(Path staged, String location, Sha256 digest, long sizeBytes) throws IOException {
     try {
-      if (!digest.isLocation(location)) {
-        throw new InvalidLocationException(location, "is not a location of digest " + digest);
-      }
+      digest.requireLocation(location);
       StagingArea.requireWhole(staged, sizeBytes);
       uploads.put(keys.key(location), new S3Upload.Source(staged, digest, sizeBytes));
     } finally {
-      StagingArea.discard(staged);
+      DurableFiles.discard(staged);
     }
   }
 
@@ -248,10 +244,6 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
 
   @Override
   public int cleanUp(Duration olderThan) throws IOException {
-    if (olderThan.compareTo(MIN_LEFTOVER_AGE) < 0) {
-      throw new IllegalArgumentException(
-          "leftovers younger than " + MIN_LEFTOVER_AGE + " may be in use, asked for " + olderThan);
-    }
     return steps().run("delete old files", () -> staging.deleteOlderThan(olderThan))
         + deleteLeftovers(olderThan);
   }
@@ -276,7 +268,6 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
   }
 
   private Optional<BlobStat> blob(S3Object object) {
-    Instant time = object.lastModified();
     Long size = object.size();
     return keys.ofKey(object.key())
         .filter(Sha256::isLocationOfAny)
@@ -285,7 +276,7 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
                 new BlobStat(
                     location,
                     size == null ? 0 : size,
-                    (time == null ? Instant.EPOCH : time).truncatedTo(ChronoUnit.SECONDS)));
+                    ObjectHead.inSeconds(object.lastModified())));
   }
 
   private static StagingArea openSpool(S3Options options) throws BlobStoreUnavailableException {

@@ -1,15 +1,14 @@
 package dev.assetmanagerd.storage.s3;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import java.io.IOException;
-import java.io.InterruptedIOException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.slf4j.LoggerFactory;
 import software.amazon.awssdk.awscore.AwsRequestOverrideConfiguration;
 import software.amazon.awssdk.services.s3.S3AsyncClient;
@@ -95,52 +94,36 @@ final class S3Calls {
    * @param what the request does, for messages
    */
   <T> T await(String what, long bodyBytes, CompletableFuture<T> answer) throws IOException {
-    return await(what, limit(bodyBytes), answer);
-  }
-
-  <T> T await(String what, Duration limit, CompletableFuture<T> answer) throws IOException {
-    try {
-      return awaitRaw(limit, answer);
-    } catch (ExecutionException | TimeoutException e) {
-      throw errors.map(what, e);
-    }
-  }
-
-  /** Like {@link #await}, for callers that handle failures themselves. */
-  <T> T awaitRaw(Duration limit, CompletableFuture<T> answer)
-      throws InterruptedIOException, ExecutionException, TimeoutException {
-    return awaitRaw(limit, answer, unwanted -> {});
+    return await(what, limit(bodyBytes), answer, unwanted -> {});
   }
 
   /**
-   * Like {@link #awaitRaw(Duration, CompletableFuture)}.
+   * Waits for a response. A failure has the SDK's exception as its cause.
    *
    * @param discard gets a response that arrives at the moment when this stops waiting
    */
-  <T> T awaitRaw(Duration limit, CompletableFuture<T> answer, Consumer<T> discard)
-      throws InterruptedIOException, ExecutionException, TimeoutException {
-    return awaitWithin(limit.plus(GRACE), answer, discard);
+  <T> T await(String what, Duration limit, CompletableFuture<T> answer, Consumer<T> discard)
+      throws IOException {
+    return awaitWithin(limit.plus(GRACE), answer, discard, cause -> errors.map(what, cause));
   }
 
-  static <T> T awaitWithin(Duration limit, CompletableFuture<T> answer, Consumer<T> discard)
-      throws InterruptedIOException, ExecutionException, TimeoutException {
+  static <T> T awaitWithin(
+      Duration limit,
+      CompletableFuture<T> answer,
+      Consumer<T> discard,
+      Function<Throwable, IOException> failed)
+      throws IOException {
     try {
-      return answer.get(limit.toMillis(), TimeUnit.MILLISECONDS);
-    } catch (TimeoutException e) {
-      giveUp(answer, discard);
-      throw new TimeoutException("no answer in " + limit.toMillis() + " ms");
-    } catch (InterruptedException e) {
-      giveUp(answer, discard);
-      Thread.currentThread().interrupt();
-      InterruptedIOException interrupted = new InterruptedIOException("waiting for S3");
-      interrupted.initCause(e);
-      throw interrupted;
-    }
-  }
-
-  private static <T> void giveUp(CompletableFuture<T> answer, Consumer<T> discard) {
-    if (!answer.cancel(true) && !answer.isCompletedExceptionally()) {
-      discard.accept(answer.join());
+      return Await.result(
+          answer,
+          limit,
+          cause -> cause instanceof InterruptedException ? Await.asIo(cause) : failed.apply(cause),
+          () -> failed.apply(new TimeoutException("no answer in " + limit.toMillis() + " ms")));
+    } catch (IOException e) {
+      if (!answer.cancel(true) && !answer.isCompletedExceptionally()) {
+        discard.accept(answer.join());
+      }
+      throw e;
     }
   }
 }

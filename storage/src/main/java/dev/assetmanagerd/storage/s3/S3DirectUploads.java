@@ -1,8 +1,9 @@
 package dev.assetmanagerd.storage.s3;
 
+import static java.net.HttpURLConnection.HTTP_PRECON_FAILED;
+
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.DirectUploads;
-import dev.assetmanagerd.storage.blob.InvalidLocationException;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.blob.UploadChangedException;
 import java.io.IOException;
@@ -37,8 +38,6 @@ final class S3DirectUploads implements DirectUploads {
 
   /** The protocol's limit for one upload request and for one copy request. */
   private static final long MAX_BYTES = S3Options.MAX_PART_BYTES;
-
-  private static final int HTTP_PRECONDITION_FAILED = 412;
 
   private final S3Calls calls;
   private final S3Objects objects;
@@ -156,9 +155,7 @@ final class S3DirectUploads implements DirectUploads {
 
     @Override
     public void publish(String location, Sha256 digest) throws IOException {
-      if (!digest.isLocation(location)) {
-        throw new InvalidLocationException(location, "is not a location of digest " + digest);
-      }
+      digest.requireLocation(location);
       if (!stat.digest().orElse(digest).equals(digest)) {
         throw new IOException(
             "the client has stored bytes of digest " + stat.digest().get() + ", not " + digest);
@@ -214,9 +211,7 @@ final class S3DirectUploads implements DirectUploads {
     try {
       objects.copy(from, etag, to, sizeBytes);
     } catch (IOException e) {
-      throw S3Errors.isStatus(e.getCause(), HTTP_PRECONDITION_FAILED)
-          ? new UploadChangedException(uploadId, e)
-          : e;
+      throw S3Errors.hasStatus(e, HTTP_PRECON_FAILED) ? new UploadChangedException(uploadId, e) : e;
     }
   }
 }

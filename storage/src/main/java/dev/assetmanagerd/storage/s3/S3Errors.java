@@ -1,5 +1,6 @@
 package dev.assetmanagerd.storage.s3;
 
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import java.io.IOException;
 import java.net.HttpURLConnection;
@@ -7,8 +8,6 @@ import java.net.UnknownHostException;
 import java.nio.file.NoSuchFileException;
 import java.security.cert.CertificateException;
 import java.util.Optional;
-import java.util.concurrent.CompletionException;
-import java.util.concurrent.ExecutionException;
 import org.jspecify.annotations.Nullable;
 import software.amazon.awssdk.awscore.exception.AwsErrorDetails;
 import software.amazon.awssdk.awscore.exception.AwsServiceException;
@@ -33,11 +32,7 @@ final class S3Errors {
    * @param failure from the SDK or a future
    */
   IOException map(String what, Throwable failure) {
-    Throwable cause = failure;
-    while ((cause instanceof CompletionException || cause instanceof ExecutionException)
-        && cause.getCause() != null) {
-      cause = cause.getCause();
-    }
+    Throwable cause = Await.cause(failure);
     if (cause instanceof AwsServiceException answer) {
       return map(what, answer);
     }
@@ -48,14 +43,14 @@ final class S3Errors {
     return new BlobStoreUnavailableException(store, "there is no such bucket", cause);
   }
 
-  BlobStoreUnavailableException wrongRegion(String told, @Nullable Throwable cause) {
+  BlobStoreUnavailableException wrongRegion(String message, @Nullable Throwable cause) {
     Optional<String> named =
         cause instanceof AwsServiceException answer && answer.awsErrorDetails() != null
             ? answer.awsErrorDetails().sdkHttpResponse().firstMatchingHeader("x-amz-bucket-region")
             : Optional.empty();
     return new BlobStoreUnavailableException(
         store,
-        told
+        message
             + " (is UNKEY_ASSETMANAGERD_S3_REGION right?"
             + named.map(region -> " The bucket is in " + region).orElse("")
             + ")",
@@ -66,12 +61,14 @@ final class S3Errors {
    * Returns whether a failure from {@link #map} says that the server does not take such requests.
    */
   static boolean isUnsupported(IOException failure) {
-    return isStatus(failure.getCause(), HttpURLConnection.HTTP_BAD_REQUEST)
-        || isStatus(failure.getCause(), HttpURLConnection.HTTP_NOT_IMPLEMENTED);
+    return hasStatus(failure, HttpURLConnection.HTTP_BAD_REQUEST)
+        || hasStatus(failure, HttpURLConnection.HTTP_NOT_IMPLEMENTED);
   }
 
-  static boolean isStatus(@Nullable Throwable failure, int status) {
-    return failure instanceof AwsServiceException answer && answer.statusCode() == status;
+  /** Returns whether a failure from {@link #map} is a response with this status. */
+  static boolean hasStatus(IOException failure, int status) {
+    return failure.getCause() instanceof AwsServiceException answer
+        && answer.statusCode() == status;
   }
 
   /**
@@ -101,12 +98,12 @@ final class S3Errors {
 
   private IOException map(String what, AwsServiceException answer) {
     String code = code(answer);
-    String told = what + ": HTTP " + answer.statusCode() + (code.isEmpty() ? "" : " " + code);
+    String message = what + ": HTTP " + answer.statusCode() + (code.isEmpty() ? "" : " " + code);
     if (code.equals("NoSuchBucket")) {
       return noBucket(answer);
     }
     if (code.equals("AuthorizationHeaderMalformed")) {
-      return wrongRegion(told, answer);
+      return wrongRegion(message, answer);
     }
     return switch (answer.statusCode()) {
       case 404 -> {
@@ -116,12 +113,12 @@ final class S3Errors {
       }
       case 401, 403 ->
           new BlobStoreUnavailableException(
-              store, told + " (are key, secret, region and the bucket's policy right?)", answer);
-      case 301, 307 -> wrongRegion(told, answer);
+              store, message + " (are key, secret, region and the bucket's policy right?)", answer);
+      case 301, 307 -> wrongRegion(message, answer);
       default ->
           isPassing(answer)
-              ? new BlobStoreUnavailableException(store, told, answer)
-              : new IOException(store + ": " + told, answer);
+              ? new BlobStoreUnavailableException(store, message, answer)
+              : new IOException(store + ": " + message, answer);
     };
   }
 

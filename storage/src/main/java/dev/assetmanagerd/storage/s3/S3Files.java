@@ -1,11 +1,11 @@
 package dev.assetmanagerd.storage.s3;
 
+import dev.assetmanagerd.storage.blob.LocationSyntax;
 import dev.assetmanagerd.storage.blob.Sha256;
 import java.io.IOException;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.file.Path;
 import java.util.OptionalLong;
-import java.util.regex.Pattern;
 
 /**
  * Keeps named files as objects under a prefix. They are not blobs; blobs must not use the same
@@ -14,8 +14,6 @@ import java.util.regex.Pattern;
  * <p>Throws the exceptions of {@link S3BlobStore}. Thread-safe; blocks for I/O. Close it after use.
  */
 public final class S3Files implements AutoCloseable {
-  private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,254}");
-
   private final S3Resources resources;
   private final S3Calls calls;
   private final S3Objects objects;
@@ -86,10 +84,7 @@ public final class S3Files implements AutoCloseable {
   }
 
   private String key(String name) {
-    if (!NAME.matcher(name).matches()) {
-      throw new IllegalArgumentException("\"" + name + "\" is not a plain name");
-    }
-    return calls.options().prefix() + name;
+    return calls.options().prefix() + LocationSyntax.requirePlainName(name);
   }
 
   /** Closes all connections. Channels that are still open fail. */

@@ -1,11 +1,12 @@
 package dev.assetmanagerd.storage.s3;
 
+import static dev.assetmanagerd.storage.blob.LocationSyntax.requireUlid;
+
 import dev.assetmanagerd.storage.blob.InvalidLocationException;
 import dev.assetmanagerd.storage.blob.LocationSyntax;
 import dev.assetmanagerd.storage.blob.Sha256;
 import java.util.Optional;
 import java.util.UUID;
-import java.util.regex.Pattern;
 
 /**
  * Converts locations to keys of objects and back.
@@ -18,8 +19,6 @@ final class S3Keys {
   static final String PROBES = ".probe/";
   static final String UPLOADS = ".uploads/";
   static final String QUARANTINE = ".quarantine/";
-
-  private static final Pattern ULID = Pattern.compile("[0-9A-HJKMNP-TV-Z]{26}");
 
   private final String bucket;
   private final String prefix;
@@ -58,11 +57,11 @@ final class S3Keys {
   }
 
   String uploadKeys(String uploadId) {
-    return prefix + UPLOADS + ulid(uploadId) + "/";
+    return prefix + UPLOADS + requireUlid(uploadId) + "/";
   }
 
   String partKey(String uploadId, String partId) {
-    return uploadKeys(uploadId) + ulid(partId);
+    return uploadKeys(uploadId) + requireUlid(partId);
   }
 
   String directKey(String uploadId) {
@@ -81,18 +80,11 @@ final class S3Keys {
         .map(name -> name.substring(UPLOADS.length()))
         .filter(name -> name.indexOf('/') > 0)
         .map(name -> name.substring(0, name.indexOf('/')))
-        .filter(id -> ULID.matcher(id).matches());
+        .filter(LocationSyntax::isUlid);
   }
 
   /** Returns whether only this program uses such a key. */
   boolean isOurs(String key) {
     return uploadOf(key).isPresent() || ofKey(key).filter(Sha256::isLocationOfAny).isPresent();
-  }
-
-  private static String ulid(String id) {
-    if (!ULID.matcher(id).matches()) {
-      throw new IllegalArgumentException("an id of " + id.length() + " characters is no ULID");
-    }
-    return id;
   }
 }

@@ -1,5 +1,7 @@
 package dev.assetmanagerd.storage.s3;
 
+import static java.net.HttpURLConnection.HTTP_PRECON_FAILED;
+
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -7,8 +9,6 @@ import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
 import java.nio.channels.ReadableByteChannel;
 import java.time.Duration;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -32,7 +32,6 @@ final class S3ObjectChannel implements ReadableByteChannel {
 
   private static final int MAX_FRUITLESS = 3;
   private static final int HTTP_NOT_SATISFIABLE = 416;
-  private static final int HTTP_PRECONDITION_FAILED = 412;
 
   private final S3Calls calls;
   private final String key;
@@ -167,27 +166,24 @@ final class S3ObjectChannel implements ReadableByteChannel {
   }
 
   private void connect(Duration limit) throws IOException {
-    String what = "reading " + key;
     try {
       ResponsePublisher<GetObjectResponse> answer =
-          calls.awaitRaw(
+          calls.await(
+              "reading " + key,
               limit,
               calls.client().getObject(request(limit), AsyncResponseTransformer.toPublisher()),
               S3ObjectChannel::discard);
       BodyQueue queue = new BodyQueue();
       answer.subscribe(queue);
       accept(answer.response(), queue);
-    } catch (ExecutionException e) {
-      Throwable cause = e.getCause();
-      if (cause != null && S3Errors.isStatus(cause, HTTP_NOT_SATISFIABLE)) {
-        ended = true; // the offset is at or beyond the end
-      } else if (cause != null && S3Errors.isStatus(cause, HTTP_PRECONDITION_FAILED)) {
+    } catch (IOException e) {
+      if (S3Errors.hasStatus(e, HTTP_PRECON_FAILED)) {
         throw new IOException(key + " has been replaced while it was read", e);
-      } else {
-        throw calls.errors().map(what, e);
       }
-    } catch (TimeoutException e) {
-      throw calls.errors().map(what, e);
+      if (!S3Errors.hasStatus(e, HTTP_NOT_SATISFIABLE)) {
+        throw e;
+      }
+      ended = true; // the offset is at or beyond the end
     }
     if (!open) {
       disconnect(); // closed meanwhile
@@ -223,14 +219,10 @@ final class S3ObjectChannel implements ReadableByteChannel {
     String range = answer.contentRange();
     if (partial && (range == null || !range.startsWith("bytes " + position + "-"))) {
       queue.cancel();
+      String sent = range == null ? "all of it" : range;
       throw new IOException(
-          calls.options().storeName()
-              + " does not support ranges: asked for "
-              + key
-              + " from byte "
-              + position
-              + " on, it sent "
-              + (range == null ? "all of it" : range));
+          "%s does not support ranges: asked for %s from byte %s on, it sent %s"
+              .formatted(calls.options().storeName(), key, position, sent));
     }
     Long length = answer.contentLength();
     announcedEnd = position + (length == null ? 0 : length);

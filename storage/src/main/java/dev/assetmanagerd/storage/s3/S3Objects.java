@@ -1,5 +1,9 @@
 package dev.assetmanagerd.storage.s3;
 
+import static java.net.HttpURLConnection.HTTP_BAD_REQUEST;
+import static java.net.HttpURLConnection.HTTP_NOT_FOUND;
+import static java.net.HttpURLConnection.HTTP_PRECON_FAILED;
+
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.storage.blob.Hashing;
 import dev.assetmanagerd.storage.blob.Sha256;
@@ -11,8 +15,6 @@ import java.time.format.DateTimeFormatter;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeoutException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import software.amazon.awssdk.services.s3.model.ChecksumAlgorithm;
@@ -30,10 +32,6 @@ import software.amazon.awssdk.services.s3.model.HeadObjectRequest;
  */
 final class S3Objects {
   private static final Logger log = LoggerFactory.getLogger(S3Objects.class);
-
-  private static final int HTTP_NOT_FOUND = 404;
-  private static final int HTTP_PRECONDITION_FAILED = 412;
-  private static final int HTTP_BAD_REQUEST = 400;
 
   private final S3Calls calls;
 
@@ -69,14 +67,12 @@ final class S3Objects {
     try {
       return Optional.of(
           ObjectHead.of(
-              calls.awaitRaw(calls.limit(0), calls.client().headObject(request.build()))));
-    } catch (ExecutionException e) {
-      if (e.getCause() != null && S3Errors.isStatus(e.getCause(), HTTP_NOT_FOUND)) {
+              calls.await("checking " + key, 0, calls.client().headObject(request.build()))));
+    } catch (IOException e) {
+      if (S3Errors.hasStatus(e, HTTP_NOT_FOUND)) {
         return Optional.empty();
       }
-      throw calls.errors().map("looking at " + key, e);
-    } catch (TimeoutException e) {
-      throw calls.errors().map("looking at " + key, e);
+      throw e;
     }
   }
 
@@ -88,17 +84,15 @@ final class S3Objects {
             .overrideConfiguration(calls.within(0))
             .build();
     try {
-      return calls.awaitRaw(calls.limit(0), calls.client().headBucket(request));
-    } catch (ExecutionException e) {
-      if (e.getCause() != null && S3Errors.isStatus(e.getCause(), HTTP_NOT_FOUND)) {
+      return calls.await("checking the bucket", 0, calls.client().headBucket(request));
+    } catch (IOException e) {
+      if (S3Errors.hasStatus(e, HTTP_NOT_FOUND)) {
         throw calls.errors().noBucket(e);
       }
-      if (S3Errors.isStatus(e.getCause(), HTTP_BAD_REQUEST)) {
-        throw calls.errors().wrongRegion("looking at the bucket: HTTP 400", e.getCause());
+      if (S3Errors.hasStatus(e, HTTP_BAD_REQUEST)) {
+        throw calls.errors().wrongRegion("checking the bucket: HTTP 400", e.getCause());
       }
-      throw calls.errors().map("looking at the bucket", e);
-    } catch (TimeoutException e) {
-      throw calls.errors().map("looking at the bucket", e);
+      throw e;
     }
   }
 
@@ -150,7 +144,7 @@ final class S3Objects {
     } catch (NoSuchFileException e) {
       return true; // for example by an attempt whose answer was lost
     } catch (IOException e) {
-      if (S3Errors.isStatus(e.getCause(), HTTP_PRECONDITION_FAILED)) {
+      if (S3Errors.hasStatus(e, HTTP_PRECON_FAILED)) {
         return headInBucket(key).isEmpty();
       }
       throw e;

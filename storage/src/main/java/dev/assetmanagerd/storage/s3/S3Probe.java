@@ -1,17 +1,19 @@
 package dev.assetmanagerd.storage.s3;
 
+import static java.net.HttpURLConnection.HTTP_BAD_REQUEST;
+import static java.net.HttpURLConnection.HTTP_PRECON_FAILED;
+
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.blob.Hashing;
 import dev.assetmanagerd.storage.blob.Sha256;
 import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -28,8 +30,6 @@ final class S3Probe {
   private static final Logger log = LoggerFactory.getLogger(S3Probe.class);
 
   private static final int CONTENT_BYTES = 1000;
-  private static final int HTTP_BAD_REQUEST = 400;
-  private static final int HTTP_PRECONDITION_FAILED = 412;
 
   /** No object has this ETag, not even an empty one. */
   private static final String NO_ETAG = "\"00000000000000000000000000000000\"";
@@ -72,7 +72,7 @@ final class S3Probe {
   Findings run() throws IOException {
     objects.headBucket();
     try {
-      calls.await("storing a probe", limit(), put(request(), content));
+      calls.await("storing a probe", 0, put(request(), content));
       requireSameBytes(key);
       if (calls.options().checksums() == S3Checksums.WHEN_REQUIRED) {
         lacks.add("SHA-256");
@@ -114,12 +114,11 @@ final class S3Probe {
     try {
       new PartedUpload(calls).putOnePart(secondKey, content, ifAbsent);
       return ifAbsent;
-    } catch (ExecutionException | TimeoutException e) {
-      IOException failure = calls.errors().map("storing a probe in parts", e);
-      if (ifAbsent && S3Errors.isUnsupported(failure)) {
+    } catch (IOException e) {
+      if (ifAbsent && S3Errors.isUnsupported(e)) {
         return putInParts(false);
       }
-      throw failure;
+      throw e;
     }
   }
 
@@ -157,13 +156,20 @@ final class S3Probe {
   }
 
   private boolean isConditional() throws IOException {
+    return failsItsCondition(
+        "storing a probe under a condition", put(request().ifNoneMatch("*"), content));
+  }
+
+  /** Any other failure of the request means that the server does not support the condition. */
+  private boolean failsItsCondition(String what, CompletableFuture<?> answer) throws IOException {
     try {
-      calls.awaitRaw(limit(), put(request().ifNoneMatch("*"), content));
+      calls.await(what, 0, answer);
       return false;
-    } catch (ExecutionException e) {
-      return e.getCause() != null && S3Errors.isStatus(e.getCause(), HTTP_PRECONDITION_FAILED);
-    } catch (TimeoutException e) {
-      throw calls.errors().map("storing a probe under a condition", e);
+    } catch (IOException e) {
+      if (e instanceof InterruptedIOException || e.getCause() instanceof TimeoutException) {
+        throw e;
+      }
+      return S3Errors.hasStatus(e, HTTP_PRECON_FAILED);
     }
   }
 
@@ -175,15 +181,13 @@ final class S3Probe {
           request()
               .overrideConfiguration(
                   calls.within(0).andThen(config -> config.addPlugin(S3Clients::acceptDamage)));
-      calls.awaitRaw(limit(), put(request, other));
+      calls.await("storing a probe of another digest", 0, put(request, other));
       return false;
-    } catch (ExecutionException e) {
-      if (e.getCause() != null && S3Errors.isStatus(e.getCause(), HTTP_BAD_REQUEST)) {
+    } catch (IOException e) {
+      if (S3Errors.hasStatus(e, HTTP_BAD_REQUEST)) {
         return true;
       }
-      throw calls.errors().map("storing a probe of another digest", e);
-    } catch (TimeoutException e) {
-      throw calls.errors().map("storing a probe of another digest", e);
+      throw e;
     }
   }
 
@@ -196,14 +200,8 @@ final class S3Probe {
             .ifMatch(NO_ETAG)
             .overrideConfiguration(calls.within(0))
             .build();
-    try {
-      calls.awaitRaw(limit(), calls.client().deleteObject(request));
-      return false;
-    } catch (ExecutionException e) {
-      return e.getCause() != null && S3Errors.isStatus(e.getCause(), HTTP_PRECONDITION_FAILED);
-    } catch (TimeoutException e) {
-      throw calls.errors().map("deleting a probe under a condition", e);
-    }
+    return failsItsCondition(
+        "deleting a probe under a condition", calls.client().deleteObject(request));
   }
 
   private void report(Findings findings) {
@@ -247,9 +245,5 @@ final class S3Probe {
     var sha256 = Hashing.newSha256();
     sha256.update(content);
     return Hashing.finish(sha256);
-  }
-
-  private Duration limit() {
-    return calls.limit(0);
   }
 }

@@ -120,7 +120,7 @@ final class S3Quarantine {
     } catch (NoSuchFileException e) {
       return false; // deleted since
     } catch (IOException e) {
-      if (S3Errors.isStatus(e.getCause(), HttpURLConnection.HTTP_PRECON_FAILED)) {
+      if (S3Errors.hasStatus(e, HttpURLConnection.HTTP_PRECON_FAILED)) {
         return false; // replaced since
       }
       throw e;

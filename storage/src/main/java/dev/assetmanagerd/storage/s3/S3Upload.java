@@ -1,5 +1,9 @@
 package dev.assetmanagerd.storage.s3;
 
+import static java.net.HttpURLConnection.HTTP_CONFLICT;
+import static java.net.HttpURLConnection.HTTP_NOT_FOUND;
+import static java.net.HttpURLConnection.HTTP_PRECON_FAILED;
+
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.blob.Sha256;
 import java.io.IOException;
@@ -8,8 +12,6 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Base64;
 import java.util.Optional;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeoutException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import software.amazon.awssdk.awscore.exception.AwsServiceException;
@@ -30,9 +32,6 @@ final class S3Upload {
   private static final Logger log = LoggerFactory.getLogger(S3Upload.class);
 
   private static final int MAX_ROUNDS = 3;
-  private static final int HTTP_NOT_FOUND = 404;
-  private static final int HTTP_CONFLICT = 409;
-  private static final int HTTP_PRECONDITION_FAILED = 412;
 
   /**
    * What to upload.
@@ -93,20 +92,20 @@ final class S3Upload {
   }
 
   private Outcome tryToPut(String key, Source source, boolean ifAbsent) throws IOException {
+    String uploadId =
+        source.sizeBytes() > calls.options().partSizeBytes() ? multipart.create(key) : null;
     try {
-      if (source.sizeBytes() <= calls.options().partSizeBytes()) {
+      if (uploadId == null) {
         putInOne(key, source, ifAbsent);
         return new Outcome(true, Optional.empty());
       }
-      return new Outcome(true, multipart.put(key, source, ifAbsent));
-    } catch (ExecutionException e) {
+      return new Outcome(true, multipart.put(key, uploadId, source, ifAbsent));
+    } catch (IOException e) {
       Throwable cause = e.getCause();
-      if (cause != null && (isWorthALook(cause) || (ifAbsent && wasCutOff(key, cause)))) {
+      if (cause != null && (mayExistDespite(cause) || (ifAbsent && wasCutOff(key, cause)))) {
         return new Outcome(false, Optional.empty());
       }
-      throw calls.errors().map("putting " + key, e);
-    } catch (TimeoutException e) {
-      throw calls.errors().map("putting " + key, e);
+      throw e;
     }
   }
 
@@ -115,10 +114,10 @@ final class S3Upload {
    * faster. Or our own request succeeded, and only the answer was lost: then its repetition finds
    * the object, or no longer finds the upload in parts.
    */
-  private static boolean isWorthALook(Throwable failure) {
+  private static boolean mayExistDespite(Throwable failure) {
     return failure instanceof AwsServiceException answer
         && switch (answer.statusCode()) {
-          case HTTP_PRECONDITION_FAILED, HTTP_CONFLICT -> true;
+          case HTTP_PRECON_FAILED, HTTP_CONFLICT -> true;
           case HTTP_NOT_FOUND -> !S3Errors.code(answer).equals("NoSuchBucket");
           default -> false;
         };
@@ -129,8 +128,7 @@ final class S3Upload {
     return failure.getCause() instanceof IOException && objects.headInBucket(key).isPresent();
   }
 
-  private void putInOne(String key, Source source, boolean ifAbsent)
-      throws IOException, ExecutionException, TimeoutException {
+  private void putInOne(String key, Source source, boolean ifAbsent) throws IOException {
     PutObjectRequest.Builder request =
         PutObjectRequest.builder()
             .bucket(calls.options().bucket())
@@ -149,8 +147,8 @@ final class S3Upload {
         source.sizeBytes() == 0
             ? AsyncRequestBody.empty()
             : AsyncRequestBody.fromFile(source.file());
-    calls.awaitRaw(
-        calls.limit(source.sizeBytes()), calls.client().putObject(request.build(), body));
+    calls.await(
+        "putting " + key, source.sizeBytes(), calls.client().putObject(request.build(), body));
   }
 
   /** Deletes the object if the store has stored wrong bytes, so that nobody uses it. */
@@ -173,15 +171,9 @@ final class S3Upload {
     log.error("{} has {} after {} bytes were put; deleting it", key, found, source.sizeBytes());
     objects.deleteVersion(key, head.etag());
     throw new IOException(
-        calls.options().storeName()
-            + " has stored other bytes than were sent: "
-            + key
-            + " has "
-            + found
-            + " in place of "
-            + source.sizeBytes()
-            + " bytes of the SHA-256 "
-            + source.digest());
+        "%s has stored other bytes than were sent: %s has %s instead of %s bytes of the SHA-256 %s"
+            .formatted(
+                calls.options().storeName(), key, found, source.sizeBytes(), source.digest()));
   }
 
   /** Some stores leave the number of parts out of a composite checksum. */
@@ -209,12 +201,8 @@ final class S3Upload {
   static void requireSame(Sha256 found, Source source) throws IOException {
     if (!found.equals(source.digest())) {
       throw new IOException(
-          "the staged file "
-              + source.file()
-              + " has the SHA-256 "
-              + found
-              + " in place of "
-              + source.digest());
+          "the staged file %s has the SHA-256 %s instead of %s"
+              .formatted(source.file(), found, source.digest()));
     }
   }
 }

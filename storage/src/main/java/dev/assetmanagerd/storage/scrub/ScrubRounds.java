@@ -1,8 +1,8 @@
 package dev.assetmanagerd.storage.scrub;
 
+import dev.assetmanagerd.base.Threads;
 import java.time.Duration;
 import java.util.concurrent.CancellationException;
-import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
@@ -22,7 +22,6 @@ public final class ScrubRounds implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(ScrubRounds.class);
   private static final Duration LONGEST_FIRST_WAIT = Duration.ofMinutes(10);
   private static final int FIRST_SHARE = 10;
-  private static final long STOP_SECONDS = 10;
 
   private final String what;
   private final LongConsumer round;
@@ -44,13 +43,7 @@ public final class ScrubRounds implements AutoCloseable {
     this.round = round;
     this.interval = interval;
     this.chance = chance;
-    this.thread =
-        Executors.newSingleThreadScheduledExecutor(
-            task -> {
-              Thread created = new Thread(task, "scrub-" + what);
-              created.setDaemon(true);
-              return created;
-            });
+    this.thread = Threads.timer("scrub-" + what);
   }
 
   /**
@@ -103,14 +96,6 @@ public final class ScrubRounds implements AutoCloseable {
   @Override
   public void close() {
     stop();
-    thread.shutdown();
-    try {
-      if (!thread.awaitTermination(STOP_SECONDS, TimeUnit.SECONDS)) {
-        thread.shutdownNow();
-      }
-    } catch (InterruptedException e) {
-      thread.shutdownNow();
-      Thread.currentThread().interrupt();
-    }
+    Threads.stop(thread);
   }
 }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.file.PageCache;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -412,6 +413,18 @@ class SharedDirectoryBlobStoreTest extends BlobStoreContract {
 
     assertThat(own).allSatisfy(file -> assertThat(file).doesNotExist());
     assertThat(others).allSatisfy(file -> assertThat(file).exists());
+  }
+
+  @Test
+  void openingDeletesTheProbeOfAKilledStart() throws IOException {
+    Path root = DurableFiles.directoryOf(openStore().stagingDirectory());
+    Path own = Files.createFile(root.resolve("." + StagedName.next("n1")));
+    Path other = Files.createFile(root.resolve("." + StagedName.next("n2")));
+
+    openStore();
+
+    assertThat(own).doesNotExist();
+    assertThat(other).exists();
   }
 
   @Test

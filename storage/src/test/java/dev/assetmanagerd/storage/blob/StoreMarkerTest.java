@@ -119,7 +119,7 @@ class StoreMarkerTest {
 
     assertThatExceptionOfType(BlobStoreUnavailableException.class)
         .isThrownBy(() -> open("n1", "prod"))
-        .withMessageContaining("no marker that this version understands");
+        .withMessageContaining("is damaged or from a newer version");
 
     assertThat(marker()).hasContent(text);
   }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.s3server.ScratchFileSystem;
 import java.io.IOException;
 import java.io.InputStream;
@@ -13,6 +14,7 @@ import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Random;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -53,6 +55,26 @@ class BoundedDirectoryTest {
     directory.delete("x.tar.gz");
     assertThat(directory.size("x.tar.gz")).isEmpty();
     assertThatThrownBy(() -> directory.open("x.tar.gz")).isInstanceOf(NoSuchFileException.class);
+  }
+
+  @Test
+  void failedSyncOfTheNameLeavesNoFile() throws Exception {
+    Path source = file(content(10));
+    Consumer<Path> failing =
+        synced -> {
+          if (synced.equals(temp)) {
+            throw new IllegalStateException("the sync fails");
+          }
+        };
+    DurableFiles.WATCHERS.add(failing);
+    try {
+      assertThatThrownBy(() -> new BoundedDirectory(temp, steps).put(source, "x"))
+          .hasMessage("the sync fails");
+    } finally {
+      DurableFiles.WATCHERS.remove(failing);
+    }
+
+    assertThat(names(temp)).containsExactly("source");
   }
 
   @Test

@@ -211,7 +211,7 @@ class BlobCacheTest {
           .isThrownBy(() -> fixture.hold(content, lacking));
       assertThatExceptionOfType(WrongBytesException.class)
           .isThrownBy(() -> fixture.hold(content, lacking, lying))
-          .withMessageContaining("lying gave bytes of digest");
+          .withMessageContaining("lying sent bytes with digest");
       // The broken source may have the blob, so its failure is reported.
       assertThatIOException()
           .isThrownBy(() -> fixture.hold(content, lying, broken, lacking))

@@ -248,6 +248,22 @@ class PlacementTest {
   }
 
   @Test
+  void laterStartRemovesWhatAKilledProbeOrWarmUpLeft() throws IOException {
+    Path root = Files.createDirectory(temp.resolve("warm"));
+    Path sources = Files.createDirectory(temp.resolve("sources"));
+    for (Path staging :
+        List.of(TargetNames.temp(sources), TargetNames.temp(TargetNames.temp(root)))) {
+      Files.writeString(Files.createDirectories(staging).resolve("half"), "half");
+    }
+
+    new Placement(List.of(root), Clock.offset(Clock.systemUTC(), Duration.ofHours(2)))
+        .probe(sources, FileAccess.DEFAULT);
+
+    assertThat(root).isEmptyDirectory();
+    assertThat(sources).isEmptyDirectory();
+  }
+
+  @Test
   void filesAppearTogetherOrNotAtAll() throws IOException {
     PlacementItem bad = new PlacementItem(temp.resolve("missing"), "initrd", LINK);
 

@@ -3,6 +3,7 @@ package dev.assetmanagerd.storage.s3;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
+import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -27,9 +28,12 @@ class S3CallsTest {
 
   @Test
   void answerThatArrivesAtTheTimeoutIsDiscarded() {
-    assertThatExceptionOfType(TimeoutException.class)
+    assertThatExceptionOfType(IOException.class)
         .isThrownBy(
-            () -> S3Calls.awaitWithin(Duration.ofMillis(1), new LateAnswer(), discarded::add));
+            () ->
+                S3Calls.awaitWithin(
+                    Duration.ofMillis(1), new LateAnswer(), discarded::add, IOException::new))
+        .withCauseInstanceOf(TimeoutException.class);
 
     assertThat(discarded).containsExactly("late");
   }
@@ -40,7 +44,9 @@ class S3CallsTest {
 
     assertThatExceptionOfType(InterruptedIOException.class)
         .isThrownBy(
-            () -> S3Calls.awaitWithin(Duration.ofSeconds(9), new LateAnswer(), discarded::add));
+            () ->
+                S3Calls.awaitWithin(
+                    Duration.ofSeconds(9), new LateAnswer(), discarded::add, IOException::new));
 
     assertThat(Thread.interrupted()).as("the thread is still interrupted").isTrue();
     assertThat(discarded).containsExactly("late");
@@ -50,8 +56,11 @@ class S3CallsTest {
   void missingAnswerIsCancelled() {
     CompletableFuture<String> never = new CompletableFuture<>();
 
-    assertThatExceptionOfType(TimeoutException.class)
-        .isThrownBy(() -> S3Calls.awaitWithin(Duration.ofMillis(1), never, discarded::add));
+    assertThatExceptionOfType(IOException.class)
+        .isThrownBy(
+            () ->
+                S3Calls.awaitWithin(Duration.ofMillis(1), never, discarded::add, IOException::new))
+        .withCauseInstanceOf(TimeoutException.class);
 
     assertThat(never).isCancelled();
     assertThat(discarded).isEmpty();

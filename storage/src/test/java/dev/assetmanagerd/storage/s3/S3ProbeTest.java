@@ -21,11 +21,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.Callable;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -218,11 +216,15 @@ class S3ProbeTest {
       Path file = Files.write(temp.resolve("other"), content);
       Sha256 digest = digest(content);
       String key = new S3Keys(options.bucket(), options.prefix()).key(digest.location());
+      PartedUpload upload = new PartedUpload(new S3Calls(resources.client(), options));
       assertThat(
-              new PartedUpload(new S3Calls(resources.client(), options))
-                  .put(key, new S3Upload.Source(file, digest, content.length), false))
+              upload.put(
+                  key,
+                  upload.create(key),
+                  new S3Upload.Source(file, digest, content.length),
+                  false))
           .isPresent();
-    } catch (IOException | ExecutionException | TimeoutException e) {
+    } catch (IOException e) {
       throw new AssertionError(e);
     }
   }

@@ -114,9 +114,9 @@ public enum PlantedBug {
       "transfer-storm",
       ImmutableSet.of(CheckNames.PLACED),
       new Edit(
-          "storage/src/main/java/dev/assetmanagerd/storage/place/ReadyCopies.java",
-          "if (!digest.finish().hex().equals(copy.source.content())) {",
-          "if (copy.cancelled) {")),
+          "storage/src/main/java/dev/assetmanagerd/storage/place/CopyJob.java",
+          "if (!digest.finish().hex().equals(source.content())) {",
+          "if (cancelled) {")),
 
   /** A node makes ready copies of a deleted image for ever, because it also deletes them. */
   ENDLESS_COPY(

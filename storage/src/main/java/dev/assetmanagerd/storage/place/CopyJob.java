@@ -1,0 +1,99 @@
+package dev.assetmanagerd.storage.place;
+
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.storage.blob.Hashing;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeoutException;
+import java.util.function.BooleanSupplier;
+
+/** One ready copy that is being made. Its flags change under the lock of the {@link CopyJobs}. */
+final class CopyJob {
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
+  private static final int HASH_BYTES = 256 << 10;
+
+  final CopyDirectory directory;
+  final PlacementSource.OfFile source;
+
+  /** Whether it was begun before any VM asked for it. */
+  final boolean ahead;
+
+  final CompletableFuture<Boolean> done = new CompletableFuture<>();
+  volatile boolean claimed;
+  volatile boolean cancelled;
+  volatile long nanosLeft;
+
+  CopyJob(CopyDirectory directory, PlacementSource.OfFile source, boolean ahead) {
+    this.directory = directory;
+    this.source = source;
+    this.ahead = ahead;
+  }
+
+  /** Makes the copy. Only one that a VM has asked for may take the space of other copies. */
+  void run() throws IOException {
+    try {
+      copy();
+    } catch (IOException e) {
+      if ((ahead && !claimed) || !directory.makeRoomAfter(e)) {
+        throw e;
+      }
+      copy();
+    }
+  }
+
+  private void copy() throws IOException {
+    long begin = System.nanoTime();
+    directory.add(
+        source,
+        part -> {
+          stopIfCancelled();
+          nanosLeft = (long) ((System.nanoTime() - begin) * (1 - part) / part);
+        },
+        this::verify);
+  }
+
+  /** Checks the copy against its checksum. Returns false as soon as a VM waits for it. */
+  private boolean verify(Path file) throws IOException {
+    Hashing.Digester digest = Hashing.newDigester();
+    ByteBuffer buffer = ByteBuffer.allocate(HASH_BYTES);
+    try (FileChannel bytes = FileChannel.open(file)) {
+      while (bytes.read(buffer.clear()) >= 0) {
+        stopIfCancelled();
+        if (claimed) {
+          return false;
+        }
+        digest.update(buffer.flip());
+      }
+    }
+    if (!digest.finish().hex().equals(source.content())) {
+      throw new PlacementException(
+          PlacementException.Reason.SOURCE_CHANGED,
+          source.path(),
+          "a copy of it does not have its checksum",
+          null);
+    }
+    return true;
+  }
+
+  private void stopIfCancelled() {
+    if (cancelled) {
+      throw new CancellationException();
+    }
+  }
+
+  /** Waits until the job has ended. Throws as soon as {@code awaited} returns false. */
+  void await(BooleanSupplier awaited) throws IOException {
+    while (Await.failure(done, POLL_INTERVAL).orElse(null) instanceof TimeoutException) {
+      if (!awaited.getAsBoolean()) {
+        throw new InterruptedIOException("the caller gave up; the next one gets the copy");
+      }
+    }
+    Await.result(done, Await.FOREVER, Await::asIo);
+  }
+}
