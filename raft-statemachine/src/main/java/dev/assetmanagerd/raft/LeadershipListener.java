@@ -8,6 +8,6 @@ public interface LeadershipListener {
   /** This node leads and has applied everything of earlier terms. */
   void onLeaderReady(long term);
 
-  /** This node leads no more, or may not. */
+  /** This node is no longer the leader, or cannot be sure that it is. */
   void onLeadershipLost();
 }
