@@ -1,5 +1,6 @@
 package dev.assetmanagerd.backup;
 
+import com.google.common.io.CountingOutputStream;
 import dev.assetmanagerd.registry.LogPosition;
 import dev.assetmanagerd.registry.RegistryCounts;
 import dev.assetmanagerd.registry.RegistryDatabase;
@@ -102,7 +103,8 @@ final class BackupCopy {
   /** Writes the backup. Flushes the stream and leaves it open. */
   Written write(OutputStream target) throws IOException {
     MessageDigest digest = Hashing.newSha256();
-    Counting counting = new Counting(new DigestOutputStream(target, digest));
+    CountingOutputStream counting =
+        new CountingOutputStream(new DigestOutputStream(target, digest));
     GzipParameters gzip = new GzipParameters();
     gzip.setCompressionLevel(Deflater.DEFAULT_COMPRESSION);
     byte[] manifestBytes = manifest.toBytes();
@@ -122,7 +124,7 @@ final class BackupCopy {
       tar.finish();
     }
     counting.flush();
-    return new Written(counting.count(), Hashing.finish(digest).hex());
+    return new Written(counting.getCount(), Hashing.finish(digest).hex());
   }
 
   static String sha256(byte[] bytes) {

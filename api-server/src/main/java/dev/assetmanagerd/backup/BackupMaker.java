@@ -1,10 +1,17 @@
 package dev.assetmanagerd.backup;
 
+import com.google.common.util.concurrent.AtomicDouble;
+import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.log.v1.Backup;
 import dev.assetmanagerd.log.v1.CompleteBackup;
 import dev.assetmanagerd.registry.LogPosition;
 import dev.assetmanagerd.registry.RegistryBusyException;
 import dev.assetmanagerd.storage.blob.Hashing;
+import dev.assetmanagerd.telemetry.Meters;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import io.micrometer.core.instrument.Counter;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -19,6 +26,7 @@ import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Function;
+import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -34,14 +42,16 @@ final class BackupMaker {
   private static final Logger log = LoggerFactory.getLogger(BackupMaker.class);
 
   /** How long to wait for a snapshot, which copies the registry, too. */
-  private static final Duration COPY_PATIENCE = Duration.ofSeconds(60);
+  private static final Duration COPY_TIMEOUT = Duration.ofSeconds(60);
 
   private static final Duration COPY_PAUSE = Duration.ofMillis(100);
 
   private final BackupOptions options;
   private final BackupRegistry registry;
   private final Function<Path, LogPosition> copier;
-  private final BackupCounters counters;
+  private final LongConsumer durations;
+  private final Counter failures;
+  private final AtomicDouble lastSize;
   private final Clock clock;
   private final LongSupplier nanoClock;
   private volatile OptionalLong makingSince = OptionalLong.empty();
@@ -55,15 +65,29 @@ final class BackupMaker {
       BackupOptions options,
       BackupRegistry registry,
       Function<Path, LogPosition> copier,
-      BackupCounters counters,
+      Meters meters,
       Clock clock,
       LongSupplier nanoClock) {
     this.options = options;
     this.registry = registry;
     this.copier = copier;
-    this.counters = counters;
+
     this.clock = clock;
     this.nanoClock = nanoClock;
+    this.durations =
+        meters.timer(
+            "assetmanager_backup_duration",
+            "Backups made and verified by this node, and how long they took");
+    this.failures =
+        meters.counter(
+            "assetmanager_backup_failures", "Backups that this node could not make or verify");
+    this.lastSize =
+        meters.gauge(
+            "assetmanager_backup_last_size_bytes", "Size of the last backup that this node made");
+    meters.gauge(
+        "assetmanager_backup_running_seconds",
+        "How long this node's backup in progress has taken; 0 without one",
+        () -> makingFor().toMillis() / 1000.0);
   }
 
   /** Receives the bytes of a backup. */
@@ -89,14 +113,15 @@ final class BackupMaker {
    * Makes a backup in the cluster's place.
    *
    * @param term in which this node leads
-   * @throws BackupFailedException if the backup could not be made or verified; the cluster has
+   * @throws StatusRuntimeException if the backup could not be made or verified; the cluster has
    *     dropped it then
    */
   Backup makeIn(BackupPlace place, long term) {
     long started = nanoClock.getAsLong();
     try {
       Backup made = exclusively(making, () -> make(place, term));
-      counters.made(nanoClock.getAsLong() - started, made.getSizeBytes());
+      durations.accept(nanoClock.getAsLong() - started);
+      lastSize.set((double) made.getSizeBytes());
       log.info(
           "backup {} made in {} ms: {} bytes at {}, registry at index {}",
           made.getId(),
@@ -106,7 +131,7 @@ final class BackupMaker {
           made.getLogIndex());
       return made;
     } catch (RuntimeException | Error e) {
-      counters.failed.increment();
+      failures.increment();
       log.error("NO BACKUP WAS MADE: {}", e.getMessage(), e);
       throw e;
     }
@@ -161,16 +186,16 @@ final class BackupMaker {
 
   private Backup exclusively(ReentrantLock one, Job job) {
     if (!one.tryLock()) {
-      throw BackupFailedException.precondition(
+      throw ApiErrors.failedPrecondition(
           "this node is making a backup already; try again when it is done");
     }
     try {
       return job.run();
     } catch (IOException | RuntimeException e) {
-      throw BackupFailedException.isNoSpace(e)
-          ? BackupFailedException.noSpace(
+      throw BackupErrors.isNoSpace(e)
+          ? BackupErrors.noSpace(
               "in " + options.work() + " of this node, where backups are prepared", e)
-          : BackupFailedException.of(e);
+          : BackupErrors.of(e);
     } finally {
       one.unlock();
     }
@@ -216,7 +241,7 @@ final class BackupMaker {
     try (OutputStream out = new BufferedOutputStream(Files.newOutputStream(file), 256 << 10)) {
       written = copy.write(out);
     }
-    BackupWork.delete(directory); // makes room for reading the backup back
+    DurableFiles.deleteRecursively(directory); // makes room for reading the backup back
     keep(place, file, begun, written);
     Files.delete(file);
     BackupManifest manifest = copy.manifest();
@@ -238,8 +263,8 @@ final class BackupMaker {
           begun.getLocation(),
           new BackupManifest.Part(written.sizeBytes(), written.sha256()));
     } catch (IOException e) {
-      if (BackupFailedException.isNoSpace(e)) {
-        throw BackupFailedException.noSpace("for " + begun.getLocation(), e);
+      if (BackupErrors.isNoSpace(e)) {
+        throw BackupErrors.noSpace("for " + begun.getLocation(), e);
       }
       throw e;
     }
@@ -247,11 +272,11 @@ final class BackupMaker {
 
   private BackupCopy copy(Backup begun, Path directory) throws IOException {
     return BackupCopy.take(
-        begun.getId(), options.origin(), this::copyPatiently, clock.instant(), directory);
+        begun.getId(), options.origin(), this::copyWithRetries, clock.instant(), directory);
   }
 
-  private LogPosition copyPatiently(Path target) {
-    long deadline = nanoClock.getAsLong() + COPY_PATIENCE.toNanos();
+  private LogPosition copyWithRetries(Path target) {
+    long deadline = nanoClock.getAsLong() + COPY_TIMEOUT.toNanos();
     while (true) {
       try {
         return copier.apply(target);
@@ -269,7 +294,7 @@ final class BackupMaker {
       TimeUnit.MILLISECONDS.sleep(COPY_PAUSE.toMillis());
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      throw BackupFailedException.unavailable("this node is stopping", e);
+      throw ApiErrors.unavailable("this node is stopping");
     }
   }
 
@@ -284,9 +309,9 @@ final class BackupMaker {
     try {
       registry.forget(begun.getId(), false);
       return true;
-    } catch (BackupFailedException e) {
+    } catch (StatusRuntimeException e) {
       reason.addSuppressed(e);
-      return e.isNotFound();
+      return e.getStatus().getCode() == Status.Code.NOT_FOUND;
     }
   }
 
@@ -294,7 +319,7 @@ final class BackupMaker {
     try {
       place.delete(begun.getLocation());
       registry.forget(begun.getId(), true);
-    } catch (IOException | BackupFailedException e) {
+    } catch (IOException | StatusRuntimeException e) {
       reason.addSuppressed(e);
     }
   }

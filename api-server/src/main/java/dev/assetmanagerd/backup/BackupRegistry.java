@@ -1,6 +1,9 @@
 package dev.assetmanagerd.backup;
 
 import dev.assetmanagerd.access.Caller;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.Deadlines;
+import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.log.v1.Backup;
 import dev.assetmanagerd.log.v1.BackupsTended;
 import dev.assetmanagerd.log.v1.BeginBackup;
@@ -10,27 +13,17 @@ import dev.assetmanagerd.log.v1.ForgetBackup;
 import dev.assetmanagerd.log.v1.Origin;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.TendBackups;
-import dev.assetmanagerd.raft.ReplicatedRegistry;
 import io.grpc.Context;
-import io.grpc.Deadline;
 import java.time.Duration;
 import java.util.List;
 import java.util.OptionalLong;
-import java.util.UUID;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 
 /**
  * Access to the registry's list of backups, for the classes that make and manage them. Calls block
- * for a limited time and throw {@link BackupFailedException}. Thread-safe.
+ * for a limited time and throw gRPC statuses. Thread-safe.
  */
 final class BackupRegistry {
   private static final Duration STEP = Duration.ofSeconds(15);
-
-  /** How long to wait beyond the deadline, which the registry itself observes. */
-  private static final Duration GRACE = Duration.ofSeconds(5);
 
   /** Time limit for making a backup, on the cluster clock. After that, the backup is dropped. */
   static final Duration PENDING = Duration.ofHours(6);
@@ -40,10 +33,10 @@ final class BackupRegistry {
   /** Caller that a thread works for; not set for the node's own housekeeping. */
   private static final Context.Key<Origin> ORIGIN = Context.key("assetmanagerd-backup-origin");
 
-  private final ReplicatedRegistry registry;
+  private final RegistryAccess registry;
   private final String lineage;
 
-  BackupRegistry(ReplicatedRegistry registry, String lineage) {
+  BackupRegistry(RegistryAccess registry, String lineage) {
     this.registry = registry;
     this.lineage = lineage;
   }
@@ -112,58 +105,32 @@ final class BackupRegistry {
 
   /** Returns the backups that this node knows. On the leader, that is good enough to find work. */
   List<Backup> known() {
-    return registry.query(view -> view.backups());
+    return registry.readLocal(view -> view.backups());
   }
 
   boolean anythingToTend() {
-    return registry.query(view -> view.backupsToTend());
+    return registry.readLocal(view -> view.backupsToTend());
   }
 
   long clusterTimeMillis() {
-    return registry.query(view -> view.clusterTimeMillis());
+    return registry.readLocal(view -> view.clusterTimeMillis());
   }
 
   int formatLevel() {
-    return registry.query(view -> view.formatLevel());
+    return registry.readLocal(view -> view.formatLevel());
   }
 
   /** Waits until this node has applied everything that was acknowledged before the call. */
   void awaitLinearizable() {
-    Deadline deadline = deadline();
-    await(registry.awaitLinearizable(deadline), deadline);
+    var unused = registry.readLinearizableAndWait(Deadlines.after(STEP), view -> view.applied());
   }
 
   private Outcome propose(Command.Builder command, OptionalLong term) {
-    Deadline deadline = deadline();
-    command.setRequestId(UUID.randomUUID().toString());
     term.ifPresent(command::setOnlyInTerm);
     Origin origin = ORIGIN.get();
     if (origin != null) {
       command.setOrigin(origin);
     }
-    Outcome outcome = await(registry.propose(command.build(), deadline), deadline).outcome();
-    if (outcome.hasRejection()) {
-      throw BackupFailedException.rejected(outcome.getRejection());
-    }
-    return outcome;
-  }
-
-  private static Deadline deadline() {
-    return Deadline.after(STEP.toMillis(), TimeUnit.MILLISECONDS);
-  }
-
-  private static <T> T await(CompletableFuture<T> future, Deadline deadline) {
-    long millis = Math.max(0, deadline.timeRemaining(TimeUnit.MILLISECONDS)) + GRACE.toMillis();
-    try {
-      return future.get(millis, TimeUnit.MILLISECONDS);
-    } catch (ExecutionException e) {
-      Throwable cause = e.getCause() == null ? e : e.getCause();
-      throw BackupFailedException.of(cause);
-    } catch (TimeoutException e) {
-      throw BackupFailedException.unavailable("no answer from the registry in time", e);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw BackupFailedException.unavailable("this node is stopping", e);
-    }
+    return registry.proposeAndWait(CallScope.ofThisNode(), command, Deadlines.after(STEP));
   }
 }

@@ -1,9 +1,11 @@
 package dev.assetmanagerd.backup;
 
+import com.google.common.util.concurrent.AtomicDouble;
 import dev.assetmanagerd.log.v1.Backup;
 import dev.assetmanagerd.log.v1.Backup.State;
 import dev.assetmanagerd.log.v1.BackupsTended;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
+import dev.assetmanagerd.telemetry.Meters;
 import java.io.IOException;
 import java.util.HashSet;
 import java.util.List;
@@ -34,7 +36,7 @@ final class BackupRetention {
   private final Optional<BackupPlace> place;
   private final BackupRegistry registry;
   private final BackupMaker maker;
-  private final BackupCounters counters;
+  private final AtomicDouble filesMissing;
 
   /** Ids of backups whose files were missing at the last check. They have been logged. */
   private Set<String> missing = Set.of();
@@ -44,12 +46,15 @@ final class BackupRetention {
       Optional<BackupPlace> place,
       BackupRegistry registry,
       BackupMaker maker,
-      BackupCounters counters) {
+      Meters meters) {
     this.keep = keep;
     this.place = place;
     this.registry = registry;
     this.maker = maker;
-    this.counters = counters;
+    this.filesMissing =
+        meters.gauge(
+            "assetmanager_backup_files_missing",
+            "Complete backups whose file this node did not find when it led");
   }
 
   /**
@@ -57,7 +62,7 @@ final class BackupRetention {
    *
    * @param leads whether this node still leads in that term
    */
-  void look(long term, BooleanSupplier leads) {
+  void run(long term, BooleanSupplier leads) {
     if (!leads.getAsBoolean() || !registry.anythingToTend()) {
       found(Set.of());
       return;
@@ -66,7 +71,7 @@ final class BackupRetention {
     prune(leads);
     tend(term, leads);
     finishForgetting(leads);
-    lookForFiles();
+    checkFiles();
   }
 
   private void tend(long term, BooleanSupplier leads) {
@@ -169,7 +174,7 @@ final class BackupRetention {
     return true;
   }
 
-  private void lookForFiles() {
+  private void checkFiles() {
     if (place.isEmpty()) {
       return;
     }
@@ -204,7 +209,7 @@ final class BackupRetention {
 
   private void found(Set<String> absent) {
     missing = absent;
-    counters.filesMissing = absent.size();
+    filesMissing.set(absent.size());
   }
 
   /** Returns the complete backups of this generation of the cluster, oldest first. */
@@ -214,6 +219,15 @@ final class BackupRetention {
         .filter(backup -> !backup.getLocation().isEmpty())
         .filter(this::isOurs)
         .toList();
+  }
+
+  /**
+   * Returns when the newest backup was completed, in Unix seconds; 0 if there is none. Newest means
+   * last made: a wrong clock may have given an earlier backup a later time.
+   */
+  long lastSuccessSeconds() {
+    List<Backup> complete = complete();
+    return complete.isEmpty() ? 0 : complete.get(complete.size() - 1).getCompletedAt();
   }
 
   boolean isOurs(Backup backup) {

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.backup;
 
+import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.backup.v1.BackupHeader;
 import dev.assetmanagerd.backup.v1.BackupServiceGrpc;
@@ -16,15 +17,19 @@ import dev.assetmanagerd.backup.v1.StreamBackupRequest;
 import dev.assetmanagerd.backup.v1.StreamBackupResponse;
 import dev.assetmanagerd.backup.v1.VerifyBackupRequest;
 import dev.assetmanagerd.backup.v1.VerifyBackupResponse;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.PacedStream;
+import dev.assetmanagerd.leader.LeaderJobs;
 import dev.assetmanagerd.log.v1.Backup;
 import dev.assetmanagerd.log.v1.CompleteBackup;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
+import java.io.BufferedOutputStream;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.time.Duration;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
@@ -33,13 +38,14 @@ import java.util.concurrent.TimeUnit;
 /** The backup service for operators. Each call has its own thread. */
 final class BackupService implements BackupServiceGrpc.AsyncService {
   private static final Duration IDLE_MAX = Duration.ofMinutes(2);
+  private static final int CHUNK_BYTES = 256 << 10;
   private static final Duration KEEP_MAX = Duration.ofDays(3_650);
 
   private final BackupOptions options;
   private final Optional<BackupPlace> place;
   private final BackupRegistry registry;
   private final BackupMaker maker;
-  private final BackupDuty duty;
+  private final LeaderJobs leader;
   private final BackupRetention retention;
   private final BlobReader blobs;
   private final StorageBackend backend;
@@ -55,7 +61,7 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
       Optional<BackupPlace> place,
       BackupRegistry registry,
       BackupMaker maker,
-      BackupDuty duty,
+      LeaderJobs leader,
       BackupRetention retention,
       BlobReader blobs,
       StorageBackend backend,
@@ -64,7 +70,7 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
     this.place = place;
     this.registry = registry;
     this.maker = maker;
-    this.duty = duty;
+    this.leader = leader;
     this.retention = retention;
     this.blobs = blobs;
     this.backend = backend;
@@ -79,7 +85,7 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
         response,
         () ->
             CreateBackupResponse.newBuilder()
-                .setBackup(message(maker.makeIn(requiredPlace(), requiredTerm())))
+                .setBackup(message(maker.makeIn(requiredPlace(), leader.requireTerm())))
                 .build());
   }
 
@@ -87,7 +93,7 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
   public void streamBackup(
       StreamBackupRequest request, StreamObserver<StreamBackupResponse> response) {
     var call = (ServerCallStreamObserver<StreamBackupResponse>) response;
-    ChunkStream stream = new ChunkStream(call, IDLE_MAX);
+    var stream = new PacedStream<>(call, IDLE_MAX);
     execute(
         "StreamBackup",
         response,
@@ -97,7 +103,8 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
         });
   }
 
-  private void send(Backup begun, BackupCopy copy, ChunkStream stream) throws IOException {
+  private void send(Backup begun, BackupCopy copy, PacedStream<StreamBackupResponse> stream)
+      throws IOException {
     stream.send(
         StreamBackupResponse.newBuilder()
             .setHeader(
@@ -105,7 +112,7 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
                     .setBackupId(begun.getId())
                     .setFileName(options.fileName(begun.getId())))
             .build());
-    BackupCopy.Written written = copy.write(stream);
+    BackupCopy.Written written = copy.write(new BufferedOutputStream(chunks(stream), CHUNK_BYTES));
     stream.send(
         StreamBackupResponse.newBuilder()
             .setTrailer(
@@ -115,11 +122,27 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
             .build());
   }
 
+  /** Sends the bytes of each write as one message. */
+  private static OutputStream chunks(PacedStream<StreamBackupResponse> stream) {
+    return new OutputStream() {
+      @Override
+      public void write(int b) {
+        write(new byte[] {(byte) b}, 0, 1);
+      }
+
+      @Override
+      public void write(byte[] bytes, int offset, int length) {
+        ByteString chunk = ByteString.copyFrom(bytes, offset, length);
+        stream.send(StreamBackupResponse.newBuilder().setChunk(chunk).build());
+      }
+    };
+  }
+
   private static Duration keep(StreamBackupRequest request) {
     long seconds = request.getKeepSeconds();
     if (seconds < 0 || seconds > KEEP_MAX.toSeconds()) {
-      throw BackupFailedException.invalid(
-          "keep_seconds: %d is not 0 to %d".formatted(seconds, KEEP_MAX.toSeconds()));
+      throw ApiErrors.invalid(
+          "keep_seconds", "%d is not 0 to %d".formatted(seconds, KEEP_MAX.toSeconds()));
     }
     return Duration.ofSeconds(seconds);
   }
@@ -169,12 +192,12 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
   private VerifyBackupResponse verify(VerifyBackupRequest request) throws IOException {
     Backup backup = known(request.getBackupId());
     if (backup.getLocation().isEmpty()) {
-      throw BackupFailedException.precondition(
+      throw ApiErrors.failedPrecondition(
           "backup_id: the file of backup %s was sent to a client; verify that file"
               .formatted(backup.getId()));
     }
     if (backup.getState() != Backup.State.STATE_COMPLETE) {
-      throw BackupFailedException.precondition(
+      throw ApiErrors.failedPrecondition(
           "backup_id: backup %s is not complete".formatted(backup.getId()));
     }
     try (BackupWork work = BackupWork.in(options.work())) {
@@ -203,10 +226,10 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
         "ForgetBackup",
         response,
         () -> {
-          var unused = requiredTerm();
+          var unused = leader.requireTerm();
           Backup backup = known(request.getBackupId());
           if (backup.getState() == Backup.State.STATE_PENDING && maker.isMaking()) {
-            throw BackupFailedException.precondition(
+            throw ApiErrors.failedPrecondition(
                 "backup_id: backup %s is being made".formatted(backup.getId()));
           }
           if (!request.getKeepFile()
@@ -226,23 +249,15 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
     return registry.known().stream()
         .filter(backup -> backup.getId().equals(id))
         .findFirst()
-        .orElseThrow(() -> BackupFailedException.notFound("no backup has the id \"" + id + "\""));
+        .orElseThrow(() -> ApiErrors.notFound("no backup has the id \"" + id + "\""));
   }
 
   private BackupPlace requiredPlace() {
     return place.orElseThrow(
         () ->
-            BackupFailedException.precondition(
+            ApiErrors.failedPrecondition(
                 "no place for backups is configured; set UNKEY_ASSETMANAGERD_BACKUP_LOCATION,"
                     + " or write the backup to a file"));
-  }
-
-  private long requiredTerm() {
-    OptionalLong term = duty.term();
-    if (term.isEmpty()) {
-      throw BackupFailedException.notLeading();
-    }
-    return term.getAsLong();
   }
 
   private dev.assetmanagerd.backup.v1.Backup message(Backup backup) {
@@ -293,11 +308,14 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
                 try {
                   work.run();
                 } catch (Exception e) {
-                  response.onError(BackupFailedException.of(e).toStatus());
+                  response.onError(BackupErrors.of(e));
                 }
               }));
     } catch (RejectedExecutionException e) {
-      response.onError(BackupFailedException.busy().toStatus());
+      response.onError(
+          BackupErrors.of(
+              ApiErrors.resourceExhausted(
+                  "too many operations on backups are running on this node; nothing was changed")));
     }
   }
 }

@@ -1,12 +1,10 @@
 package dev.assetmanagerd.backup;
 
+import dev.assetmanagerd.base.DurableFiles;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Comparator;
-import java.util.List;
-import java.util.stream.Stream;
 
 /** A temporary directory for one job. Closing it deletes the directory. */
 final class BackupWork implements AutoCloseable {
@@ -29,7 +27,7 @@ final class BackupWork implements AutoCloseable {
     }
     try (DirectoryStream<Path> left = Files.newDirectoryStream(root, "job-*")) {
       for (Path job : left) {
-        delete(job);
+        DurableFiles.deleteRecursively(job);
       }
     }
   }
@@ -45,16 +43,6 @@ final class BackupWork implements AutoCloseable {
 
   @Override
   public void close() throws IOException {
-    delete(directory);
-  }
-
-  static void delete(Path root) throws IOException {
-    List<Path> all;
-    try (Stream<Path> files = Files.walk(root)) {
-      all = files.sorted(Comparator.reverseOrder()).toList();
-    }
-    for (Path file : all) {
-      Files.deleteIfExists(file);
-    }
+    DurableFiles.deleteRecursively(directory);
   }
 }

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.backup;
 
+import com.google.common.io.CountingOutputStream;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
@@ -41,7 +42,7 @@ final class BlobList {
 
   static Written write(RegistryView view, OutputStream out) throws IOException {
     MessageDigest digest = Hashing.newSha256();
-    Counting counting = new Counting(new DigestOutputStream(out, digest));
+    CountingOutputStream counting = new CountingOutputStream(new DigestOutputStream(out, digest));
     BufferedWriter writer =
         new BufferedWriter(new OutputStreamWriter(counting, StandardCharsets.UTF_8), 64 << 10);
     long[] count = {0};
@@ -56,7 +57,7 @@ final class BlobList {
     }
     writer.flush();
     return new Written(
-        new BackupManifest.Part(counting.count(), Hashing.finish(digest).hex()), count[0]);
+        new BackupManifest.Part(counting.getCount(), Hashing.finish(digest).hex()), count[0]);
   }
 
   private static void writeLine(BufferedWriter writer, StoredBlob blob) {

@@ -1,24 +1,18 @@
 package dev.assetmanagerd.build;
 
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.leader.LeaderJob;
 import dev.assetmanagerd.log.v1.Build;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
-import dev.assetmanagerd.raft.LeadershipListener;
-import dev.assetmanagerd.raft.ReplicatedRegistry;
-import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.ScheduledFuture;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.Executor;
 import java.util.function.LongSupplier;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Runs the builds that the registry lists, on the leader. The registry stores the state of each
@@ -28,43 +22,34 @@ import org.slf4j.LoggerFactory;
  * without waiting for anything. At most {@link #MAX_AT_BUILDERD} builds are at builderd at the same
  * time; the others wait for their turn.
  */
-final class BuildCoordinator implements LeadershipListener, AutoCloseable {
+final class BuildCoordinator implements LeaderJob {
   static final int MAX_AT_BUILDERD = 64;
 
-  private static final Logger log = LoggerFactory.getLogger(BuildCoordinator.class);
-  private static final long NOT_LEADING = -1;
+  private record Snapshot(long clusterMillis, List<Build> unfinished) {}
 
-  private record Look(long clusterMillis, List<Build> unfinished) {}
-
-  private final ReplicatedRegistry registry;
+  private final RegistryAccess registry;
   private final FailPoints failPoints;
   private final BuildDriver driver;
-  private final ScheduledExecutorService thread;
-  private final ScheduledFuture<?> timer;
+
   private final LongSupplier nanoTime;
-  private final AtomicLong leadingTerm = new AtomicLong(NOT_LEADING);
 
   /** By key. Used only by the coordinator's thread. */
   private final Map<String, Work> works = new HashMap<>();
 
   /**
    * @param results finds and registers the built assets
-   * @param thread single thread, used for nothing else
-   * @param lookInterval pause between two checks of the builds
+   * @param thread the one that runs this job
    * @param nanoTime monotonic clock
    */
   BuildCoordinator(
+      NodeContext node,
       BuildSettings settings,
-      ReplicatedRegistry registry,
       Builderd builderd,
       BuildResults results,
-      FailPoints failPoints,
-      ScheduledExecutorService thread,
-      Duration lookInterval,
+      Executor thread,
       LongSupplier nanoTime) {
-    this.registry = registry;
-    this.failPoints = failPoints;
-    this.thread = thread;
+    this.registry = node.registry();
+    this.failPoints = node.failPoints();
     this.nanoTime = nanoTime;
     this.driver =
         new BuildDriver(
@@ -72,66 +57,37 @@ final class BuildCoordinator implements LeadershipListener, AutoCloseable {
             builderd,
             new BuildProposals(registry, settings),
             results,
-            new BuildThread(thread, term -> leadingTerm.get() == term),
+            new BuildThread(thread, node.leader()::holds),
             failPoints,
             nanoTime);
-    this.timer =
-        thread.scheduleWithFixedDelay(
-            this::look, lookInterval.toNanos(), lookInterval.toNanos(), TimeUnit.NANOSECONDS);
   }
 
   @Override
-  public void onLeaderReady(long term) {
-    leadingTerm.set(term);
-    try {
-      thread.execute(this::look);
-    } catch (RejectedExecutionException e) {
-      log.debug("the node is stopping", e);
-    }
+  public void termEnded() {
+    works.clear();
   }
 
   @Override
-  public void onLeadershipLost() {
-    leadingTerm.set(NOT_LEADING);
-  }
-
-  @Override
-  public void close() {
-    leadingTerm.set(NOT_LEADING);
-    timer.cancel(false);
-  }
-
-  private void look() {
-    try {
-      look(leadingTerm.get());
-    } catch (RuntimeException e) {
-      log.warn("cannot check the builds; will try again", e);
-    }
-  }
-
-  private void look(long term) {
-    works.values().removeIf(work -> work.term != term);
-    if (term == NOT_LEADING) {
-      return;
-    }
-    Look look =
-        registry.query(
+  public void run(long term) {
+    Snapshot snapshot =
+        registry.readLocal(
             view ->
-                new Look(view.clusterTimeMillis(), view.unfinishedBuilds(Builds.MAX_UNFINISHED)));
-    forgetFinished(look.unfinished());
-    long atBuilderd = look.unfinished().stream().filter(BuildCoordinator::isAtBuilderd).count();
-    for (Build build : look.unfinished()) {
+                new Snapshot(
+                    view.clusterTimeMillis(), view.unfinishedBuilds(Builds.MAX_UNFINISHED)));
+    forgetFinished(snapshot.unfinished());
+    long atBuilderd = snapshot.unfinished().stream().filter(BuildCoordinator::isAtBuilderd).count();
+    for (Build build : snapshot.unfinished()) {
       Work work =
           works.computeIfAbsent(build.getKey(), key -> new Work(term, nanoTime.getAsLong()));
       if (work.busy) {
         continue;
       }
       boolean waits = build.getState() == Build.State.STATE_WANTED;
-      if (waits && atBuilderd >= MAX_AT_BUILDERD && !isLate(build, look.clusterMillis())) {
+      if (waits && atBuilderd >= MAX_AT_BUILDERD && !isLate(build, snapshot.clusterMillis())) {
         continue;
       }
       atBuilderd += waits ? 1 : 0;
-      driver.drive(build, work, look.clusterMillis());
+      driver.drive(build, work, snapshot.clusterMillis());
     }
   }
 
@@ -153,7 +109,7 @@ final class BuildCoordinator implements LeadershipListener, AutoCloseable {
             .toList();
     for (String key : ended) {
       works.remove(key);
-      if (registry.query(view -> view.build(key)).filter(this::isComplete).isPresent()) {
+      if (registry.readLocal(view -> view.build(key)).filter(this::isComplete).isPresent()) {
         failPoints.hit(FailPoint.BUILD_AFTER_COMPLETE);
       }
     }

@@ -1,5 +1,7 @@
 package dev.assetmanagerd.build;
 
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.base.Backoff;
 import dev.assetmanagerd.build.BuilderdException.Meaning;
 import dev.assetmanagerd.builderd.v1.BuildJob;
 import dev.assetmanagerd.log.v1.Build;
@@ -229,7 +231,7 @@ final class BuildDriver {
           }
         },
         failure -> {
-          work.lastProblem = BuilderdErrors.clean(BuildResults.cause(failure).getMessage());
+          work.lastProblem = BuilderdErrors.clean(Await.cause(failure).getMessage());
           log.warn("cannot get the result of build {}: {}", build.getBuildId(), work.lastProblem);
           if (BuildResults.isFinal(failure) || late) {
             fail(build, work, "cannot register the result: " + work.lastProblem);
@@ -272,8 +274,7 @@ final class BuildDriver {
           why);
     }
     work.pollFailures++;
-    Duration pause = BuildProposals.doubled(settings.pollInterval(), work.pollFailures);
-    pause(work, pause.compareTo(LONGEST_POLL_PAUSE) > 0 ? LONGEST_POLL_PAUSE : pause);
+    pause(work, new Backoff(settings.pollInterval(), LONGEST_POLL_PAUSE).pause(work.pollFailures));
   }
 
   private void retry(Build build, Work work, String why) {

@@ -1,30 +1,30 @@
 package dev.assetmanagerd.build;
 
+import com.google.common.collect.Comparators;
+import dev.assetmanagerd.base.Backoff;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.Deadlines;
+import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.log.v1.AdvanceBuild;
 import dev.assetmanagerd.log.v1.Build;
 import dev.assetmanagerd.log.v1.BuildAdvanced;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Outcome;
-import dev.assetmanagerd.log.v1.Rejection;
-import dev.assetmanagerd.raft.ReplicatedRegistry;
-import io.grpc.Deadline;
 import java.time.Duration;
-import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 
 /**
  * Proposes the steps of builds as commands. Each is valid only in the term of the leader that
  * proposes it. Thread-safe.
  */
 final class BuildProposals {
-  private static final Duration DEADLINE = Duration.ofSeconds(10);
+
   private static final Duration LONGEST_PAUSE = Duration.ofHours(1);
 
-  private final ReplicatedRegistry registry;
+  private final RegistryAccess registry;
   private final BuildSettings settings;
 
-  BuildProposals(ReplicatedRegistry registry, BuildSettings settings) {
+  BuildProposals(RegistryAccess registry, BuildSettings settings) {
     this.registry = registry;
     this.settings = settings;
   }
@@ -76,12 +76,7 @@ final class BuildProposals {
    * Doubles a duration so many times, up to one hour, or up to its first value if that is longer.
    */
   static Duration doubled(Duration first, int times) {
-    Duration pause = first;
-    for (int i = 0; i < times && pause.compareTo(LONGEST_PAUSE) < 0 && !pause.isZero(); i++) {
-      pause = pause.multipliedBy(2);
-    }
-    Duration most = first.compareTo(LONGEST_PAUSE) > 0 ? first : LONGEST_PAUSE;
-    return pause.compareTo(most) > 0 ? most : pause;
+    return new Backoff(first, Comparators.max(first, LONGEST_PAUSE)).pause(times);
   }
 
   private static AdvanceBuild.Builder step(Build build) {
@@ -89,31 +84,10 @@ final class BuildProposals {
   }
 
   private CompletableFuture<BuildAdvanced> propose(AdvanceBuild.Builder step, long term) {
-    Command command =
-        Command.newBuilder()
-            .setRequestId(UUID.randomUUID().toString())
-            .setOnlyInTerm(term)
-            .setAdvanceBuild(step)
-            .build();
-    Deadline deadline = Deadline.after(DEADLINE.toMillis(), TimeUnit.MILLISECONDS);
+    Command.Builder command = Command.newBuilder().setOnlyInTerm(term).setAdvanceBuild(step);
     return registry
-        .propose(command, deadline)
-        .thenApply(
-            committed -> {
-              Outcome outcome = committed.outcome();
-              if (outcome.hasRejection()) {
-                throw new StepRejectedException(outcome.getRejection());
-              }
-              return outcome.getBuildAdvanced();
-            });
-  }
-
-  /** The registry rejected a step. */
-  static final class StepRejectedException extends RuntimeException {
-    private static final long serialVersionUID = 1L;
-
-    StepRejectedException(Rejection rejection) {
-      super(rejection.getRule() + ": " + rejection.getMessage());
-    }
+        .proposeToAnswer(
+            CallScope.ofThisNode(), command, Deadlines.after(RegistryAccess.STEP_TIMEOUT))
+        .thenApply(Outcome::getBuildAdvanced);
   }
 }

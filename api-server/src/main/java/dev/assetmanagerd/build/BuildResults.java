@@ -3,9 +3,10 @@ package dev.assetmanagerd.build;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.builderd.v1.BuildJob;
+import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.log.v1.Build;
-import dev.assetmanagerd.raft.ReplicatedRegistry;
 import dev.assetmanagerd.registry.AssetQuery;
 import dev.assetmanagerd.registry.RegistryView;
 import io.grpc.Status;
@@ -15,7 +16,6 @@ import java.io.UncheckedIOException;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
 
 /**
@@ -30,7 +30,7 @@ final class BuildResults {
   private static final String BUILDERD = "builderd";
 
   private final BuildSettings settings;
-  private final ReplicatedRegistry registry;
+  private final RegistryAccess registry;
   private final ArtifactRegistrar registrar;
   private final Executor worker;
 
@@ -39,7 +39,7 @@ final class BuildResults {
    */
   BuildResults(
       BuildSettings settings,
-      ReplicatedRegistry registry,
+      RegistryAccess registry,
       ArtifactRegistrar registrar,
       Executor worker) {
     this.settings = settings;
@@ -53,7 +53,7 @@ final class BuildResults {
    * if the leader has to register the asset and cannot.
    */
   CompletableFuture<Optional<String>> find(Build build, BuildJob job, long term) {
-    Optional<String> known = registry.query(view -> registered(view, build));
+    Optional<String> known = registry.readLocal(view -> registered(view, build));
     return known.isPresent() || settings.autoRegister()
         ? CompletableFuture.completedFuture(known)
         : CompletableFuture.supplyAsync(() -> Optional.of(register(build, job, term)), worker);
@@ -106,20 +106,12 @@ final class BuildResults {
 
   /** Returns whether a retry is pointless. */
   static boolean isFinal(Throwable failure) {
-    if (!(cause(failure) instanceof StatusRuntimeException status)) {
+    if (!(Await.cause(failure) instanceof StatusRuntimeException status)) {
       return false;
     }
     return switch (status.getStatus().getCode()) {
       case INVALID_ARGUMENT, NOT_FOUND, ALREADY_EXISTS, FAILED_PRECONDITION, OUT_OF_RANGE -> true;
       default -> false;
     };
-  }
-
-  static Throwable cause(Throwable failure) {
-    Throwable cause = failure;
-    while (cause instanceof CompletionException && cause.getCause() != null) {
-      cause = cause.getCause();
-    }
-    return cause;
   }
 }

@@ -2,7 +2,6 @@ package dev.assetmanagerd.build;
 
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
 import java.util.function.LongPredicate;
 import org.slf4j.Logger;
@@ -65,17 +64,13 @@ final class BuildThread {
   }
 
   private void run(Runnable step) {
-    try {
-      thread.execute(
-          () -> {
-            try {
-              step.run();
-            } catch (RuntimeException e) {
-              log.warn("a step of a build failed; will try again", e);
-            }
-          });
-    } catch (RejectedExecutionException e) {
-      log.debug("the node is stopping; the next leader continues the build", e);
-    }
+    thread.execute(
+        () -> {
+          try {
+            step.run();
+          } catch (RuntimeException e) {
+            log.warn("a step of a build failed; will try again", e);
+          }
+        });
   }
 }

@@ -7,11 +7,11 @@ import com.google.gson.JsonParser;
 import com.linecorp.armeria.client.UnprocessedRequestException;
 import com.linecorp.armeria.common.AggregatedHttpResponse;
 import com.linecorp.armeria.common.MediaType;
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.build.BuilderdException.Meaning;
 import io.grpc.Status;
 import java.util.Locale;
 import java.util.Optional;
-import java.util.concurrent.CompletionException;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -30,10 +30,7 @@ final class BuilderdErrors {
 
   /** For a call without a response. */
   static BuilderdException withoutAnswer(Throwable failure) {
-    Throwable cause = failure;
-    while (cause instanceof CompletionException && cause.getCause() != null) {
-      cause = cause.getCause();
-    }
+    Throwable cause = Await.cause(failure);
     if (cause instanceof BuilderdException known) {
       return known;
     }

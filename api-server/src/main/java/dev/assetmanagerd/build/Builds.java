@@ -1,10 +1,11 @@
 package dev.assetmanagerd.build;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.log.v1.Build;
 import dev.assetmanagerd.raft.ClusterUnavailableException;
 import dev.assetmanagerd.raft.ClusterUnavailableException.Reason;
-import dev.assetmanagerd.raft.ReplicatedRegistry;
 import dev.assetmanagerd.registry.RegistryView;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -13,13 +14,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.ScheduledFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Lets calls on any node wait for builds.
@@ -34,30 +32,28 @@ public final class Builds implements AutoCloseable {
   /** Maximum number of calls that can wait on one node. */
   static final int MAX_WAITERS = 4096;
 
-  private static final Logger log = LoggerFactory.getLogger(Builds.class);
-
   /**
    * How long calls wait for a builderd that takes no builds: enough for one retry with the default
    * delay.
    */
-  private static final Duration PATIENCE_WITH_BUILDERD = Duration.ofSeconds(6);
+  private static final Duration REFUSAL_TIMEOUT = Duration.ofSeconds(6);
 
   /**
-   * @param hopefulNanos when the build was last seen running, or waiting without an error
+   * @param progressNanos when the build was last seen running, or waiting without an error
    */
   private record Waiter(
       String key,
       long minIndex,
       long deadlineNanos,
-      AtomicLong hopefulNanos,
+      AtomicLong progressNanos,
       CompletableFuture<Build> answer) {}
 
-  private record Look(long index, Map<String, Build> builds) {}
+  private record Snapshot(long index, Map<String, Build> builds) {}
 
   private final BuildSettings settings;
-  private final ReplicatedRegistry registry;
+  private final RegistryAccess registry;
   private final LongSupplier nanoTime;
-  private final ScheduledFuture<?> timer;
+  private final Future<?> timer;
 
   @GuardedBy("this")
   private List<Waiter> waiters = new ArrayList<>();
@@ -68,21 +64,19 @@ public final class Builds implements AutoCloseable {
   /**
    * @param registry of this node
    * @param thread runs the queries, which are short
-   * @param lookInterval pause between two queries
+   * @param pollInterval pause between two queries
    * @param nanoTime monotonic clock
    */
   public Builds(
       BuildSettings settings,
-      ReplicatedRegistry registry,
+      RegistryAccess registry,
       ScheduledExecutorService thread,
-      Duration lookInterval,
+      Duration pollInterval,
       LongSupplier nanoTime) {
     this.settings = settings;
     this.registry = registry;
     this.nanoTime = nanoTime;
-    this.timer =
-        thread.scheduleWithFixedDelay(
-            this::look, lookInterval.toNanos(), lookInterval.toNanos(), TimeUnit.NANOSECONDS);
+    this.timer = Threads.repeat(thread, pollInterval, pollInterval, this::poll);
   }
 
   /** Whether missing images are built. */
@@ -99,16 +93,15 @@ public final class Builds implements AutoCloseable {
    * Waits until a build has ended. Cancelling the future ends the wait, not the build.
    *
    * @param minIndex log index of the request for the build; states from before it are ignored
-   * @param patience how long to wait
-   * @return the build, COMPLETED or FAILED, or in its present state if the patience ends first or
+   * @param timeout how long to wait
+   * @return the build, COMPLETED or FAILED, or in its present state if the timeout ends first or
    *     builderd {@linkplain #isRefused does not take it}. Fails with {@link
    *     ClusterUnavailableException} if too many calls wait on this node, or if the node stops
    */
-  public CompletableFuture<Build> await(String key, long minIndex, Duration patience) {
+  public CompletableFuture<Build> await(String key, long minIndex, Duration timeout) {
     CompletableFuture<Build> answer = new CompletableFuture<>();
     long now = nanoTime.getAsLong();
-    Waiter waiter =
-        new Waiter(key, minIndex, now + patience.toNanos(), new AtomicLong(now), answer);
+    Waiter waiter = new Waiter(key, minIndex, now + timeout.toNanos(), new AtomicLong(now), answer);
     synchronized (this) {
       if (stopping) {
         return CompletableFuture.failedFuture(stoppingNow());
@@ -148,18 +141,14 @@ public final class Builds implements AutoCloseable {
         Reason.STOPPING, false, "this node is stopping; wait for the build on another one");
   }
 
-  private void look() {
-    try {
-      List<Waiter> now = stillWaiting();
-      if (now.isEmpty()) {
-        return;
-      }
-      Look look = registry.query(view -> look(view, now));
-      long nanos = nanoTime.getAsLong();
-      now.forEach(waiter -> answer(waiter, look, nanos));
-    } catch (RuntimeException e) {
-      log.warn("cannot check whether builds have ended; will try again", e);
+  private void poll() {
+    List<Waiter> now = stillWaiting();
+    if (now.isEmpty()) {
+      return;
     }
+    Snapshot snapshot = registry.readLocal(view -> poll(view, now));
+    long nanos = nanoTime.getAsLong();
+    now.forEach(waiter -> answer(waiter, snapshot, nanos));
   }
 
   private synchronized List<Waiter> stillWaiting() {
@@ -167,7 +156,7 @@ public final class Builds implements AutoCloseable {
     return List.copyOf(waiters);
   }
 
-  private static Look look(RegistryView view, List<Waiter> waiters) {
+  private static Snapshot poll(RegistryView view, List<Waiter> waiters) {
     Map<String, Build> builds = new HashMap<>();
     waiters.stream()
         .map(Waiter::key)
@@ -175,14 +164,14 @@ public final class Builds implements AutoCloseable {
         .map(view::build)
         .flatMap(Optional::stream)
         .forEach(build -> builds.put(build.getKey(), build));
-    return new Look(view.applied().index(), builds);
+    return new Snapshot(view.applied().index(), builds);
   }
 
-  private static void answer(Waiter waiter, Look look, long nowNanos) {
-    boolean impatient = nowNanos - waiter.deadlineNanos() >= 0;
-    Build build = look.builds().get(waiter.key());
-    if (look.index() < waiter.minIndex() || build == null) {
-      if (impatient) {
+  private static void answer(Waiter waiter, Snapshot snapshot, long nowNanos) {
+    boolean timedOut = nowNanos - waiter.deadlineNanos() >= 0;
+    Build build = snapshot.builds().get(waiter.key());
+    if (snapshot.index() < waiter.minIndex() || build == null) {
+      if (timedOut) {
         waiter
             .answer()
             .completeExceptionally(
@@ -190,12 +179,12 @@ public final class Builds implements AutoCloseable {
                     Reason.NO_LEADER, false, "this node has lost contact with the cluster"));
       }
     } else if (hasEnded(build)
-        || impatient
+        || timedOut
         || (isRefused(build)
-            && nowNanos - waiter.hopefulNanos().get() >= PATIENCE_WITH_BUILDERD.toNanos())) {
+            && nowNanos - waiter.progressNanos().get() >= REFUSAL_TIMEOUT.toNanos())) {
       waiter.answer().complete(build);
     } else if (!isRefused(build) && build.getState() != Build.State.STATE_STARTING) {
-      waiter.hopefulNanos().set(nowNanos);
+      waiter.progressNanos().set(nowNanos);
     }
   }
 

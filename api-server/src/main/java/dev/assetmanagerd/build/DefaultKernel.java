@@ -1,11 +1,11 @@
 package dev.assetmanagerd.build;
 
-import com.google.common.util.concurrent.ThreadFactoryBuilder;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
-import dev.assetmanagerd.raft.LeadershipListener;
-import dev.assetmanagerd.raft.ReplicatedRegistry;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.leader.Schedule;
 import dev.assetmanagerd.registry.AssetQuery;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStat;
@@ -15,11 +15,6 @@ import java.nio.channels.ReadableByteChannel;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.Executors;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -29,101 +24,68 @@ import org.slf4j.LoggerFactory;
  * only once, even if several leaders try. A deleted kernel stays deleted: its file is kept for a
  * time, and then removed. Thread-safe.
  */
-public final class DefaultKernel implements LeadershipListener, AutoCloseable {
+public final class DefaultKernel {
   /** Id of the asset. */
   public static final String ASSET_ID = "default-kernel";
 
   private static final Logger log = LoggerFactory.getLogger(DefaultKernel.class);
   private static final Duration RETRY_PAUSE = Duration.ofSeconds(5);
-  private static final long NOT_LEADING = -1;
 
-  private final ReplicatedRegistry registry;
+  private final RegistryAccess registry;
   private final BlobReader blobs;
   private final ArtifactRegistrar registrar;
   private final String location;
-  private final ScheduledExecutorService thread;
-  private final AtomicLong leadingTerm = new AtomicLong(NOT_LEADING);
 
-  /**
-   * Starts a thread that checks and reads the kernel.
-   *
-   * @param registry of this node
-   * @param blobs the configured store
-   * @param location of the kernel in the store
-   */
-  public DefaultKernel(
-      ReplicatedRegistry registry, BlobReader blobs, ArtifactRegistrar registrar, String location) {
+  private DefaultKernel(
+      RegistryAccess registry, BlobReader blobs, ArtifactRegistrar registrar, String location) {
     this.registry = registry;
     this.blobs = blobs;
     this.registrar = registrar;
     this.location = location;
-    this.thread =
-        Executors.newSingleThreadScheduledExecutor(
-            new ThreadFactoryBuilder().setNameFormat("default-kernel").setDaemon(true).build());
   }
 
-  /** Stops checking. */
-  @Override
-  public void close() {
-    leadingTerm.set(NOT_LEADING);
-    thread.shutdownNow();
+  /**
+   * Starts the job.
+   *
+   * @param blobs the configured store
+   * @param location of the kernel in the store
+   */
+  public static void start(
+      NodeContext node, BlobReader blobs, ArtifactRegistrar registrar, String location) {
+    node.leaderJob("default-kernel", Schedule.every(RETRY_PAUSE))
+        .interruptAtClose()
+        .startUntilDone(new DefaultKernel(node.registry(), blobs, registrar, location)::attempt);
   }
 
-  @Override
-  public void onLeaderReady(long term) {
-    leadingTerm.set(term);
-    lookAfter(term, Duration.ZERO);
-  }
-
-  @Override
-  public void onLeadershipLost() {
-    leadingTerm.set(NOT_LEADING);
-  }
-
-  private void lookAfter(long term, Duration pause) {
+  private boolean attempt(long term) throws IOException {
     try {
-      var unused = thread.schedule(() -> look(term), pause.toMillis(), TimeUnit.MILLISECONDS);
-    } catch (RejectedExecutionException e) {
-      log.debug("the node is stopping; the next leader registers the kernel", e);
-    }
-  }
-
-  private void look(long term) {
-    if (leadingTerm.get() != term) {
-      return;
-    }
-    try {
-      registerWhereMissing(term);
+      registerIfMissing(term);
+      return true;
     } catch (StatusRuntimeException e) {
       log.warn("cannot register the kernel at {}: {}", location, e.getMessage());
-      if (mayPass(e)) {
-        lookAfter(term, RETRY_PAUSE);
-      }
-    } catch (IOException | RuntimeException e) {
-      log.warn("cannot register the kernel at {}; will try again", location, e);
-      lookAfter(term, RETRY_PAUSE);
+      return !isTransient(e);
     }
   }
 
-  private static boolean mayPass(StatusRuntimeException failure) {
+  private static boolean isTransient(StatusRuntimeException failure) {
     return switch (failure.getStatus().getCode()) {
       case UNAVAILABLE, DEADLINE_EXCEEDED, RESOURCE_EXHAUSTED, INTERNAL, UNKNOWN -> true;
       default -> false;
     };
   }
 
-  private void registerWhereMissing(long term) throws IOException {
+  private void registerIfMissing(long term) throws IOException {
     AssetQuery anyKernel =
         new AssetQuery(
             AssetType.ASSET_TYPE_KERNEL, AssetStatus.ASSET_STATUS_UNSPECIFIED, Map.of(), null, 1);
-    if (!registry.query(view -> view.list(anyKernel)).assets().isEmpty()) {
+    if (!registry.readLocal(view -> view.list(anyKernel)).assets().isEmpty()) {
       return;
     }
     Optional<BlobStat> file = blobs.stat(location);
     if (file.isEmpty()) {
       return;
     }
-    if (registry.query(view -> view.isKept(file.get().location()))) {
+    if (registry.readLocal(view -> view.isKept(file.get().location()))) {
       log.info("the kernel at {} was deleted; it is not registered again", location);
       return;
     }

@@ -248,6 +248,18 @@ public final class ApiErrors {
     return withOutcome(code, failure.getStatus().getDescription() + "; " + done, "unknown");
   }
 
+  /** Adds the outcome {@code unchanged} to an error that has no outcome yet. */
+  public static StatusRuntimeException unchangedByDefault(StatusRuntimeException error) {
+    Metadata trailers = new Metadata();
+    if (error.getTrailers() != null) {
+      trailers.merge(error.getTrailers());
+    }
+    if (!trailers.containsKey(OUTCOME)) {
+      trailers.put(OUTCOME, "unchanged");
+    }
+    return error.getStatus().asRuntimeException(trailers);
+  }
+
   private static StatusRuntimeException withOutcome(Code code, String message, String outcome) {
     Metadata trailers = new Metadata();
     trailers.put(OUTCOME, outcome);

@@ -49,7 +49,7 @@ public final class CallReads {
    * @param most the limit, from now
    */
   public static Deadline deadline(Duration most) {
-    Deadline latest = Deadline.after(most.toNanos(), TimeUnit.NANOSECONDS);
+    Deadline latest = Deadlines.after(most);
     Deadline caller = Context.current().getDeadline();
     return caller == null ? latest : latest.minimum(caller);
   }

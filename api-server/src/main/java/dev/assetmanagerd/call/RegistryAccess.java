@@ -1,5 +1,7 @@
 package dev.assetmanagerd.call;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.raft.Committed;
@@ -12,15 +14,12 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
 
 /**
- * Access to the replicated registry for calls. Observes the caller's deadline and freshness, and
- * turns rejections into errors. Thread-safe.
+ * Access to the replicated registry for calls and leader jobs. Observes the caller's deadline and
+ * freshness, and turns rejections into errors. Thread-safe.
  *
  * <p>The methods that wait may run on threads of the executor. They must not need another one of
  * its threads, or they could all wait for each other.
@@ -28,6 +27,9 @@ import java.util.function.Function;
 public final class RegistryAccess {
   /** Extra time to wait for a future after its deadline. It should never be needed. */
   private static final Duration GRACE = Duration.ofSeconds(5);
+
+  /** Timeout of one step of a leader job, however long the whole job takes. */
+  public static final Duration STEP_TIMEOUT = Duration.ofSeconds(10);
 
   private final ReplicatedRegistry registry;
   private final Duration defaultDeadline;
@@ -49,17 +51,14 @@ public final class RegistryAccess {
    */
   public Deadline deadline() {
     Deadline caller = Context.current().getDeadline();
-    return caller == null ? after(Answers.PATIENCE).minimum(after(defaultDeadline)) : caller;
+    return caller == null
+        ? Deadlines.after(Answers.PATIENCE).minimum(Deadlines.after(defaultDeadline))
+        : caller;
   }
 
   /** Returns the caller's deadline, or the default. For calls that go through all assets. */
   public Deadline deadlineForLongWork() {
-    Deadline caller = Context.current().getDeadline();
-    return caller == null ? after(defaultDeadline) : caller;
-  }
-
-  private static Deadline after(Duration duration) {
-    return Deadline.after(duration.toNanos(), TimeUnit.NANOSECONDS);
+    return Deadlines.ofCallOr(defaultDeadline);
   }
 
   /**
@@ -68,8 +67,7 @@ public final class RegistryAccess {
    * leader.
    */
   public Deadline deadlineAfterTransfer() {
-    Deadline caller = Context.current().getDeadline();
-    return caller == null ? after(defaultDeadline) : after(defaultDeadline).minimum(caller);
+    return CallReads.deadline(defaultDeadline);
   }
 
   /**
@@ -80,7 +78,7 @@ public final class RegistryAccess {
       CallScope scope, Command.Builder command, Deadline deadline) {
     return registry
         .propose(withRequestId(command), deadline)
-        .thenApplyAsync(committed -> accepted(noted(scope, committed)), forThisCall());
+        .thenApplyAsync(committed -> accepted(recorded(scope, committed)), forThisCall());
   }
 
   /**
@@ -92,7 +90,7 @@ public final class RegistryAccess {
     return registry
         .propose(withRequestId(command), deadline)
         .thenApplyAsync(
-            committed -> accepted(noted(scope, committed)),
+            committed -> accepted(recorded(scope, committed)),
             CallTrace.lastingContext().fixedContextExecutor(Runnable::run));
   }
 
@@ -101,9 +99,31 @@ public final class RegistryAccess {
     return accepted(proposeRawAndWait(scope, command, deadline));
   }
 
+  /**
+   * Applies a leader job's command in this term or not at all. Blocks; throws if it is rejected.
+   */
+  @CanIgnoreReturnValue
+  public Outcome proposeInTerm(long term, Command.Builder command) {
+    return proposeInTerm(term, command, Deadlines.after(STEP_TIMEOUT)).outcome();
+  }
+
+  /** Like {@link #proposeInTerm(long, Command.Builder)}, with another deadline. */
+  public Committed proposeInTerm(long term, Command.Builder command, Deadline deadline) {
+    Committed committed =
+        await(registry.propose(withRequestId(command.setOnlyInTerm(term)), deadline), deadline);
+    var unused = accepted(committed.outcome());
+    return committed;
+  }
+
+  /** Waits until this node has proved that it leads, or has caught up with the leader. */
+  public void awaitLinearizable() {
+    Deadline deadline = Deadlines.after(STEP_TIMEOUT);
+    await(registry.awaitLinearizable(deadline), deadline);
+  }
+
   /** Proposes a command and waits for its outcome, which may be a rejection. */
   public Outcome proposeRawAndWait(CallScope scope, Command.Builder command, Deadline deadline) {
-    return noted(scope, await(registry.propose(withRequestId(command), deadline), deadline));
+    return recorded(scope, await(registry.propose(withRequestId(command), deadline), deadline));
   }
 
   /**
@@ -130,7 +150,7 @@ public final class RegistryAccess {
     return command.setRequestId(UUID.randomUUID().toString()).build();
   }
 
-  private static Outcome noted(CallScope scope, Committed committed) {
+  private static Outcome recorded(CallScope scope, Committed committed) {
     scope.wrote(committed.index());
     if (committed.outcome().getReplayed()) {
       scope.replayed();
@@ -175,7 +195,7 @@ public final class RegistryAccess {
    * deadline.
    */
   public <T> CompletableFuture<T> readApplied(long index, Function<RegistryView, T> query) {
-    return queryAfter(registry.awaitApplied(index, after(defaultDeadline)), query);
+    return queryAfter(registry.awaitApplied(index, Deadlines.after(defaultDeadline)), query);
   }
 
   private <T> CompletableFuture<T> queryAfter(
@@ -219,16 +239,13 @@ public final class RegistryAccess {
 
   /** Waits for a future. Throws its failure as an error for the caller. */
   public static <T> T await(CompletableFuture<T> future, Deadline deadline) {
-    long waitNanos = Math.max(0, deadline.timeRemaining(TimeUnit.NANOSECONDS)) + GRACE.toNanos();
-    try {
-      return future.get(waitNanos, TimeUnit.NANOSECONDS);
-    } catch (ExecutionException e) {
-      throw ApiErrors.of(e);
-    } catch (TimeoutException e) {
-      throw ApiErrors.outcomeUnknown("no answer from the registry within the deadline");
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw ApiErrors.outcomeUnknown("interrupted; the node is probably stopping");
-    }
+    return Await.result(
+        future,
+        Deadlines.left(deadline).plus(GRACE),
+        failure ->
+            failure instanceof InterruptedException
+                ? ApiErrors.outcomeUnknown("interrupted; the node is probably stopping")
+                : ApiErrors.of(failure),
+        () -> ApiErrors.outcomeUnknown("no answer from the registry within the deadline"));
   }
 }

@@ -2,17 +2,21 @@ package dev.assetmanagerd.channel;
 
 import com.google.common.base.Ascii;
 import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.base.Backoff;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.channel.v1.Channel;
 import dev.assetmanagerd.channel.v1.Warming;
+import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.leader.JobRunner;
+import dev.assetmanagerd.leader.LeaderJob;
+import dev.assetmanagerd.leader.LeaderJobs;
+import dev.assetmanagerd.leader.Schedule;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.EndWarming;
 import dev.assetmanagerd.prefetch.Fleet;
 import dev.assetmanagerd.prefetch.HostSelector;
 import dev.assetmanagerd.prefetch.v1.Host;
-import dev.assetmanagerd.raft.LeadershipListener;
 import dev.assetmanagerd.registry.RegistryView;
 import java.time.Duration;
 import java.util.HashMap;
@@ -22,8 +26,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.Executor;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -32,7 +35,7 @@ import org.slf4j.LoggerFactory;
  * On the leader, warms the hosts for channels that wait for it, and then moves these channels. The
  * waiting moves are in the registry, so the next leader continues. Thread-safe.
  */
-public final class ChannelWarming implements LeadershipListener, AutoCloseable {
+public final class ChannelWarming implements LeaderJob {
   private static final Logger log = LoggerFactory.getLogger(ChannelWarming.class);
 
   private static final Duration INTERVAL = Duration.ofMillis(500);
@@ -41,18 +44,16 @@ public final class ChannelWarming implements LeadershipListener, AutoCloseable {
    * Pause before a host whose prefetch failed, or which has restarted, is asked again. It doubles
    * each time, because each try may read the whole asset.
    */
-  private static final Duration RETRY_PAUSE = Duration.ofSeconds(5);
-
-  private static final Duration RETRY_PAUSE_MAX = Duration.ofMinutes(2);
+  private static final Backoff RETRIES = new Backoff(Duration.ofSeconds(5), Duration.ofMinutes(2));
 
   private static final Set<Host.State> STUCK =
       Set.of(Host.State.STATE_ABSENT, Host.State.STATE_FAILED);
   private static final int MAX_ERROR_CHARS = 1024;
-  private static final long NOT_LEADING = -1;
 
   private final RegistryAccess registry;
   private final Fleet fleet;
-  private final ScheduledExecutorService thread = Threads.timer("channel-warming");
+  private final LeaderJobs leader;
+  private final Executor thread;
 
   /** Used by the thread alone. */
   private final Map<Channel, Try> tries = new HashMap<>();
@@ -60,50 +61,40 @@ public final class ChannelWarming implements LeadershipListener, AutoCloseable {
   /** Moves whose hosts are being asked. Used by the thread alone. */
   private final Set<Channel> asking = new HashSet<>();
 
-  private volatile long leadingTerm = NOT_LEADING;
-
-  /** When the hosts were last told to fetch, and how long not to tell them again. */
-  private record Try(long clockMillis, long pauseMillis) {}
+  /** When the hosts were last told to fetch, and how often before that. */
+  private record Try(long clockMillis, int earlier) {}
 
   /** A move that waits, as of one moment. */
   private record Waiting(Channel channel, Asset asset, long clockMillis) {}
 
-  public ChannelWarming(RegistryAccess registry, Fleet fleet) {
-    this.registry = registry;
+  private ChannelWarming(NodeContext node, Fleet fleet, Executor thread) {
+    this.registry = node.registry();
+    this.leader = node.leader();
     this.fleet = fleet;
-    var unused =
-        thread.scheduleWithFixedDelay(
-            this::look, INTERVAL.toMillis(), INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
+    this.thread = thread;
+  }
+
+  /** Starts the job. */
+  public static void start(NodeContext node, Fleet fleet) {
+    JobRunner runner =
+        node.leaderJob("channel-warming", Schedule.every(INTERVAL)).interruptAtClose();
+    runner.start(new ChannelWarming(node, fleet, runner));
   }
 
   @Override
-  public void onLeaderReady(long term) {
-    leadingTerm = term;
-  }
-
-  @Override
-  public void onLeadershipLost() {
-    leadingTerm = NOT_LEADING;
-  }
-
-  private void look() {
-    long term = leadingTerm;
-    try {
-      List<Waiting> moves =
-          term == NOT_LEADING ? List.of() : registry.readLocal(ChannelWarming::waiting);
-      tries.keySet().retainAll(moves.stream().map(Waiting::channel).collect(Collectors.toSet()));
-      for (Waiting move : moves) {
-        if (!asking.contains(move.channel())) {
-          ask(move, term);
-        }
+  public void run(long term) {
+    List<Waiting> moves = registry.readLocal(ChannelWarming::waiting);
+    tries.keySet().retainAll(moves.stream().map(Waiting::channel).collect(Collectors.toSet()));
+    for (Waiting move : moves) {
+      if (!asking.contains(move.channel())) {
+        ask(move, term);
       }
-    } catch (RuntimeException e) {
-      warn(e);
     }
   }
 
-  private static void warn(Throwable failure) {
-    log.warn("cannot warm the hosts of a channel now; trying again: {}", failure.toString());
+  @Override
+  public void termEnded() {
+    tries.clear();
   }
 
   /** Does not wait for the hosts, so a hung one delays only the moves that need it. */
@@ -117,7 +108,9 @@ public final class ChannelWarming implements LeadershipListener, AutoCloseable {
                 (done, failure) -> {
                   asking.remove(move.channel());
                   if (failure != null) {
-                    warn(failure);
+                    log.warn(
+                        "cannot warm the hosts of a channel now; trying again: {}",
+                        failure.toString());
                   }
                 },
                 thread);
@@ -137,7 +130,7 @@ public final class ChannelWarming implements LeadershipListener, AutoCloseable {
 
   private CompletableFuture<List<Host>> advance(
       Waiting move, HostSelector selector, List<Host> hosts, long term) {
-    if (leadingTerm != term) {
+    if (!leader.holds(term)) {
       return CompletableFuture.completedFuture(hosts);
     }
     Warming warming = move.channel().getWarming();
@@ -155,14 +148,11 @@ public final class ChannelWarming implements LeadershipListener, AutoCloseable {
               + cold.stream().map(ChannelWarming::inWords).collect(Collectors.joining("; ")),
           term);
     } else if (begun == null
-        || (move.clockMillis() - begun.clockMillis() >= begun.pauseMillis()
+        || (move.clockMillis() - begun.clockMillis() >= RETRIES.pause(begun.earlier()).toMillis()
             && cold.stream().map(Host::getState).anyMatch(STUCK::contains))) {
 
-      long pause =
-          begun == null
-              ? RETRY_PAUSE.toMillis()
-              : Math.min(2 * begun.pauseMillis(), RETRY_PAUSE_MAX.toMillis());
-      tries.put(move.channel(), new Try(move.clockMillis(), pause));
+      tries.put(
+          move.channel(), new Try(move.clockMillis(), begun == null ? 0 : begun.earlier() + 1));
       // Hosts that have the bytes are told, too, because they may lack ready copies.
       return fleet.prefetchAsync(move.asset(), selector);
     }
@@ -198,11 +188,5 @@ public final class ChannelWarming implements LeadershipListener, AutoCloseable {
           warming.getAssetId(),
           error.isEmpty() ? "the hosts are warm" : error);
     }
-  }
-
-  @Override
-  public void close() {
-    onLeadershipLost();
-    thread.shutdownNow();
   }
 }

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.cluster;
 
+import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.cluster.member.ClusterTrail;
 import dev.assetmanagerd.cluster.member.FormatUpgrade;
 import dev.assetmanagerd.cluster.member.LeadershipTransfer;
@@ -93,7 +94,7 @@ public final class ClusterGrpcService extends ClusterServiceGrpc.ClusterServiceI
       UpgradeClusterRequest request, StreamObserver<UpgradeClusterResponse> reply) {
     Deadline deadline = Replies.deadline();
     Replies.send(
-        trail.noted(
+        trail.audited(
             ClusterServiceGrpc.getUpgradeClusterMethod(),
             List.of(),
             () -> upgrade.upgrade(deadline)),
@@ -123,7 +124,7 @@ public final class ClusterGrpcService extends ClusterServiceGrpc.ClusterServiceI
     }
     Deadline deadline = Replies.deadline();
     Replies.send(
-        trail.noted(
+        trail.audited(
             ClusterServiceGrpc.getTransferLeadershipMethod(),
             target.isEmpty() ? List.of() : List.of(target),
             () -> transfer.to(target, deadline)),
@@ -137,29 +138,25 @@ public final class ClusterGrpcService extends ClusterServiceGrpc.ClusterServiceI
 
   @Override
   public void addMember(AddMemberRequest request, StreamObserver<AddMemberResponse> reply) {
-    Replies.send(memberCalls.add(request, deadlineOfChange()), reply);
+    Replies.send(memberCalls.add(request, Deadlines.ofCallOr(CHANGE_TIMEOUT)), reply);
   }
 
   @Override
   public void promoteMember(
       PromoteMemberRequest request, StreamObserver<PromoteMemberResponse> reply) {
-    Replies.send(memberCalls.promote(request, deadlineOfChange()), reply);
+    Replies.send(memberCalls.promote(request, Deadlines.ofCallOr(CHANGE_TIMEOUT)), reply);
   }
 
   @Override
   public void removeMember(
       RemoveMemberRequest request, StreamObserver<RemoveMemberResponse> reply) {
-    Replies.send(memberCalls.remove(request, deadlineOfChange()), reply);
+    Replies.send(memberCalls.remove(request, Deadlines.ofCallOr(CHANGE_TIMEOUT)), reply);
   }
 
   @Override
   public void replaceMember(
       ReplaceMemberRequest request, StreamObserver<ReplaceMemberResponse> reply) {
-    Replies.send(memberCalls.replace(request, deadlineOfChange()), reply);
-  }
-
-  private static Deadline deadlineOfChange() {
-    return Replies.deadline(CHANGE_TIMEOUT);
+    Replies.send(memberCalls.replace(request, Deadlines.ofCallOr(CHANGE_TIMEOUT)), reply);
   }
 
   private GetClusterStatusResponse response(List<NodeStatus> nodes) {

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.garbage;
 
+import dev.assetmanagerd.base.Backoff;
 import dev.assetmanagerd.registry.BlobRef;
 import java.time.Duration;
 import java.util.HashMap;
@@ -17,7 +18,7 @@ final class BlobFailures {
   private record Failure(int count, long retryNanos) {}
 
   private final Map<BlobRef, Failure> failures = new HashMap<>();
-  private final long pauseNanos;
+  private final Backoff pauses;
   private final LongSupplier nanoClock;
 
   /**
@@ -25,7 +26,7 @@ final class BlobFailures {
    * @param nanoClock monotonic
    */
   BlobFailures(Duration pause, LongSupplier nanoClock) {
-    this.pauseNanos = pause.toNanos();
+    this.pauses = new Backoff(pause, pause.multipliedBy(LONGEST_PAUSE));
     this.nanoClock = nanoClock;
   }
 
@@ -40,7 +41,7 @@ final class BlobFailures {
     Failure before = failures.get(blob);
     int count = before == null ? 1 : before.count() + 1;
     if (before != null || failures.size() < MAX_REMEMBERED) {
-      long pause = pauseNanos * Math.min(LONGEST_PAUSE, 1L << Math.min(count, 30));
+      long pause = pauses.pause(count).toNanos();
       failures.put(blob, new Failure(count, nanoClock.getAsLong() + pause));
     }
     return count;

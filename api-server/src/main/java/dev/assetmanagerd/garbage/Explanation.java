@@ -86,7 +86,7 @@ final class Explanation {
       response.addReasons(reason(Kind.KIND_USED_RECENTLY, why));
     } else if (holding.count() == 0 && asset.getReferenceCount() > 0) {
       response.addReasons(
-          reason(Kind.KIND_USED_RECENTLY, "its last lease has just expired, which is use"));
+          reason(Kind.KIND_USED_RECENTLY, "its last lease has just expired, which counts as use"));
     }
     boolean collectable = response.getReasonsCount() == 0;
     if (collectable) {
@@ -191,7 +191,7 @@ final class Explanation {
           .formatted(blob.location());
     }
     return SharedBlobs.reserved(view, blob)
-        ? "its blob %s stays for now, for an upload of the same bytes is under way"
+        ? "its blob %s stays for now, because an upload of the same bytes is in progress"
             .formatted(blob.location())
         : "";
   }

@@ -6,10 +6,12 @@ import dev.assetmanagerd.api.v1.GarbageCollectRequest;
 import dev.assetmanagerd.api.v1.GarbageCollectResponse;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.Pages;
 import dev.assetmanagerd.call.RegistryAccess;
-import dev.assetmanagerd.leader.LeaderTerm;
+import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.leader.LeaderJobs;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.DeletionMarked;
 import dev.assetmanagerd.log.v1.ExpireLeases;
@@ -20,11 +22,14 @@ import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.raft.Committed;
 import dev.assetmanagerd.registry.Idle;
 import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.telemetry.Meters;
 import io.grpc.Deadline;
 import io.grpc.StatusRuntimeException;
+import io.micrometer.core.instrument.Counter;
 import java.time.Clock;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
@@ -50,47 +55,68 @@ final class GarbageCollection {
    */
   private static final int ROOM_BYTES = 128 << 10;
 
-  private final RegistryAccess calls;
-  private final LeaderRegistry registry;
-  private final LeaderTerm leader;
+  private final RegistryAccess registry;
+  private final LeaderJobs leader;
   private final GarbageOptions options;
   private final RateLimiter rate;
-  private final Reaper reaper;
-  private final GarbageCounters counters;
+  private final Runnable wakeReaper;
   private final FailPoints failPoints;
   private final Clock clock;
   private final LongSupplier nanoClock;
   private final int batch;
+  private final Counter assetsMarked;
+  private final Counter bytesFreed;
+  private final LongConsumer durations;
+
+  /** When the last collection was completed, in Unix time; 0 if there was none. */
+  private volatile long lastSeconds;
 
   /**
-   * @param calls gives each call its deadline
    * @param rate one permit for each asset
-   * @param clock wall time, to find candidates; the time in the log entry decides
    * @param nanoClock monotonic
    */
   GarbageCollection(
-      RegistryAccess calls,
-      LeaderRegistry registry,
-      LeaderTerm leader,
+      NodeContext node,
       GarbageOptions options,
       RateLimiter rate,
-      Reaper reaper,
-      GarbageCounters counters,
-      FailPoints failPoints,
-      Clock clock,
+      Runnable wakeReaper,
       LongSupplier nanoClock) {
-    this.calls = calls;
-    this.registry = registry;
-    this.leader = leader;
+    this.registry = node.registry();
+    this.leader = node.leader();
+    this.failPoints = node.failPoints();
+    this.clock = node.clock(); // only finds candidates; the time in the log entry decides
     this.options = options;
     this.rate = rate;
-    this.reaper = reaper;
-    this.counters = counters;
-    this.failPoints = failPoints;
-    this.clock = clock;
+    this.wakeReaper = wakeReaper;
     this.nanoClock = nanoClock;
     // A batch waits for at most about a second of the rate limit.
     this.batch = Math.min(ASSETS_PER_COMMAND, options.rateLimit());
+    Meters meters = node.meters();
+    this.assetsMarked = meters.counter("assetmanager_gc_assets", "Assets collected");
+    this.bytesFreed = meters.counter("assetmanager_gc_bytes", "Bytes freed");
+    this.durations =
+        meters.timer(
+            "assetmanager_gc_duration", "Garbage collections on this node and how long they took");
+    meters.gauge(
+        "assetmanager_gc_interval_seconds",
+        "Configured pause between two garbage collections; 0 where there are none by themselves",
+        () -> options.enabled() ? options.interval().toMillis() / 1000.0 : 0);
+    // Counts from the start of the term: a new leader first collects within a tenth of the
+    // interval.
+    meters.gauge(
+        "assetmanager_gc_last_run_timestamp_seconds",
+        "On the leader: when the last garbage collection ended here, or when this node began to"
+            + " lead, where that was later",
+        () ->
+            leader
+                .since()
+                .map(since -> (double) Math.max(since.getEpochSecond(), lastSeconds))
+                .orElse(Double.NaN));
+  }
+
+  private void completed(long startNanos) {
+    lastSeconds = clock.instant().getEpochSecond();
+    durations.accept(nanoClock.getAsLong() - startNanos);
   }
 
   /**
@@ -100,11 +126,11 @@ final class GarbageCollection {
    */
   GarbageCollectResponse run(CallScope scope, GarbageCollectRequest request) {
     long idleSeconds = idleSeconds(scope, request);
-    Deadline deadline = calls.deadlineForLongWork();
-    long term = leader.required();
+    Deadline deadline = registry.deadlineForLongWork();
+    long term = leader.requireTerm();
     if (request.getDryRun()) {
       return request.getDeleteUnreferenced()
-          ? calls.readLinearizableAndWait(
+          ? registry.readLinearizableAndWait(
               deadline, view -> dryRun(view, idleSeconds, request.getNow()))
           : GarbageCollectResponse.getDefaultInstance();
     }
@@ -114,7 +140,7 @@ final class GarbageCollection {
         request.getDeleteUnreferenced()
             ? mark(scope, term, idleSeconds, request.getNow(), deadline)
             : GarbageCollectResponse.getDefaultInstance();
-    counters.collected(nanoClock.getAsLong() - start, clock.instant().getEpochSecond());
+    completed(start);
     return response;
   }
 
@@ -143,7 +169,7 @@ final class GarbageCollection {
       bytes += marked.getBytesFreed();
       found = candidates(idleSeconds, last(found), Integer.MAX_VALUE);
     }
-    counters.collected(nanoClock.getAsLong() - start, clock.instant().getEpochSecond());
+    completed(start);
     if (leases > 0 || assets > 0) {
       log.info(
           "garbage collection ended {} expired leases and marked {} assets; their blobs have {}"
@@ -168,8 +194,8 @@ final class GarbageCollection {
   }
 
   private Committed propose(long term, Command.Builder command, @Nullable Deadline deadline) {
-    return registry.propose(
-        term, command, deadline == null ? LeaderRegistry.stepDeadline() : deadline);
+    return registry.proposeInTerm(
+        term, command, deadline == null ? Deadlines.after(RegistryAccess.STEP_TIMEOUT) : deadline);
   }
 
   /**
@@ -241,17 +267,17 @@ final class GarbageCollection {
     Committed committed = propose(term, keyed.apply(command), deadline);
     DeletionMarked marked = committed.outcome().getDeletionMarked();
     if (marked.getMarkedCount() > 0 && !committed.outcome().getReplayed()) {
-      counters.assetsMarked.add(marked.getMarkedCount());
-      counters.bytesFreed.add(marked.getBytesFreed());
+      assetsMarked.increment(marked.getMarkedCount());
+      bytesFreed.increment((double) marked.getBytesFreed());
       failPoints.hit(FailPoint.DELETE_AFTER_MARK);
-      reaper.kick();
+      wakeReaper.run();
     }
     return committed;
   }
 
   private List<Asset> candidates(long idleSeconds, @Nullable Asset after, int maxBytes) {
     Idle idle = idle(idleSeconds);
-    return registry.query(view -> page(view, idle, after, maxBytes));
+    return registry.readLocal(view -> page(view, idle, after, maxBytes));
   }
 
   private Idle idle(long seconds) {

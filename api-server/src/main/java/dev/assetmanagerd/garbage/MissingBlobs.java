@@ -4,6 +4,7 @@ import com.google.common.collect.Lists;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.NoteBlobs;
 import dev.assetmanagerd.storage.blob.BlobQuarantine;
@@ -37,13 +38,13 @@ final class MissingBlobs {
   private static final Logger log = LoggerFactory.getLogger(MissingBlobs.class);
   private static final int PAGE = 256;
 
-  private final LeaderRegistry registry;
+  private final RegistryAccess registry;
   private final StorageBackend backend;
   private final BlobReader reader;
   private final BlobQuarantine quarantine;
 
   MissingBlobs(
-      LeaderRegistry registry,
+      RegistryAccess registry,
       StorageBackend backend,
       BlobReader reader,
       BlobQuarantine quarantine) {
@@ -93,7 +94,7 @@ final class MissingBlobs {
       for (Asset asset : page) {
         boolean error = asset.getStatus() == AssetStatus.ASSET_STATUS_ERROR;
         available += error ? 0 : 1;
-        Blob blob = error ? lookAgain(asset, read, check) : look(asset);
+        Blob blob = error ? recheck(asset, read, check) : stat(asset);
         if (error && blob == Blob.THERE) {
           found.add(asset.getId());
         } else if (error && blob == Blob.MISSING) {
@@ -109,7 +110,7 @@ final class MissingBlobs {
   }
 
   private List<Asset> page(@Nullable String afterId) {
-    return registry.query(view -> view.stored(backend, afterId, PAGE));
+    return registry.readLocal(view -> view.stored(backend, afterId, PAGE));
   }
 
   /**
@@ -120,17 +121,17 @@ final class MissingBlobs {
     List<String> confirmed = new ArrayList<>();
     for (Asset asset : missing) {
       check.run();
-      Optional<Asset> now = registry.query(view -> view.asset(asset.getId()));
+      Optional<Asset> now = registry.readLocal(view -> view.asset(asset.getId()));
       if (now.isPresent()
           && now.get().getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE
-          && look(now.get()) == Blob.MISSING) {
+          && stat(now.get()) == Blob.MISSING) {
         confirmed.add(asset.getId());
       }
     }
     return confirmed;
   }
 
-  private Blob look(Asset asset) throws BlobStoreUnavailableException {
+  private Blob stat(Asset asset) throws BlobStoreUnavailableException {
     try {
       Optional<BlobStat> blob = reader.stat(asset.getLocation());
       return blob.isPresent() && blob.get().sizeBytes() == asset.getSizeBytes()
@@ -151,9 +152,9 @@ final class MissingBlobs {
    *
    * @param read digests of the blobs read so far, by location, because assets may share a blob
    */
-  private Blob lookAgain(Asset asset, Map<String, Sha256> read, Runnable check)
+  private Blob recheck(Asset asset, Map<String, Sha256> read, Runnable check)
       throws BlobStoreUnavailableException {
-    Blob blob = look(asset);
+    Blob blob = stat(asset);
     if (blob != Blob.THERE || quarantine.canSetAside(asset.getSizeBytes(), false)) {
       return blob;
     }
@@ -174,23 +175,20 @@ final class MissingBlobs {
   }
 
   /** Records the result in the registry. */
-  void note(long term, Found found, Runnable check) {
+  void record(long term, Found found, Runnable check) {
     for (List<String> batch : Lists.partition(found.missing(), PAGE)) {
       check.run();
       log.error("assets have lost their blob and are not available any more: {}", batch);
-      var unused =
-          registry.propose(
-              term,
-              Command.newBuilder()
-                  .setNoteBlobs(NoteBlobs.newBuilder().addAllMissingAssetIds(batch)));
+      registry.proposeInTerm(
+          term,
+          Command.newBuilder().setNoteBlobs(NoteBlobs.newBuilder().addAllMissingAssetIds(batch)));
     }
     for (List<String> batch : Lists.partition(found.found(), PAGE)) {
       check.run();
       log.info("assets have their blob back and are available again: {}", batch);
-      var unused =
-          registry.propose(
-              term,
-              Command.newBuilder().setNoteBlobs(NoteBlobs.newBuilder().addAllFoundAssetIds(batch)));
+      registry.proposeInTerm(
+          term,
+          Command.newBuilder().setNoteBlobs(NoteBlobs.newBuilder().addAllFoundAssetIds(batch)));
     }
   }
 }

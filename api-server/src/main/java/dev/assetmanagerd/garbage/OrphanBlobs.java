@@ -2,6 +2,7 @@ package dev.assetmanagerd.garbage;
 
 import com.google.common.collect.Lists;
 import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.CondemnBlobs;
 import dev.assetmanagerd.process.FailPoint;
@@ -32,22 +33,22 @@ final class OrphanBlobs {
   /** Further blobs are left to the next sweep. */
   private static final int MAX_FOUND = 100_000;
 
-  private final LeaderRegistry registry;
+  private final RegistryAccess registry;
   private final StorageBackend backend;
   private final BlobLister lister;
-  private final Reaper reaper;
+  private final Runnable wakeReaper;
   private final FailPoints failPoints;
 
   OrphanBlobs(
-      LeaderRegistry registry,
+      RegistryAccess registry,
       StorageBackend backend,
       BlobLister lister,
-      Reaper reaper,
+      Runnable wakeReaper,
       FailPoints failPoints) {
     this.registry = registry;
     this.backend = backend;
     this.lister = lister;
-    this.reaper = reaper;
+    this.wakeReaper = wakeReaper;
     this.failPoints = failPoints;
   }
 
@@ -70,7 +71,7 @@ final class OrphanBlobs {
     try (Stream<BlobStat> blobs = lister.list()) {
       blobs.forEach(search::add);
     }
-    search.look();
+    search.checkBatch();
     return new Found(search.orphans, search.listed);
   }
 
@@ -81,7 +82,7 @@ final class OrphanBlobs {
       Set<String> condemned =
           new HashSet<>(
               registry
-                  .propose(
+                  .proposeInTerm(
                       term,
                       Command.newBuilder()
                           .setCondemnBlobs(
@@ -92,7 +93,7 @@ final class OrphanBlobs {
           .filter(condemned::contains)
           .forEach(location -> report.orphan(location, orphans.getOrDefault(location, 0L)));
       failPoints.hit(FailPoint.SWEEP_AFTER_CONDEMN);
-      reaper.kick();
+      wakeReaper.run();
     }
   }
 
@@ -118,15 +119,15 @@ final class OrphanBlobs {
       }
       batch.add(blob);
       if (batch.size() >= BATCH) {
-        look();
+        checkBatch();
       }
     }
 
-    void look() {
+    void checkBatch() {
       check.run();
       List<String> locations = batch.stream().map(BlobStat::location).toList();
       Set<String> unreferenced =
-          new HashSet<>(registry.query(view -> view.unreferenced(backend, locations)));
+          new HashSet<>(registry.readLocal(view -> view.unreferenced(backend, locations)));
       batch.stream()
           .filter(blob -> unreferenced.contains(blob.location()))
           .forEach(blob -> orphans.put(blob.location(), blob.sizeBytes()));

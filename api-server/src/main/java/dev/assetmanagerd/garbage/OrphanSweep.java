@@ -4,14 +4,16 @@ import com.google.rpc.Code;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.garbage.v1.SweepOrphansRequest;
 import dev.assetmanagerd.garbage.v1.SweepOrphansResponse;
-import dev.assetmanagerd.leader.LeaderTerm;
+import dev.assetmanagerd.leader.LeaderJobs;
 import dev.assetmanagerd.storage.blob.BlobCleaner;
+import dev.assetmanagerd.telemetry.Meters;
 import io.grpc.Context;
 import io.grpc.Deadline;
+import io.micrometer.core.instrument.Counter;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.slf4j.Logger;
@@ -32,44 +34,47 @@ final class OrphanSweep {
   private static final Logger log = LoggerFactory.getLogger(OrphanSweep.class);
   private static final Duration LEFTOVER_AGE = Duration.ofDays(1);
 
-  private final RegistryAccess calls;
-  private final LeaderRegistry registry;
-  private final LeaderTerm leader;
+  private final RegistryAccess registry;
+  private final LeaderJobs leader;
   private final GarbageOptions options;
   private final OrphanBlobs orphans;
   private final MissingBlobs missing;
   private final BlobCleaner cleaner;
   private final PartSweep parts;
-  private final GarbageCounters counters;
+  private final Counter condemned;
+  private final Counter refused;
   private final AtomicBoolean running = new AtomicBoolean();
 
   OrphanSweep(
-      RegistryAccess calls,
-      LeaderRegistry registry,
-      LeaderTerm leader,
+      NodeContext node,
       GarbageOptions options,
       OrphanBlobs orphans,
       MissingBlobs missing,
       BlobCleaner cleaner,
-      PartSweep parts,
-      GarbageCounters counters) {
-    this.calls = calls;
-    this.registry = registry;
-    this.leader = leader;
+      PartSweep parts) {
+    this.registry = node.registry();
+    this.leader = node.leader();
     this.options = options;
     this.orphans = orphans;
     this.missing = missing;
     this.cleaner = cleaner;
     this.parts = parts;
-    this.counters = counters;
+    Meters meters = node.meters();
+    this.condemned =
+        meters.counter(
+            "assetmanager_orphan_blobs", "Blobs without a record that sweeps found and condemned");
+    this.refused =
+        meters.counter(
+            "assetmanager_sweeps_refused",
+            "Sweeps that left the store alone, as it or the registry looks like the wrong one");
   }
 
   /** Sweeps on request. Blocks until it is done or the deadline has passed. */
   SweepOrphansResponse run(SweepOrphansRequest request) throws IOException {
     long seconds = Fields.seconds("min_age_seconds", request.getMinAgeSeconds());
     Duration minAge = seconds == 0 ? options.orphanAge() : Duration.ofSeconds(seconds);
-    long term = leader.required();
-    Deadline deadline = calls.deadlineForLongWork();
+    long term = leader.requireTerm();
+    Deadline deadline = registry.deadlineForLongWork();
     Runnable check =
         () -> {
           stopUnlessLeading(term);
@@ -80,21 +85,17 @@ final class OrphanSweep {
   }
 
   /** Sweeps on schedule. */
-  void runOnSchedule(long term) {
-    try {
-      SweepOrphansResponse found =
-          sweep(
-              new Plan(term, options.orphanAge(), false, false, false),
-              () -> stopUnlessLeading(term));
-      if (found.getOrphanBlobCount() > 0 || found.getAssetWithoutBlobCount() > 0) {
-        log.info(
-            "the sweep found {} blobs of {} bytes without a record, and {} assets without a blob",
-            found.getOrphanBlobCount(),
-            found.getOrphanBytes(),
-            found.getAssetWithoutBlobCount());
-      }
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
+  void runOnSchedule(long term) throws IOException {
+    SweepOrphansResponse found =
+        sweep(
+            new Plan(term, options.orphanAge(), false, false, false),
+            () -> stopUnlessLeading(term));
+    if (found.getOrphanBlobCount() > 0 || found.getAssetWithoutBlobCount() > 0) {
+      log.info(
+          "the sweep found {} blobs of {} bytes without a record, and {} assets without a blob",
+          found.getOrphanBlobCount(),
+          found.getOrphanBytes(),
+          found.getAssetWithoutBlobCount());
     }
   }
 
@@ -127,7 +128,7 @@ final class OrphanSweep {
   private SweepOrphansResponse sweep(Plan plan, Runnable check) throws IOException {
     if (!running.compareAndSet(false, true)) {
       throw ApiErrors.resourceExhausted(
-          "a sweep runs on this node already; try again when it has come to its end");
+          "a sweep is already running on this node; try again when it has finished");
     }
     try {
       registry.awaitLinearizable();
@@ -141,8 +142,8 @@ final class OrphanSweep {
       }
       SweepOrphansResponse response = report.response();
       if (!plan.dryRun()) {
-        counters.sweeps.increment();
-        counters.orphansCondemned.add(response.getOrphanBlobCount());
+
+        condemned.increment((double) response.getOrphanBlobCount());
       }
       return response;
     } finally {
@@ -154,17 +155,17 @@ final class OrphanSweep {
     MissingBlobs.Found found = missing.find(check);
     if (found.isImplausible()) {
       String message =
-          "%d of %d assets have no blob in the store: rather than that they are lost, the store is"
-              + " not the one they are in. Nothing was changed";
+          "%d of %d assets have no blob in the store, so this is probably the wrong store."
+              + " Nothing was changed";
       String text = message.formatted(found.missing().size(), found.available());
       if (!plan.dryRun()) {
-        counters.sweepsRefused.increment();
+        refused.increment();
         log.error("sweep refused: {}", text);
       }
       throw ApiErrors.failedPrecondition(text);
     }
     if (!plan.dryRun()) {
-      missing.note(plan.term(), found, check);
+      missing.record(plan.term(), found, check);
     }
     found.missing().forEach(report::withoutBlob);
     found.stillMissing().forEach(report::withoutBlob);
@@ -179,11 +180,10 @@ final class OrphanSweep {
       refuseWithoutAssets(plan, found.orphans().size());
     } else if (!plan.asked()
         && Plausibility.isImplausible(found.orphans().size(), found.listed())) {
-      counters.sweepsRefused.increment();
+      refused.increment();
       log.error(
-          "{} of {} blobs in the store have no record: rather than that they are garbage, the"
-              + " registry is not the one they belong to. They are left alone; to delete them, ask"
-              + " for a sweep",
+          "{} of {} blobs in the store have no record, so they probably belong to another"
+              + " registry. They were not deleted; to delete them, run gc sweep",
           found.orphans().size(),
           found.listed());
     } else {
@@ -195,20 +195,20 @@ final class OrphanSweep {
    * Assets of any status count: even one that is being deleted shows that the registry had assets.
    */
   private boolean isRegistryEmpty() {
-    return registry.query(view -> view.counts().assets()) == 0;
+    return registry.readLocal(view -> view.counts().assets()) == 0;
   }
 
   private void refuseWithoutAssets(Plan plan, int orphans) {
     String text =
         orphans
-            + " blobs in the store have no record, and no asset is registered at all: rather than"
-            + " that they are garbage, this is a new cluster on the store of another. Nothing was"
+            + " blobs in the store have no record, and no asset is registered at all, so this is"
+            + " probably a new cluster on the store of another. Nothing was"
             + " deleted";
-    counters.sweepsRefused.increment();
+    refused.increment();
     log.error("SWEEP REFUSED: {}", text);
     if (plan.asked()) {
       throw ApiErrors.failedPrecondition(
-          text + "; if they are garbage, say so (gc sweep --allow-empty-registry)");
+          text + "; if they are garbage, run gc sweep --allow-empty-registry");
     }
   }
 }

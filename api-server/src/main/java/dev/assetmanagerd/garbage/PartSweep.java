@@ -1,9 +1,12 @@
 package dev.assetmanagerd.garbage;
 
 import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.leader.LeaderTerm;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.leader.LeaderJobs;
 import dev.assetmanagerd.storage.blob.BlobLister;
 import dev.assetmanagerd.storage.blob.BlobParts;
+import io.micrometer.core.instrument.Counter;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
@@ -30,40 +33,35 @@ final class PartSweep {
   /** How many uploads one sweep checks; far more than can be open. */
   private static final int MAX_LOOKED_AT = 100_000;
 
-  private final LeaderRegistry registry;
-  private final LeaderTerm leader;
+  private final RegistryAccess registry;
+  private final LeaderJobs leader;
   private final BlobParts parts;
   private final BlobLister store;
-  private final GarbageCounters counters;
+  private final Counter swept;
 
-  PartSweep(
-      LeaderRegistry registry,
-      LeaderTerm leader,
-      BlobParts parts,
-      BlobLister store,
-      GarbageCounters counters) {
-    this.registry = registry;
-    this.leader = leader;
+  PartSweep(NodeContext node, BlobParts parts, BlobLister store) {
+    this.registry = node.registry();
+    this.leader = node.leader();
     this.parts = parts;
     this.store = store;
-    this.counters = counters;
+    this.swept =
+        node.meters()
+            .counter(
+                "assetmanager_uploads_swept",
+                "Uploads that had ended and whose parts sweeps deleted");
   }
 
   /** Sweeps on schedule. */
-  void runOnSchedule(long term) {
-    try {
-      int deleted =
-          run(
-              () -> {
-                if (!leader.holds(term)) {
-                  throw ApiErrors.unavailable("this node stopped leading in the middle of a sweep");
-                }
-              });
-      if (deleted > 0) {
-        log.info("deleted the parts of {} uploads that had ended", deleted);
-      }
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
+  void runOnSchedule(long term) throws IOException {
+    int deleted =
+        run(
+            () -> {
+              if (!leader.holds(term)) {
+                throw ApiErrors.unavailable("this node stopped leading in the middle of a sweep");
+              }
+            });
+    if (deleted > 0) {
+      log.info("deleted the parts of {} uploads that had ended", deleted);
     }
   }
 
@@ -79,10 +77,10 @@ final class PartSweep {
     }
     registry.awaitLinearizable();
     int deleted = 0;
-    for (String id : registry.query(view -> view.uploadsNotOpen(old))) {
+    for (String id : registry.readLocal(view -> view.uploadsNotOpen(old))) {
       check.run();
       parts.deleteParts(id);
-      counters.uploadsSwept.increment();
+      swept.increment();
       deleted++;
     }
     return deleted;

@@ -1,11 +1,13 @@
 package dev.assetmanagerd.garbage;
 
+import com.google.common.collect.Lists;
 import com.google.common.util.concurrent.RateLimiter;
-import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.leader.LeaderTerm;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.leader.LeaderJob;
+import dev.assetmanagerd.leader.LeaderJobs;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.ForgetBlobs;
 import dev.assetmanagerd.log.v1.PurgeAssets;
@@ -17,17 +19,14 @@ import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.storage.blob.BlobDeleter;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.blob.InvalidLocationException;
+import dev.assetmanagerd.telemetry.Meters;
+import io.micrometer.core.instrument.Counter;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.OptionalLong;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.ScheduledFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -46,34 +45,31 @@ import org.slf4j.LoggerFactory;
  * blob, or an upload of the same bytes has reserved it.
  *
  * <p>Failed deletions are repeated, with a growing pause for each blob. They do not delay the
- * others.
+ * others. For one thread.
  */
-final class Reaper implements AutoCloseable {
+final class Reaper implements LeaderJob {
   static final int BATCH = 256;
 
   private static final Logger log = LoggerFactory.getLogger(Reaper.class);
   private static final int MAX_LOOKED_AT = 20_000;
   private static final Duration LONGEST_BATCH = Duration.ofMillis(500);
 
-  private final LeaderRegistry registry;
-  private final LeaderTerm leader;
+  private final RegistryAccess registry;
+  private final LeaderJobs leader;
   private final StorageBackend backend;
   private final BlobDeleter blobs;
   private final RateLimiter rate;
-  private final GarbageCounters counters;
+  private final Counter blobsDeleted;
+  private final Counter deletionsFailed;
   private final FailPoints failPoints;
-  private final ScheduledExecutorService scheduler;
-  private final ScheduledFuture<?> timer;
   private final LongSupplier nanoClock;
 
-  @GuardedBy("this")
   private final BlobFailures failures;
 
   /**
    * Number of DELETING records that had to wait in the last batch. The next batch is larger by this
    * number, so that they do not hide the records after them.
    */
-  @GuardedBy("this")
   private int waiting;
 
   /**
@@ -87,80 +83,59 @@ final class Reaper implements AutoCloseable {
    * @param backend the backend that assets in the configured store are recorded with; blobs of
    *     other backends cannot be deleted here
    * @param rate one permit for each blob
-   * @param scheduler one thread, which is blocked while blobs are deleted
-   * @param interval pause between two searches for work
+   * @param interval pause between two runs
    * @param nanoClock monotonic
    */
   Reaper(
-      LeaderRegistry registry,
-      LeaderTerm leader,
+      NodeContext node,
       StorageBackend backend,
       BlobDeleter blobs,
       RateLimiter rate,
-      GarbageCounters counters,
-      FailPoints failPoints,
-      ScheduledExecutorService scheduler,
       Duration interval,
       LongSupplier nanoClock) {
-    this.registry = registry;
-    this.leader = leader;
+    this.registry = node.registry();
+    this.leader = node.leader();
+    this.failPoints = node.failPoints();
     this.backend = backend;
     this.blobs = blobs;
     this.rate = rate;
-    this.counters = counters;
-    this.failPoints = failPoints;
-    this.scheduler = scheduler;
     this.nanoClock = nanoClock;
     this.failures = new BlobFailures(interval, nanoClock);
-    this.timer =
-        scheduler.scheduleWithFixedDelay(
-            this::run, interval.toNanos(), interval.toNanos(), TimeUnit.NANOSECONDS);
+    Meters meters = node.meters();
+    this.blobsDeleted = meters.counter("assetmanager_blobs_deleted", "Blobs deleted");
+    this.deletionsFailed =
+        meters.counter(
+            "assetmanager_blob_deletions_failed", "Attempts to delete a blob that failed");
   }
 
-  /** Looks for work at once if this node leads. */
-  void kick() {
-    if (leader.current().isEmpty()) {
-      return;
-    }
-    try {
-      scheduler.execute(this::run);
-    } catch (RejectedExecutionException e) {
-      log.debug("the node is stopping; the next leader continues", e);
-    }
-  }
-
-  private synchronized void run() {
-    OptionalLong term = leader.current();
-    if (term.isEmpty()) {
-      failures.clear();
-      return;
-    }
+  @Override
+  public void run(long term) {
     try {
       boolean more = true;
-      while (more && leader.holds(term.getAsLong())) {
-        more = runBatch(term.getAsLong());
+      while (more && leader.holds(term)) {
+        more = runBatch(term);
       }
     } catch (BlobStoreUnavailableException e) {
-      counters.deletionsFailed.increment();
+      deletionsFailed.increment();
       log.warn("blobs cannot be deleted now: {}", e.getMessage());
-    } catch (RuntimeException e) {
-      log.warn("deleting assets failed; trying again", ApiErrors.of(e));
     }
+  }
+
+  @Override
+  public void termEnded() {
+    failures.clear();
   }
 
   /** Returns whether anything was done. Then there may be more to do. */
-  @GuardedBy("this")
   private boolean runBatch(long term) throws BlobStoreUnavailableException {
-    boolean expired = registry.query(view -> view.deleted().anyExpired());
+    boolean expired = registry.readLocal(view -> view.deleted().anyExpired());
     if (expired) {
-      var unused =
-          registry.propose(
-              term,
-              Command.newBuilder().setPurgeDeleted(PurgeDeleted.newBuilder().setLimit(BATCH)));
+      registry.proposeInTerm(
+          term, Command.newBuilder().setPurgeDeleted(PurgeDeleted.newBuilder().setLimit(BATCH)));
     }
     int limit = Math.min(MAX_LOOKED_AT, BATCH + Math.max(waiting, failures.size()));
-    BlobFailures failuresNow = failures;
-    Work work = registry.query(view -> work(view, failuresNow, limit));
+
+    Work work = registry.readLocal(view -> work(view, failures, limit));
     waiting = work.waiting();
     purge(term, work.purgeable());
     int deleted = deleteBlobs(term, work.condemned());
@@ -190,7 +165,6 @@ final class Reaper implements AutoCloseable {
   }
 
   /** Updates the registry after every few blobs, so that no record waits for all of them. */
-  @GuardedBy("this")
   private int deleteBlobs(long term, Map<BlobRef, List<String>> condemned)
       throws BlobStoreUnavailableException {
     Map<BlobRef, List<String>> gone = new LinkedHashMap<>();
@@ -229,10 +203,9 @@ final class Reaper implements AutoCloseable {
    */
   private boolean isStillCondemned(BlobRef blob) {
     registry.awaitLinearizable();
-    return registry.query(view -> view.isCondemned(blob.backend(), blob.location()));
+    return registry.readLocal(view -> view.isCondemned(blob.backend(), blob.location()));
   }
 
-  @GuardedBy("this")
   private boolean delete(BlobRef blob) throws BlobStoreUnavailableException {
     failPoints.hit(FailPoint.DELETE_BEFORE_BLOB);
     try {
@@ -243,13 +216,13 @@ final class Reaper implements AutoCloseable {
       }
       boolean existed = blobs.delete(blob.location());
       log.info("deleted blob {}{}", blob.location(), existed ? "" : " (it was gone already)");
-      counters.blobsDeleted.increment();
+      blobsDeleted.increment();
     } catch (InvalidLocationException e) {
       log.warn("a condemned blob cannot be in this store: {}", e.getMessage());
     } catch (BlobStoreUnavailableException e) {
       throw e;
     } catch (IOException e) {
-      counters.deletionsFailed.increment();
+      deletionsFailed.increment();
       log.warn(
           "blob {} could not be deleted (attempt {}); trying again",
           blob.location(),
@@ -277,12 +250,9 @@ final class Reaper implements AutoCloseable {
    * blob is gone.
    */
   private void purge(long term, List<String> ids) {
-    for (int from = 0; from < ids.size(); from += BATCH) {
-      List<String> some = ids.subList(from, Math.min(ids.size(), from + BATCH));
-      var unused =
-          registry.propose(
-              term,
-              Command.newBuilder().setPurgeAssets(PurgeAssets.newBuilder().addAllAssetIds(some)));
+    for (List<String> some : Lists.partition(ids, BATCH)) {
+      registry.proposeInTerm(
+          term, Command.newBuilder().setPurgeAssets(PurgeAssets.newBuilder().addAllAssetIds(some)));
       failPoints.hit(FailPoint.DELETE_AFTER_PURGE);
     }
   }
@@ -291,19 +261,13 @@ final class Reaper implements AutoCloseable {
     if (gone.isEmpty()) {
       return;
     }
-    var unused =
-        registry.propose(
-            term,
-            Command.newBuilder()
-                .setForgetBlobs(
-                    ForgetBlobs.newBuilder()
-                        .setBackend(backend)
-                        .addAllLocations(gone.stream().map(BlobRef::location).toList())));
+    registry.proposeInTerm(
+        term,
+        Command.newBuilder()
+            .setForgetBlobs(
+                ForgetBlobs.newBuilder()
+                    .setBackend(backend)
+                    .addAllLocations(gone.stream().map(BlobRef::location).toList())));
     failPoints.hit(FailPoint.DELETE_AFTER_PURGE);
-  }
-
-  @Override
-  public void close() {
-    timer.cancel(false);
   }
 }

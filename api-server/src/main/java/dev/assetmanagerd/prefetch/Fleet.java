@@ -1,14 +1,15 @@
 package dev.assetmanagerd.prefetch;
 
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.cluster.peer.NodeLinks;
 import dev.assetmanagerd.node.v1.BeginPrefetchRequest;
 import dev.assetmanagerd.node.v1.GetHoldingRequest;
 import dev.assetmanagerd.node.v1.HostServiceGrpc;
 import dev.assetmanagerd.prefetch.v1.Host;
-import io.grpc.Deadline;
 import io.grpc.MethodDescriptor;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -18,7 +19,6 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
@@ -179,14 +179,10 @@ public final class Fleet {
             ? CompletableFuture.completedFuture(here)
                 .thenApplyAsync(Fleet::called, executor)
                 .orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS)
-            : links.call(
-                nodeId, method, request, Deadline.after(timeout.toMillis(), TimeUnit.MILLISECONDS));
+            : links.call(nodeId, method, request, Deadlines.after(timeout));
     return answer.exceptionally(
         failure -> {
-          Throwable cause =
-              failure instanceof CompletionException && failure.getCause() != null
-                  ? failure.getCause()
-                  : failure;
+          Throwable cause = Await.cause(failure);
           return Host.newBuilder()
               .setNodeId(nodeId)
               .setState(Host.State.STATE_UNREACHABLE)

@@ -13,6 +13,7 @@ import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.BlobSource;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.telemetry.Meters;
+import io.micrometer.core.instrument.Counter;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -21,7 +22,6 @@ import java.util.Map;
 import java.util.OptionalLong;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -40,7 +40,7 @@ public final class Prefetcher implements AutoCloseable {
   private static final String NO_COPIES = "ready copies could not be made: ";
 
   /** How often a fetch that waits for the rate checks whether a call needs it. */
-  private static final Duration LOOK = Duration.ofMillis(100);
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
 
   /** A running or queued prefetch. */
   private static final class Job {
@@ -61,8 +61,8 @@ public final class Prefetcher implements AutoCloseable {
   private final PrefetchOptions options;
   private final RateLimiter rate;
   private final ExecutorService thread = Threads.pool("asset-prefetch-%d", 1);
-  private final LongAdder completed = new LongAdder();
-  private final LongAdder failed = new LongAdder();
+  private final Counter completed;
+  private final Counter failed;
 
   /** By checksum, like the failures. */
   private final Map<String, Job> jobs = new ConcurrentHashMap<>();
@@ -79,7 +79,8 @@ public final class Prefetcher implements AutoCloseable {
       AssetFiles files,
       CopiesAhead copies,
       PeerBlobs peers,
-      PrefetchOptions options) {
+      PrefetchOptions options,
+      Meters meters) {
     this.nodeId = nodeId;
     this.files = files;
     this.copies = copies;
@@ -90,13 +91,10 @@ public final class Prefetcher implements AutoCloseable {
             options.bytesPerSecond() == 0
                 ? Double.POSITIVE_INFINITY
                 : (double) options.bytesPerSecond());
-  }
 
-  /** Registers the metrics. */
-  public void registerMetrics(Meters meters) {
     String ended = "Prefetches to this host that have ended, by result";
-    meters.counter("assetmanager_prefetches", ended, completed::sum, "result", "completed");
-    meters.counter("assetmanager_prefetches", ended, failed::sum, "result", "failed");
+    this.completed = meters.counter("assetmanager_prefetches", ended, "result", "completed");
+    this.failed = meters.counter("assetmanager_prefetches", ended, "result", "failed");
     meters.gauge(
         "assetmanager_prefetches_active",
         "Prefetches to this host that run or are queued",
@@ -215,8 +213,8 @@ public final class Prefetcher implements AutoCloseable {
   private void pace(Asset asset, int bytes) {
     while (!files.isAwaited(asset)
         && !Thread.currentThread().isInterrupted()
-        && !rate.tryAcquire(bytes, LOOK)) {
-      LockSupport.parkNanos(LOOK.toNanos());
+        && !rate.tryAcquire(bytes, POLL_INTERVAL)) {
+      LockSupport.parkNanos(POLL_INTERVAL.toNanos());
     }
   }
 

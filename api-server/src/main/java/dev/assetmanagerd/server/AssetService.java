@@ -26,7 +26,7 @@ import dev.assetmanagerd.asset.Deletion;
 import dev.assetmanagerd.asset.Registration;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.garbage.GarbageDuties;
+import dev.assetmanagerd.garbage.GarbageFeature;
 import dev.assetmanagerd.lease.Leasing;
 import dev.assetmanagerd.prepare.Preparation;
 import dev.assetmanagerd.transfer.TransferModule;
@@ -50,7 +50,7 @@ final class AssetService
   private final AssetQueries queries;
   private final Leasing leasing;
   private final Deletion deletion;
-  private final GarbageDuties garbage;
+  private final GarbageFeature garbage;
   private final Preparation preparation;
   private final Executor preparing;
   private final ScheduledExecutorService timer;
@@ -66,7 +66,7 @@ final class AssetService
       AssetQueries queries,
       Leasing leasing,
       Deletion deletion,
-      GarbageDuties garbage,
+      GarbageFeature garbage,
       Preparation preparation,
       Executor preparing,
       ScheduledExecutorService timer) {

@@ -4,12 +4,15 @@ import dev.assetmanagerd.access.ClientCalls;
 import dev.assetmanagerd.call.CallInterceptor;
 import dev.assetmanagerd.cluster.peer.CallGate;
 import dev.assetmanagerd.cluster.peer.LeaderForwarding;
+import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.connect.RpcServer;
 import dev.assetmanagerd.raft.IndexOffset;
+import dev.assetmanagerd.telemetry.CallLog;
 import io.grpc.ServerInterceptor;
 import io.grpc.ServerInterceptors;
 import io.grpc.ServerServiceDefinition;
 import java.util.List;
+import java.util.Random;
 
 /**
  * The interceptors of a call, in the order in which it passes them, and why each has its place. The
@@ -22,23 +25,24 @@ final class CallPath {
   private final List<ServerInterceptor> interceptors;
 
   CallPath(
-      NodeBase base,
+      NodeResources resources,
       ClientCalls clientCalls,
       CallGate gate,
       LeaderForwarding forwarding,
       IndexOffset offset) {
-    this.access = base.security().access();
+    this.access = resources.security().access();
     this.clientCalls = clientCalls;
+    NodeConfig.Log log = resources.config().log();
     this.interceptors =
         List.of(
             // First, because its span and its request id cover everything that follows.
-            base.observed().tracing().servedCalls(),
+            resources.tracing().servedCalls(),
             // Before the access control, so that refused calls are measured as well.
-            base.metrics().calls(),
+            resources.metrics().calls(),
             // Identifies the caller, whom the next ones need to know.
             access,
             // After the access control, because each line names the caller.
-            base.observed().callLog(),
+            new CallLog(log.calls(), log.slowCall(), System::nanoTime, new Random()::nextDouble),
             // Before the limits, so that calls that a stopping node refuses do not count.
             gate,
             // Before the forwarding, because nodes are exempt: the leader would not limit the

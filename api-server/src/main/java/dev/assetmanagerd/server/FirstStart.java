@@ -52,7 +52,7 @@ final class FirstStart implements AutoCloseable {
     this.config = config;
     this.security = security;
     this.answering = answering;
-    this.configured = NodeParts.raftOptions(config, security);
+    this.configured = NodeMember.options(config, security);
   }
 
   /**
@@ -68,7 +68,7 @@ final class FirstStart implements AutoCloseable {
         awaitCompanions(stop);
         return configured;
       }
-      List<String> members = NodeParts.joinAddresses(config);
+      List<String> members = NodeJoin.addresses(config);
       return members.isEmpty()
           ? configured.founding(founding(stop))
           : configured.joining(
@@ -129,8 +129,7 @@ final class FirstStart implements AutoCloseable {
     Health health =
         new Health(
             List.of(),
-            List.of(
-                HealthCheck.of("founders", () -> false, "the other founders have to be heard")));
+            List.of(HealthCheck.of("founders", () -> false, "waiting for the other founders")));
     HostPort address = config.api();
     ServerBuilder server =
         HttpServers.secured(address, security)

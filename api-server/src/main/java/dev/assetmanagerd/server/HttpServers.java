@@ -218,7 +218,7 @@ final class HttpServers {
     } catch (CompletionException e) {
       Throwable cause = e.getCause() == null ? e : e.getCause();
       throw new StartException(
-          "cannot listen on %s, which %s says: %s"
+          "cannot listen on %s, set by %s: %s"
               .formatted(address, ConfigText.variable(option), cause.getMessage()),
           cause);
     }

@@ -1,10 +1,10 @@
 package dev.assetmanagerd.server;
 
+import com.google.common.base.Ticker;
 import com.linecorp.armeria.server.ServerBuilder;
 import dev.assetmanagerd.access.ClientCalls;
+import dev.assetmanagerd.access.Limit;
 import dev.assetmanagerd.access.Refusals;
-import dev.assetmanagerd.call.Answers;
-import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.cluster.peer.CallGate;
 import dev.assetmanagerd.cluster.peer.LeaderForwarding;
 import dev.assetmanagerd.config.HostPort;
@@ -12,23 +12,18 @@ import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.connect.HandlerThreads;
 import dev.assetmanagerd.connect.RpcServer;
 import dev.assetmanagerd.console.ConsolePages;
-import dev.assetmanagerd.console.ConsoleService;
-import dev.assetmanagerd.console.LastHour;
-import dev.assetmanagerd.console.v1.ConsoleServiceGrpc;
 import dev.assetmanagerd.node.v1.NodeServiceGrpc;
-import dev.assetmanagerd.raft.IndexOffset;
 import dev.assetmanagerd.raft.PeerSpec;
 import dev.assetmanagerd.server.health.HealthPages;
 import dev.assetmanagerd.setup.Closing;
 import dev.assetmanagerd.setup.StartException;
-import dev.assetmanagerd.watch.Watches;
-import dev.assetmanagerd.watch.v1.WatchServiceGrpc;
+import dev.assetmanagerd.telemetry.CallMetrics;
 import io.grpc.ServerServiceDefinition;
-import java.time.Clock;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -49,82 +44,59 @@ final class NodeApi {
 
   private static final Duration FLUSH_TIMEOUT = Duration.ofSeconds(2);
 
-  private final NodeBase base;
+  /**
+   * More than the calls that may wait for the threads for files, or they would wait for each other.
+   */
+  private static final int CALL_THREADS = 200;
+
+  /** Every read at a follower waits for this call, whose handler never blocks. */
+  private static final String READ_INDEX =
+      "/" + NodeServiceGrpc.getReadIndexMethod().getFullMethodName();
+
+  private final NodeResources resources;
   private final NodeMember member;
   private final Refusals refusals = new Refusals();
   private final CallGate gate = new CallGate();
-  private final IndexOffset offset;
-  private final Watches watches;
+
   private final RpcServer rpc;
   private final HealthPages pages;
 
-  NodeApi(
-      NodeBase base, NodeMember member, AssetParts assets, ClusterParts cluster, Closing parts) {
-    this.base = base;
+  NodeApi(NodeResources resources, NodeMember member, NodeFeatures features, Closing parts) {
+    this.resources = resources;
     this.member = member;
-    this.offset = new IndexOffset(member.raft());
-    this.watches =
-        parts.add(
-            new Watches(member.raft(), member.raft().history(), offset::get, System::nanoTime));
-    base.metrics()
-        .meters()
-        .gauge("assetmanager_watchers", "Open streams of WatchAssets", watches::count);
-    base.metrics().refusals(refusals, member.raft()::writesRefused);
-    base.metrics().traces(base.observed().tracing()::lostSpans);
-    ClientCalls clientCalls =
-        NodeParts.clientCalls(base.config().limits(), System::nanoTime, refusals);
-    base.metrics().clientCalls(clientCalls);
-    CallPath path = path(clientCalls);
-    this.rpc = rpc(services(assets, cluster, path, parts), path, NodeThreads.calls(parts));
-    this.pages = new HealthPages(member.health(), () -> member.local().status(false));
-  }
-
-  private CallPath path(ClientCalls clientCalls) {
-    LeaderForwarding forwarding =
+    NodeConfig.Limits limits = resources.config().limits();
+    var clientCalls =
+        new ClientCalls(limits.clientCalls(), limits.clientRate(), Ticker.systemTicker(), refusals);
+    CallMetrics.bind(refusals, member.raft()::writesRefused, resources.metrics().meters());
+    CallMetrics.bind(clientCalls, resources.metrics().meters());
+    var forwarding =
         new LeaderForwarding(member.options().nodeId(), member.local(), member.links());
-    return new CallPath(base, clientCalls, gate, forwarding, offset);
-  }
-
-  private List<ServerServiceDefinition> services(
-      AssetParts assets, ClusterParts cluster, CallPath path, Closing parts) {
-    Stream<ServerServiceDefinition> others =
+    CallPath path = new CallPath(resources, clientCalls, gate, forwarding, features.offset());
+    List<ServerServiceDefinition> services =
         Stream.concat(
-            cluster
-                .services(assets.cache().streams(assets.assets().rollouts().prefetcher()))
-                .stream(),
-            Stream.of(
-                WatchServiceGrpc.bindService(watches),
-                assets.backups().service(),
-                assets.assets().rollouts().hostService(),
-                Support.service(
-                    member.options().nodeId(),
-                    member.raft(),
-                    member.local(),
-                    base.metrics()::text,
-                    base.recentLog(),
-                    base.io())));
-    return Stream.concat(
-            assets.assets().services().stream().map(path::toAssets),
-            Stream.concat(others, console(parts)).map(path::toOthers))
-        .toList();
-  }
-
-  private Stream<ServerServiceDefinition> console(Closing parts) {
-    if (!base.config().security().access().console()) {
-      return Stream.empty();
-    }
-    return Stream.of(
-        ConsoleServiceGrpc.bindService(
-            parts.add(
-                new ConsoleService(
-                    member.options(),
-                    new RegistryAccess(member.raft(), Answers.PATIENCE, base.io()),
-                    parts.add(new LastHour(member.raft(), base.metrics(), Clock.systemUTC()))))));
+                features.node().services().stream().map(path::toAssets),
+                features.node().plainServices().stream().map(path::toOthers))
+            .toList();
+    Executor threads = parts.add(new WarmThreads("call", CALL_THREADS));
+    this.rpc =
+        rpc(
+            services,
+            path,
+            (method, request) -> method.equals(READ_INDEX) ? Runnable::run : threads);
+    this.pages = new HealthPages(member.health(), () -> member.local().status(false));
   }
 
   private RpcServer rpc(
       List<ServerServiceDefinition> services, CallPath path, HandlerThreads threads) {
-    return path.toOwn(NodeParts.limit(RpcServer.builder(), base.config().limits(), refusals))
+    return path.toOwn(RpcServer.builder())
+        .minBytesPerSecond(resources.config().limits().requestRate())
+        .onRefusal(
+            limit ->
+                refusals.count(
+                    switch (limit) {
+                      case MEMORY -> Limit.REQUEST_MEMORY;
+                      case PACE -> Limit.SLOW_REQUEST;
+                    }))
         .threads(threads)
         .addServices(services)
         // Unknown fields in commands of a newer node must be refused here, not dropped.
@@ -132,7 +104,7 @@ final class NodeApi {
         .earlyHeaders("PrepareAssets")
         .maxMessageBytes(MAX_MESSAGE_BYTES)
         .maxStreamedMessageBytes(MAX_UPLOAD_MESSAGE_BYTES)
-        .corsOrigins(base.config().security().access().corsOrigins())
+        .corsOrigins(resources.config().security().access().corsOrigins())
         .corsExposedHeaders(
             "assetmanager-index",
             "assetmanager-leases",
@@ -143,9 +115,9 @@ final class NodeApi {
         .build();
   }
 
-  /** Ends the watches and refuses new calls. Completes when those in flight have ended. */
+  /** Refuses new calls. Completes when those in flight have ended. */
   CompletableFuture<Void> drain() {
-    watches.close();
+
     return gate.close();
   }
 
@@ -159,9 +131,9 @@ final class NodeApi {
    * @throws StartException if the address cannot be used
    */
   void start(Closing parts) throws StartException {
-    NodeConfig config = base.config();
+    NodeConfig config = resources.config();
     ServerBuilder builder =
-        HttpServers.secured(config.api(), base.security())
+        HttpServers.secured(config.api(), resources.security())
             .gracefulShutdownTimeout(QUIET_PERIOD, FLUSH_TIMEOUT);
     HttpServers.limit(builder, config.limits(), refusals);
     rpc.bindTo(builder);
@@ -170,12 +142,12 @@ final class NodeApi {
     }
     pages.bindTo(builder);
     builder.decorator(HttpServers.closingConnections(member.health()::isStopping));
-    builder.decorator(new DivertedClients(this::otherMembers, base.io()));
+    builder.decorator(new DivertedClients(this::otherMembers, resources.io()));
     HttpServers.start(builder.build(), config.api(), "PORT", parts);
     log.info(
         "the API listens on {}{}",
         config.api(),
-        base.security().identity().isPresent() ? " with TLS" : " without encryption");
+        resources.security().identity().isPresent() ? " with TLS" : " without encryption");
   }
 
   private List<PeerSpec> otherMembers() {
@@ -191,12 +163,12 @@ final class NodeApi {
    * @throws StartException if the address cannot be used
    */
   void startMetrics(Closing parts) throws StartException {
-    Optional<HostPort> address = base.config().metrics();
+    Optional<HostPort> address = resources.config().metrics();
     if (address.isEmpty()) {
       return;
     }
     ServerBuilder builder = HttpServers.plain(address.get());
-    builder.service("/metrics", base.metrics().page());
+    builder.service("/metrics", resources.metrics().page());
     rpc.limitUnsentPages(builder);
     pages.bindTo(builder);
     HttpServers.start(builder.build(), address.get(), "OTEL_PROMETHEUS_PORT", parts);

@@ -6,9 +6,10 @@ import dev.assetmanagerd.cluster.blob.CachedBlobStreams;
 import dev.assetmanagerd.cluster.blob.PeerBlobs;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.StorageKind;
+import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.garbage.scrub.Scrub;
 import dev.assetmanagerd.prefetch.Prefetcher;
-import dev.assetmanagerd.raft.RaftNode;
+import dev.assetmanagerd.raft.ReplicatedRegistry;
 import dev.assetmanagerd.setup.Closing;
 import dev.assetmanagerd.setup.StartException;
 import dev.assetmanagerd.storage.blob.BlobReader;
@@ -17,8 +18,8 @@ import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.http.HttpSource;
 import dev.assetmanagerd.storage.http.HttpSourceOptions;
-import dev.assetmanagerd.storage.scrub.ScrubPlace;
-import dev.assetmanagerd.telemetry.Metrics;
+import dev.assetmanagerd.telemetry.CacheMetrics;
+import dev.assetmanagerd.telemetry.Meters;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -53,13 +54,14 @@ final class NodeCache {
    *
    * @throws StartException if its directory cannot be used
    */
-  static NodeCache open(NodeConfig config, RaftNode raft, Metrics metrics, Closing parts)
+  static NodeCache open(
+      NodeConfig config, ReplicatedRegistry registry, Meters meters, Closing parts)
       throws StartException {
     if (!isNeeded(config)) {
       return new NodeCache(Optional.empty(), Map.of(), false);
     }
-    BlobCache cache = parts.add(open(config, raft));
-    metrics.cache(cache);
+    BlobCache cache = parts.add(open(config, registry));
+    CacheMetrics.bind(cache, meters);
     return new NodeCache(Optional.of(cache), sources(config, parts), config.storage().cachePeers());
   }
 
@@ -104,34 +106,19 @@ final class NodeCache {
    *
    * @param store the configured one
    */
-  void scrub(
-      NodeConfig config,
-      RaftNode raft,
-      BlobStore store,
-      LocalCopies copies,
-      LeadershipRelay leadership,
-      Metrics metrics,
-      Closing parts) {
+  void scrub(NodeContext node, NodeConfig config, BlobStore store, LocalCopies copies) {
     NodeConfig.Scrub options = config.storage().scrub();
-    if (options.bytesPerSecond() == 0) {
-      return;
-    }
-    Scrub scrub =
-        parts.add(
-            new Scrub(
-                config.cluster().nodeId(),
-                config.storage().assets(),
-                config.garbage().uploadGrace(),
-                raft,
-                store,
-                copies,
-                cache,
-                options.bytesPerSecond(),
-                options.interval(),
-                Clock.systemUTC()));
-    leadership.add(scrub);
-    for (ScrubPlace place : ScrubPlace.values()) {
-      metrics.scrub(place, scrub.counters(place));
+    if (options.bytesPerSecond() > 0) {
+      var unused =
+          new Scrub(
+              node,
+              config.storage().assets(),
+              config.garbage().uploadGrace(),
+              store,
+              copies,
+              cache,
+              options.bytesPerSecond(),
+              options.interval());
     }
   }
 
@@ -155,9 +142,11 @@ final class NodeCache {
     return directories;
   }
 
-  private static BlobCache open(NodeConfig config, RaftNode raft) throws StartException {
+  private static BlobCache open(NodeConfig config, ReplicatedRegistry registry)
+      throws StartException {
     try {
-      return BlobCache.open(config.storage().cache(), LocalCopies.leased(raft), Clock.systemUTC());
+      return BlobCache.open(
+          config.storage().cache(), LocalCopies.leased(registry), Clock.systemUTC());
     } catch (BlobStoreUnavailableException e) {
       throw new StartException("CACHE_DIR: " + e.getMessage(), e);
     }

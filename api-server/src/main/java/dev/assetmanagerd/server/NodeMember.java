@@ -2,6 +2,10 @@ package dev.assetmanagerd.server;
 
 import dev.assetmanagerd.cluster.peer.LocalNode;
 import dev.assetmanagerd.cluster.peer.NodeLinks;
+import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.leader.LeaderJobs;
+import dev.assetmanagerd.process.ProgramVersion;
+import dev.assetmanagerd.raft.PeerLink;
 import dev.assetmanagerd.raft.PeerSpec;
 import dev.assetmanagerd.raft.RaftNode;
 import dev.assetmanagerd.raft.RaftNodeOptions;
@@ -11,10 +15,16 @@ import dev.assetmanagerd.server.health.Health;
 import dev.assetmanagerd.server.health.HealthCheck;
 import dev.assetmanagerd.server.health.WarmUp;
 import dev.assetmanagerd.setup.Closing;
+import dev.assetmanagerd.setup.NodeSecurity;
 import dev.assetmanagerd.setup.OldData;
+import dev.assetmanagerd.setup.SetAside;
 import dev.assetmanagerd.setup.StartException;
+import dev.assetmanagerd.telemetry.Tracing;
+import java.io.IOException;
+import java.time.Clock;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Supplier;
 import org.slf4j.LoggerFactory;
@@ -23,14 +33,14 @@ import org.slf4j.LoggerFactory;
  * The Raft member of a node, and the parts that depend on it.
  *
  * @param links to the other nodes
- * @param leadership tells its listeners whether this node leads
+ * @param leadership runs jobs while this node leads
  * @param local answers questions that other nodes may ask, too
  */
 record NodeMember(
     RaftNodeOptions options,
     RaftNode raft,
     NodeLinks links,
-    LeadershipRelay leadership,
+    LeaderJobs leadership,
     ApplyWatch applying,
     Health health,
     LocalNode local) {
@@ -40,23 +50,60 @@ record NodeMember(
    *
    * @throws StartException if it cannot start with its data or its configuration
    */
-  static NodeMember start(NodeBase base, RaftNodeOptions options, Closing parts)
+  static NodeMember start(NodeResources resources, RaftNodeOptions options, Closing parts)
       throws StartException {
-    Observation observed = base.observed();
-    NodeLinks links = parts.add(new NodeLinks(others(options), base.security().toNodes()));
-    LeadershipRelay leadership = new LeadershipRelay();
-    RaftNode raft =
-        parts.add(NodeParts.startRaft(options, observed.tracing().around(links), leadership));
-    raft.listen(observed.tracing().entries());
-    base.metrics().writes(() -> raft.status(false).getWriteCounters());
+    Tracing tracing = resources.tracing();
+    NodeLinks links = parts.add(new NodeLinks(others(options), resources.security().toNodes()));
+    LeaderJobs leadership = new LeaderJobs(Clock.systemUTC());
+    RaftNode raft = parts.add(startRaft(options, tracing.around(links), leadership));
+    raft.listen(tracing.entries());
+    resources.metrics().writes(() -> raft.status(false).getWriteCounters());
+    resources.metrics().raft(raft, Clock.systemUTC());
+    resources
+        .metrics()
+        .meters()
+        .gauge(
+            "assetmanager_replica_set_aside_timestamp_seconds",
+            "When this node last set aside data that differed from the other replicas; 0 if there are none",
+            () -> SetAside.differedSeconds(options.dataDirectory()));
     ApplyWatch applying = new ApplyWatch(System::nanoTime);
-    Health health = health(raft, applying, base);
-    Optional<String> found = OldData.notice(base.config());
+    Health health = health(raft, applying, resources);
+    Optional<String> found = OldData.notice(resources.config());
     Supplier<Optional<String>> oldData = () -> found.filter(notice -> lacksImports(raft));
     oldData.get().ifPresent(LoggerFactory.getLogger(NodeMember.class)::warn);
     LocalNode local =
-        new RaftLocalNode(raft, observed.tracing(), () -> health.ready().ok(), oldData, base.io());
+        new RaftLocalNode(raft, tracing, () -> health.ready().ok(), oldData, resources.io());
     return new NodeMember(options, raft, links, leadership, applying, health, local);
+  }
+
+  /** Returns the configured options for Raft. */
+  static RaftNodeOptions options(NodeConfig config, NodeSecurity security) {
+    NodeConfig.Cluster cluster = config.cluster();
+    List<PeerSpec> peers =
+        cluster.members().stream()
+            .map(one -> new PeerSpec(one.id(), one.raft().toString(), one.api().toString()))
+            .toList();
+    return new RaftNodeOptions(
+            cluster.nodeId(),
+            cluster.clusterId(),
+            peers,
+            cluster.raftAddress(),
+            cluster.dataDirectory(),
+            cluster.electionTimeoutMin(),
+            cluster.electionTimeoutMax(),
+            cluster.snapshotThreshold(),
+            ProgramVersion.text())
+        .writeWaitMax(config.limits().writeWait())
+        .secured(security.raft());
+  }
+
+  private static RaftNode startRaft(RaftNodeOptions options, PeerLink links, LeaderJobs jobs)
+      throws StartException {
+    try {
+      return RaftNode.start(options, links, jobs);
+    } catch (IOException e) {
+      throw new StartException(Objects.requireNonNullElseGet(e.getMessage(), e::toString), e);
+    }
   }
 
   private static boolean lacksImports(RaftNode raft) {
@@ -67,7 +114,7 @@ record NodeMember(
     }
   }
 
-  private static Health health(RaftNode raft, ApplyWatch applying, NodeBase base) {
+  private static Health health(RaftNode raft, ApplyWatch applying, NodeResources resources) {
     HealthCheck running =
         HealthCheck.of(
             "raft",
@@ -86,9 +133,10 @@ record NodeMember(
                     "caught-up",
                     raft::caughtUp,
                     "no leader is known, or not all is applied that was committed at the start"),
-                new HealthCheck("blob-store", base.probe()::problem),
-                WarmUp.start(raft, base.placement(), base.io())));
-    base.security()
+                new HealthCheck("blob-store", resources.probe()::problem),
+                WarmUp.start(raft, resources.placement(), resources.io())));
+    resources
+        .security()
         .tls()
         .ifPresent(
             tls ->
@@ -105,7 +153,7 @@ record NodeMember(
   }
 
   /** Updates the part of {@link #health} that concerns applying. */
-  void lookAtApplying() {
-    applying.look(raft.status(false), raft.monitor().installing());
+  void checkApplying() {
+    applying.update(raft.status(false), raft.monitor().installing());
   }
 }

@@ -53,7 +53,7 @@ import java.util.stream.IntStream;
 public final class NodeRehearsal {
   private static final int NODES = 3;
   private static final int LARGE_ROUNDS = 6;
-  private static final Duration PATIENCE = Duration.ofMinutes(2);
+  private static final Duration TIMEOUT = Duration.ofMinutes(2);
   private static final String SERVICE = "/deploy.assetmanagerd.v1.AssetManagerService/";
 
   private NodeRehearsal() {}
@@ -80,8 +80,8 @@ public final class NodeRehearsal {
       starts.add(() -> NodeServer.start(config));
     }
     for (Future<NodeServer> node :
-        Executors.newCachedThreadPool().invokeAll(starts, PATIENCE.toSeconds(), TimeUnit.SECONDS)) {
-      node.get().firstReady().get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+        Executors.newCachedThreadPool().invokeAll(starts, TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
+      node.get().firstReady().get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
     }
     Path image = Files.writeString(directory.resolve("image"), "an image");
     Path large = Files.write(directory.resolve("large"), largeImage());
@@ -191,7 +191,7 @@ public final class NodeRehearsal {
   private static URLConnection open(int port, String path) throws IOException {
     URLConnection call =
         URI.create("http://127.0.0.1:" + port + path).toURL().openConnection(Proxy.NO_PROXY);
-    call.setReadTimeout((int) PATIENCE.toMillis());
+    call.setReadTimeout((int) TIMEOUT.toMillis());
     return call;
   }
 

@@ -1,21 +1,21 @@
 package dev.assetmanagerd.server;
 
 import com.google.common.util.concurrent.Uninterruptibles;
-import dev.assetmanagerd.build.Builds;
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.process.FailPoints;
+import dev.assetmanagerd.process.RecentLog;
 import dev.assetmanagerd.raft.RaftNode;
 import dev.assetmanagerd.raft.data.RemovedException;
 import dev.assetmanagerd.server.health.Health;
 import dev.assetmanagerd.server.health.NodeMonitor;
 import dev.assetmanagerd.server.health.ServiceReport;
 import dev.assetmanagerd.setup.Closing;
+import dev.assetmanagerd.setup.DataDirectoryLock;
+import dev.assetmanagerd.setup.NodeSecurity;
 import dev.assetmanagerd.setup.StartException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -34,7 +34,7 @@ final class NodeServer implements AutoCloseable {
   private final RaftNode raft;
   private final Health health;
   private final NodeMonitor monitor;
-  private final Builds builds;
+  private final NodeFeatures features;
   private final NodeApi api;
   private final Duration shutdownDelay;
   private final Duration shutdownTimeout;
@@ -44,14 +44,14 @@ final class NodeServer implements AutoCloseable {
       RaftNode raft,
       Health health,
       NodeMonitor monitor,
-      Builds builds,
+      NodeFeatures features,
       NodeApi api,
       NodeConfig config,
       Closing parts) {
     this.raft = raft;
     this.health = health;
     this.monitor = monitor;
-    this.builds = builds;
+    this.features = features;
     this.api = api;
     this.shutdownDelay = config.shutdownDelay();
     this.shutdownTimeout = config.shutdownTimeout();
@@ -93,24 +93,26 @@ final class NodeServer implements AutoCloseable {
       Runnable founding,
       Closing parts)
       throws StartException {
-    NodeBase base = NodeBase.open(configured, parts);
-    NodeConfig config = base.config();
-    FirstStart first = parts.add(new FirstStart(config, base.security(), founding));
-    NodeMember member = NodeMember.start(base, first.options(stop), parts);
-    AssetParts assets = AssetParts.start(base, member, failPoints, parts);
-    NodeApi api = new NodeApi(base, member, assets, new ClusterParts(base, member), parts);
+    parts.add(DataDirectoryLock.take(configured)); // before anything is touched
+    RecentLog recentLog = parts.add(RecentLog.start());
+    NodeSecurity security = parts.add(NodeSecurity.open(configured));
+    NodeConfig config = NodeJoin.rebuildIfDue(configured, security);
+    NodeResources resources = NodeResources.open(config, security, recentLog, parts);
+    FirstStart first = parts.add(new FirstStart(config, resources.security(), founding));
+    NodeMember member = NodeMember.start(resources, first.options(stop), parts);
+    NodeFeatures features = NodeFeatures.start(resources, member, failPoints, parts);
+    NodeApi api = new NodeApi(resources, member, features, parts);
     NodeMonitor monitor =
         parts.add(
             new NodeMonitor(
-                member.health(), api.rpc(), assets.assets().services(), member::lookAtApplying));
+                member.health(), api.rpc(), features.node().services(), member::checkApplying));
 
     api.startMetrics(parts);
     first.close(); // it has used the address of the API
     api.start(parts);
     monitor.start();
-    NodeParts.clusterJoin(base, member).ifPresent(join -> parts.add(join).start());
-    return new NodeServer(
-        member.raft(), member.health(), monitor, assets.builds().builds(), api, config, parts);
+    NodeJoin.start(resources, member, parts);
+    return new NodeServer(member.raft(), member.health(), monitor, features, api, config, parts);
   }
 
   /** Completes when the node is ready for the first time. */
@@ -145,22 +147,18 @@ final class NodeServer implements AutoCloseable {
     long refuseAt = System.nanoTime() + shutdownDelay.toNanos();
     health.stopping();
     monitor.tick();
-    builds.close();
+    features.builds().close();
     handOverLeadership();
     Uninterruptibles.sleepUninterruptibly(Duration.ofNanos(refuseAt - System.nanoTime()));
+    features.watches().close();
     awaitCalls();
     parts.close();
   }
 
   private void awaitCalls() {
-    try {
-      var unused = api.drain().get(shutdownTimeout.toMillis(), TimeUnit.MILLISECONDS);
-    } catch (TimeoutException e) {
-      log.warn("calls are still in flight after {} s; cutting them", shutdownTimeout.toSeconds());
-    } catch (ExecutionException e) {
-      throw new IllegalStateException("a gate does not fail", e);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
+    if (Await.failure(api.drain(), shutdownTimeout).isPresent()) {
+      log.warn(
+          "calls are still in flight after {} s; cancelling them", shutdownTimeout.toSeconds());
     }
   }
 
@@ -168,15 +166,11 @@ final class NodeServer implements AutoCloseable {
     if (!raft.isLeader() || raft.membership().current().voters().size() == 1) {
       return;
     }
-    try {
-      var unused =
-          raft.transferLeadership(null, HANDOVER_TIMEOUT)
-              .get(HANDOVER_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
-    } catch (ExecutionException | TimeoutException e) {
-      log.warn(
-          "leadership could not be handed over; the others will elect a leader: {}", e.toString());
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+    Await.failure(raft.transferLeadership(null, HANDOVER_TIMEOUT), HANDOVER_TIMEOUT)
+        .ifPresent(
+            e ->
+                log.warn(
+                    "leadership could not be handed over; the others will elect a leader: {}",
+                    e.toString()));
   }
 }

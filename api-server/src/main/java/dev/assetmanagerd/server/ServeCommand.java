@@ -96,7 +96,7 @@ final class ServeCommand implements Callable<Integer> {
         var unusedToo =
             node.firstReady()
                 .thenRun(Main::commandLine) // so that the class archive has all commands
-                .thenRun(() -> stop.complete(new Stop("ready, as was asked", 0)));
+                .thenRun(() -> stop.complete(new Stop("the node is ready (--until-ready)", 0)));
       }
       var unused =
           node.terminated().thenAccept(reason -> stop.complete(new Stop(reason, Main.EXIT_FAILED)));

@@ -1,6 +1,6 @@
 package dev.assetmanagerd.server;
 
-import com.google.common.util.concurrent.ThreadFactoryBuilder;
+import dev.assetmanagerd.base.Threads;
 import java.util.ArrayDeque;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
@@ -25,9 +25,7 @@ final class WarmThreads implements Executor, AutoCloseable {
 
   WarmThreads(String name, int limit) {
     this.limit = limit;
-    this.threads =
-        Executors.newCachedThreadPool(
-            new ThreadFactoryBuilder().setNameFormat(name + "-%d").setDaemon(true).build());
+    this.threads = Executors.newCachedThreadPool(Threads.named(name + "-%d"));
   }
 
   @Override

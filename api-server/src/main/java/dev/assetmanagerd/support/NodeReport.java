@@ -71,7 +71,7 @@ public final class NodeReport extends SupportServiceGrpc.SupportServiceImplBase 
       return text.call();
     } catch (Exception e) {
       log.warn("{} is missing in a report for support", name, e);
-      return "not to be had: " + e + "\n";
+      return "not available:  " + e + "\n";
     }
   }
 }

@@ -5,12 +5,12 @@ import dev.assetmanagerd.storage.cache.CacheCounters;
 import java.util.List;
 
 /** Metrics of the cache of this node. */
-final class CacheMetrics {
+public final class CacheMetrics {
   private static final List<String> SOURCES = List.of("nfs", "s3", "http", "peer");
 
   private CacheMetrics() {}
 
-  static void bind(BlobCache cache, Meters meters) {
+  public static void bind(BlobCache cache, Meters meters) {
     meters.gauge("assetmanager_cache_bytes", "Bytes of the files in the cache", cache::bytesHeld);
     meters.gauge("assetmanager_cache_max_bytes", "Most bytes the cache may have", cache::maxBytes);
     meters.gauge("assetmanager_cache_files", "Files in the cache", cache::filesHeld);

@@ -7,14 +7,14 @@ import java.util.Locale;
 import java.util.function.LongSupplier;
 
 /** Metrics of clients' calls, and of those that limits refused. */
-final class CallMetrics {
+public final class CallMetrics {
   private CallMetrics() {}
 
-  static void bind(ClientCalls calls, Meters meters) {
+  public static void bind(ClientCalls calls, Meters meters) {
     meters.gauge("assetmanager_calls_in_flight", "Calls of clients under way", calls::inFlight);
   }
 
-  static void bind(Refusals refusals, LongSupplier writes, Meters meters) {
+  public static void bind(Refusals refusals, LongSupplier writes, Meters meters) {
     for (Limit limit : Limit.values()) {
       refusal(limit.name().toLowerCase(Locale.ROOT), () -> refusals.of(limit), meters);
     }

@@ -1,6 +1,6 @@
 package dev.assetmanagerd.telemetry;
 
-import com.google.common.util.concurrent.ThreadFactoryBuilder;
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.storage.file.DiskStat;
 import io.prometheus.metrics.model.registry.MultiCollector;
 import io.prometheus.metrics.model.snapshots.Labels;
@@ -15,7 +15,6 @@ import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -43,19 +42,13 @@ final class DiskMetrics implements MultiCollector, AutoCloseable {
    */
   DiskMetrics(Map<String, Path> volumes, LongSupplier nanoClock) {
     this.nanoClock = nanoClock;
-    this.threads =
-        Executors.newScheduledThreadPool(
-            volumes.size(),
-            new ThreadFactoryBuilder().setNameFormat("disk-room-%d").setDaemon(true).build());
+    this.threads = Executors.newScheduledThreadPool(volumes.size(), Threads.named("disk-room-%d"));
     volumes.forEach(
-        (volume, directory) -> {
-          var unused =
-              threads.scheduleWithFixedDelay(
-                  () -> look(volume, directory), 0, INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
-        });
+        (volume, directory) ->
+            Threads.repeat(threads, Duration.ZERO, INTERVAL, () -> poll(volume, directory)));
   }
 
-  private void look(String volume, Path directory) {
+  private void poll(String volume, Path directory) {
     try {
       FileStore store = Files.getFileStore(directory);
       rooms.put(
@@ -65,7 +58,7 @@ final class DiskMetrics implements MultiCollector, AutoCloseable {
               store.getTotalSpace(),
               DiskStat.of(directory).filter(disk -> disk.inodes() > 0),
               nanoClock.getAsLong()));
-    } catch (IOException | RuntimeException e) { // an exception would end the schedule
+    } catch (IOException | RuntimeException e) {
       log.debug("the free space in {} cannot be read", directory, e);
     }
   }

@@ -1,15 +1,19 @@
 package dev.assetmanagerd.telemetry;
 
+import com.google.common.util.concurrent.AtomicDouble;
+import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.FunctionTimer;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.LongAdder;
 import java.util.function.DoubleSupplier;
+import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 
 /**
- * Registers meters for numbers that are kept elsewhere. Thread-safe.
+ * Creates meters, and registers those for numbers that are kept elsewhere. Thread-safe.
  *
  * <p>Micrometer's meters have only a weak reference to the object that they measure, and show
  * nothing once it is garbage-collected. So all of these refer to this object, which lives as long
@@ -18,7 +22,7 @@ import java.util.function.LongSupplier;
 public final class Meters {
   private final MeterRegistry registry;
 
-  Meters(MeterRegistry registry) {
+  public Meters(MeterRegistry registry) {
     this.registry = registry;
   }
 
@@ -44,6 +48,32 @@ public final class Meters {
         .description(help)
         .tags(tags)
         .register(registry);
+  }
+
+  /** Creates a counter, shown as {@code name_total}. Tags alternate between names and values. */
+  public Counter counter(String name, String help, String... tags) {
+    return Counter.builder(name).description(help).tags(tags).register(registry);
+  }
+
+  /** Creates a gauge that the caller sets. It starts at 0. */
+  public AtomicDouble gauge(String name, String help) {
+    AtomicDouble value = new AtomicDouble();
+    gauge(name, help, value::get);
+    return value;
+  }
+
+  /**
+   * Creates a timer that takes durations in nanoseconds. It shows their number and sum as {@code
+   * name_seconds}. Micrometer's own timer would add a metric for the maximum.
+   */
+  public LongConsumer timer(String name, String help) {
+    LongAdder count = new LongAdder();
+    LongAdder sum = new LongAdder();
+    timer(name, help, count::sum, sum::sum);
+    return nanos -> {
+      count.increment();
+      sum.add(nanos);
+    };
   }
 
   /** Registers the number and the total time of operations, shown as {@code name_seconds}. */

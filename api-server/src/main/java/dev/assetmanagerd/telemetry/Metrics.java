@@ -4,14 +4,8 @@ import com.linecorp.armeria.common.HttpResponse;
 import com.linecorp.armeria.common.HttpStatus;
 import com.linecorp.armeria.common.MediaType;
 import com.linecorp.armeria.server.HttpService;
-import dev.assetmanagerd.access.ClientCalls;
-import dev.assetmanagerd.access.Refusals;
 import dev.assetmanagerd.node.v1.WriteCounters;
 import dev.assetmanagerd.raft.RaftNode;
-import dev.assetmanagerd.storage.bounded.BoundedSteps;
-import dev.assetmanagerd.storage.cache.BlobCache;
-import dev.assetmanagerd.storage.scrub.ScrubCounters;
-import dev.assetmanagerd.storage.scrub.ScrubPlace;
 import dev.assetmanagerd.tls.TlsIdentity;
 import io.grpc.ServerInterceptor;
 import io.micrometer.core.instrument.FunctionCounter;
@@ -106,30 +100,6 @@ public final class Metrics implements AutoCloseable {
     meters.counter(name, what + " since the node started", () -> count.applyAsLong(counters.get()));
   }
 
-  /**
-   * Shows how much limits have refused to clients.
-   *
-   * @param writes counts the writes that were refused because of overload
-   */
-  public void refusals(Refusals refusals, LongSupplier writes) {
-    CallMetrics.bind(refusals, writes, meters);
-  }
-
-  /** Shows the calls that clients have under way. */
-  public void clientCalls(ClientCalls calls) {
-    CallMetrics.bind(calls, meters);
-  }
-
-  /**
-   * Shows how many spans are missing in traces.
-   *
-   * @param lost counts the spans that could not be sent
-   */
-  public void traces(LongSupplier lost) {
-    meters.counter(
-        "assetmanager_trace_spans_lost", "Spans that were made and could not be sent", lost);
-  }
-
   /** Shows when this node's certificate expires. */
   public void certificate(Supplier<Optional<TlsIdentity>> identity) {
     meters.gauge(
@@ -140,21 +110,6 @@ public final class Metrics implements AutoCloseable {
         "assetmanager_tls_certificate_lifetime_seconds",
         "How long it is valid in all, from its beginning",
         () -> identity.get().map(own -> (double) own.lifetime().toSeconds()).orElse(Double.NaN));
-  }
-
-  /** Shows how busy the threads are that access the directory of blobs. */
-  public void store(BoundedSteps steps) {
-    StoreMetrics.bind(steps, meters);
-  }
-
-  /** Shows the content and the work of this node's cache. */
-  public void cache(BlobCache cache) {
-    CacheMetrics.bind(cache, meters);
-  }
-
-  /** Shows what scrubbing one place has found. */
-  public void scrub(ScrubPlace place, ScrubCounters counters) {
-    ScrubMetrics.bind(place, counters, meters);
   }
 
   /** Measures all calls of the services that it wraps. */

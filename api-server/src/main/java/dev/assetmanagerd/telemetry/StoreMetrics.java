@@ -3,10 +3,10 @@ package dev.assetmanagerd.telemetry;
 import dev.assetmanagerd.storage.bounded.BoundedSteps;
 
 /** Metrics of the threads that access the directory of blobs. */
-final class StoreMetrics {
+public final class StoreMetrics {
   private StoreMetrics() {}
 
-  static void bind(BoundedSteps steps, Meters meters) {
+  public static void bind(BoundedSteps steps, Meters meters) {
     meters.gauge(
         "assetmanager_store_steps_running",
         "Steps under way in the directory of blobs",

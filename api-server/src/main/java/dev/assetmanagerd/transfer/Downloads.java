@@ -7,6 +7,7 @@ import dev.assetmanagerd.asset.AssetFiles;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.PacedStream;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.lease.WorkingLeases;
 import dev.assetmanagerd.storage.blob.Hashing;

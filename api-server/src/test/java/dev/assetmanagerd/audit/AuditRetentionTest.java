@@ -1,9 +1,9 @@
 package dev.assetmanagerd.audit;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.assetmanagerd.call.LocalRegistry;
+import dev.assetmanagerd.feature.TestContext;
 import dev.assetmanagerd.log.v1.Command.KindCase;
 import dev.assetmanagerd.registry.AuditPolicy;
 import dev.assetmanagerd.registry.RegistryView;
@@ -19,10 +19,11 @@ class AuditRetentionTest {
   @Test
   void theLeaderSetsTheConfiguredRetentionOnce() {
     try (LocalRegistry registry = new LocalRegistry(directory.resolve("registry.db"))) {
-      AuditRetention retention = new AuditRetention(registry, WANTED, Runnable::run);
+      AuditRetention retention =
+          new AuditRetention(new TestContext(registry).node.registry(), WANTED);
 
-      retention.look(1).join();
-      retention.look(1).join();
+      retention.run(1);
+      retention.run(1);
 
       assertThat(registry.query(RegistryView::auditPolicy)).isEqualTo(WANTED);
       assertThat(registry.countApplied(KindCase.KEEP_AUDIT)).isEqualTo(1);
@@ -32,9 +33,10 @@ class AuditRetentionTest {
   @Test
   void formerLeadersChangeNothing() {
     try (LocalRegistry registry = new LocalRegistry(directory.resolve("registry.db"))) {
-      AuditRetention retention = new AuditRetention(registry, WANTED, Runnable::run);
+      AuditRetention retention =
+          new AuditRetention(new TestContext(registry).node.registry(), WANTED);
 
-      assertThatThrownBy(() -> retention.look(2).join()).hasMessageContaining("the term 2 is over");
+      retention.run(2);
 
       assertThat(registry.query(RegistryView::auditPolicy)).isNotEqualTo(WANTED);
     }

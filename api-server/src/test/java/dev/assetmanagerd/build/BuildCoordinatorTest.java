@@ -16,6 +16,9 @@ import dev.assetmanagerd.builderd.v1.BuildConfig;
 import dev.assetmanagerd.builderd.v1.BuildState;
 import dev.assetmanagerd.builderd.v1.InitStrategy;
 import dev.assetmanagerd.call.LocalRegistry;
+import dev.assetmanagerd.feature.TestContext;
+import dev.assetmanagerd.leader.JobRunner;
+import dev.assetmanagerd.leader.Schedule;
 import dev.assetmanagerd.log.v1.AdvanceBuild;
 import dev.assetmanagerd.log.v1.Build;
 import dev.assetmanagerd.log.v1.Build.State;
@@ -23,7 +26,6 @@ import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.RegisterAsset;
 import dev.assetmanagerd.log.v1.RequestBuild;
-import dev.assetmanagerd.process.FailPoints;
 import io.grpc.Deadline;
 import io.grpc.Status;
 import java.nio.charset.StandardCharsets;
@@ -35,7 +37,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
@@ -53,10 +54,10 @@ class BuildCoordinatorTest {
   @TempDir Path directory;
   private LocalRegistry registry;
   private final ScriptedBuilderd builderd = new ScriptedBuilderd();
-  private final ScheduledExecutorService thread = Executors.newSingleThreadScheduledExecutor();
+
   private final ExecutorService worker = Executors.newSingleThreadExecutor();
   private final LinkedBlockingQueue<Asset> registered = new LinkedBlockingQueue<>();
-  private BuildCoordinator coordinator;
+  private TestContext coordinator;
 
   @BeforeEach
   void start() {
@@ -67,27 +68,23 @@ class BuildCoordinatorTest {
   @AfterEach
   void stop() throws InterruptedException {
     coordinator.close();
-    thread.shutdownNow();
+
     worker.shutdownNow();
-    assertThat(thread.awaitTermination(5, TimeUnit.SECONDS)).isTrue();
+
     assertThat(worker.awaitTermination(5, TimeUnit.SECONDS)).isTrue();
     registry.close();
   }
 
-  private BuildCoordinator coordinator(BuildSettings settings) {
+  private TestContext coordinator(BuildSettings settings) {
     return coordinator(settings, System::nanoTime);
   }
 
-  private BuildCoordinator coordinator(BuildSettings settings, LongSupplier nanoTime) {
-    return new BuildCoordinator(
-        settings,
-        registry,
-        builderd,
-        new BuildResults(settings, registry, this::register, worker),
-        FailPoints.off(),
-        thread,
-        Duration.ofMillis(10),
-        nanoTime);
+  private TestContext coordinator(BuildSettings settings, LongSupplier nanoTime) {
+    TestContext context = new TestContext(registry);
+    JobRunner runner = context.node.leaderJob("coordinator", Schedule.every(Duration.ofMillis(10)));
+    var results = new BuildResults(settings, context.node.registry(), this::register, worker);
+    runner.start(new BuildCoordinator(context.node, settings, builderd, results, runner, nanoTime));
+    return context;
   }
 
   private Asset register(Asset wanted, long term) {
@@ -168,7 +165,7 @@ class BuildCoordinatorTest {
   }
 
   private void lead() {
-    coordinator.onLeaderReady(TERM);
+    coordinator.leader.onLeaderReady(TERM);
   }
 
   private void awaitState(State state) {
@@ -232,7 +229,7 @@ class BuildCoordinatorTest {
 
     lead();
     awaitState(State.STATE_BUILDING);
-    coordinator.onLeadershipLost();
+    coordinator.leader.onLeadershipLost();
     await("the last poll").pollDelay(Duration.ofMillis(100)).until(() -> true);
     int polls = builderd.polls();
     await("a few looks").pollDelay(Duration.ofMillis(150)).until(() -> true);

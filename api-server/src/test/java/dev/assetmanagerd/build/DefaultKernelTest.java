@@ -12,6 +12,7 @@ import dev.assetmanagerd.asset.LocalCopies;
 import dev.assetmanagerd.asset.SignatureCheck;
 import dev.assetmanagerd.call.LocalRegistry;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.feature.TestContext;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.MarkDeleting;
 import dev.assetmanagerd.raft.ClusterUnavailableException;
@@ -36,7 +37,7 @@ class DefaultKernelTest {
   private LocalRegistry registry;
   private SharedDirectoryBlobStore blobs;
   private LeaderRegistrar registrar;
-  private DefaultKernel kernel;
+  private TestContext kernel;
 
   @BeforeEach
   void start() throws Exception {
@@ -50,13 +51,19 @@ class DefaultKernelTest {
             SignatureCheck.none(),
             new AssetSettings(
                 StorageBackend.STORAGE_BACKEND_LOCAL, 10L << 30, Duration.ofMinutes(30)));
-    kernel = new DefaultKernel(registry, blobs, registrar, "vmlinux");
+    kernel = startJob();
   }
 
   @AfterEach
   void stop() {
     kernel.close();
     registry.close();
+  }
+
+  private TestContext startJob() {
+    TestContext context = new TestContext(registry);
+    DefaultKernel.start(context.node, blobs, registrar, "vmlinux");
+    return context;
   }
 
   private byte[] plantKernel() throws IOException {
@@ -78,7 +85,7 @@ class DefaultKernelTest {
   @Test
   void theKernelIsRegisteredOnceAcrossLeaders() throws IOException {
     byte[] image = plantKernel();
-    kernel.onLeaderReady(1);
+    kernel.leader.onLeaderReady(1);
     await().until(() -> registered().isPresent());
 
     Asset asset = registered().orElseThrow();
@@ -91,10 +98,10 @@ class DefaultKernelTest {
     assertThat(asset.getLabelsMap())
         .isEqualTo(Map.of("arch", "x86_64", "version", "5.10.204", "default", "true"));
 
-    kernel.onLeadershipLost();
-    kernel.onLeaderReady(1);
-    try (DefaultKernel other = new DefaultKernel(registry, blobs, registrar, "vmlinux")) {
-      other.onLeaderReady(1);
+    kernel.leader.onLeadershipLost();
+    kernel.leader.onLeaderReady(1);
+    try (TestContext other = startJob()) {
+      other.leader.onLeaderReady(1);
       awaitLooked();
     }
     assertThat(registry.countApplied(Command.KindCase.REGISTER_ASSET)).isEqualTo(1);
@@ -103,7 +110,7 @@ class DefaultKernelTest {
   @Test
   void deletedKernelStaysDeleted() throws IOException {
     plantKernel();
-    kernel.onLeaderReady(1);
+    kernel.leader.onLeaderReady(1);
     await().until(() -> registered().isPresent());
     MarkDeleting.Builder delete =
         MarkDeleting.newBuilder()
@@ -116,7 +123,7 @@ class DefaultKernelTest {
             Deadline.after(5, TimeUnit.SECONDS))
         .join();
 
-    kernel.onLeaderReady(1);
+    kernel.leader.onLeaderReady(1);
 
     await().during(Duration.ofMillis(500)).until(() -> registered().isEmpty());
   }
@@ -133,7 +140,7 @@ class DefaultKernelTest {
             .build(),
         1);
 
-    kernel.onLeaderReady(1);
+    kernel.leader.onLeaderReady(1);
 
     awaitLooked();
     assertThat(registered()).isEmpty();
@@ -143,7 +150,7 @@ class DefaultKernelTest {
   void filesThatAreNotKernelsAreNotRegistered() throws IOException {
     Files.writeString(directory.resolve("blobs").resolve("vmlinux"), "not a kernel");
 
-    kernel.onLeaderReady(1);
+    kernel.leader.onLeaderReady(1);
 
     awaitLooked();
     assertThat(registry.applied()).isEqualTo(List.of());
@@ -153,7 +160,7 @@ class DefaultKernelTest {
   void formerLeadersRegisterNothing() throws IOException {
     plantKernel();
 
-    kernel.onLeaderReady(7); // not the present term, which is 1
+    kernel.leader.onLeaderReady(7); // not the present term, which is 1
 
     awaitLooked();
     assertThat(registered()).isEmpty();
@@ -165,7 +172,7 @@ class DefaultKernelTest {
     registry.failWith(
         new ClusterUnavailableException(
             ClusterUnavailableException.Reason.NO_LEADER, false, "no leader"));
-    kernel.onLeaderReady(1);
+    kernel.leader.onLeaderReady(1);
     awaitLooked();
     registry.failWith(null);
 

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.build;
 
+import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.raft.ReplicatedRegistry;
 import java.net.URI;
 import java.time.Duration;
@@ -35,6 +36,11 @@ public final class TestBuilds {
               daemon.setDaemon(true);
               return daemon;
             });
-    return new Builds(settings(enabled), registry, thread, Duration.ofMillis(20), System::nanoTime);
+    return new Builds(
+        settings(enabled),
+        new RegistryAccess(registry, Duration.ofSeconds(10), Runnable::run),
+        thread,
+        Duration.ofMillis(20),
+        System::nanoTime);
   }
 }

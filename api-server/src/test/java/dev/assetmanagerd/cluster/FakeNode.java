@@ -3,6 +3,7 @@ package dev.assetmanagerd.cluster;
 import dev.assetmanagerd.cluster.peer.LocalNode;
 import dev.assetmanagerd.cluster.peer.NodeLinks;
 import dev.assetmanagerd.cluster.replica.ReplicaCheck;
+import dev.assetmanagerd.feature.TestContext;
 import dev.assetmanagerd.node.v1.Foundation;
 import dev.assetmanagerd.node.v1.NodeStatus;
 import dev.assetmanagerd.node.v1.ProposeRequest;
@@ -65,7 +66,8 @@ public final class FakeNode implements LocalNode {
         this,
         new NodeLinks(List.of(), ChannelSecurity.PLAIN),
         Runnable::run,
-        System::nanoTime);
+        System::nanoTime,
+        new TestContext().node.meters());
   }
 
   @Override

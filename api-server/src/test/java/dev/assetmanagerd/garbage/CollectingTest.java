@@ -74,9 +74,9 @@ class CollectingTest {
     assertThat(service.filesInStore()).hasSize(2);
     service.registry.pass(Duration.ofDays(8));
     await().untilAsserted(() -> assertThat(ids()).containsExactly("leased"));
-    assertThat(service.module.garbageCounters().assetsMarked.sum()).isEqualTo(3);
-    assertThat(service.module.garbageCounters().bytesFreed.sum()).isEqualTo(30);
-    assertThat(service.module.garbageCounters().collections.sum()).isPositive();
+    assertThat(service.module.metric("assetmanager_gc_assets")).isEqualTo(3);
+    assertThat(service.module.metric("assetmanager_gc_bytes")).isEqualTo(30);
+    assertThat(service.module.metric("assetmanager_gc_duration")).isPositive();
   }
 
   @Test

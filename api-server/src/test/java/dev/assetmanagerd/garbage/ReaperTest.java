@@ -10,7 +10,9 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.DeleteAssetRequest;
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.leader.LeaderTerm;
+import dev.assetmanagerd.feature.TestContext;
+import dev.assetmanagerd.leader.JobRunner;
+import dev.assetmanagerd.leader.Schedule;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.CondemnBlobs;
 import dev.assetmanagerd.log.v1.MarkDeleting;
@@ -25,14 +27,13 @@ import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import io.grpc.Deadline;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Clock;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -47,14 +48,14 @@ class ReaperTest {
   @TempDir Path directory;
   private final Set<String> undeletable = ConcurrentHashMap.newKeySet();
   private final ConcurrentLinkedQueue<String> attempts = new ConcurrentLinkedQueue<>();
-  private final ScheduledExecutorService thread = Executors.newSingleThreadScheduledExecutor();
+
   private volatile Runnable afterAttempt = () -> {};
   private final AtomicBoolean away = new AtomicBoolean();
-  private final LeaderTerm leader = new LeaderTerm();
-  private final GarbageCounters counters = new GarbageCounters();
+
   private volatile FailPoints failPoints = FailPoints.off();
   private ServiceFixture service;
-  private Reaper reaper;
+  private TestContext context;
+  private JobRunner reaper;
 
   @BeforeEach
   void start() {
@@ -63,7 +64,7 @@ class ReaperTest {
     reaper = reaper(RateLimiter.create(1000));
   }
 
-  private Reaper reaper(RateLimiter rate) {
+  private JobRunner reaper(RateLimiter rate) {
     BlobDeleter deleter =
         location -> {
           attempts.add(location);
@@ -76,24 +77,29 @@ class ReaperTest {
           }
           return service.blobs.delete(location);
         };
-    return new Reaper(
-        new LeaderRegistry(service.registry),
-        leader,
-        StorageBackend.STORAGE_BACKEND_LOCAL,
-        deleter,
-        rate,
-        counters,
-        point -> failPoints.hit(point),
-        thread,
-        Duration.ofMillis(20),
-        System::nanoTime);
+    context =
+        new TestContext(
+            service.registry,
+            Duration.ofSeconds(10),
+            Runnable::run,
+            Clock.systemUTC(),
+            point -> failPoints.hit(point));
+    Duration interval = Duration.ofMillis(20);
+    JobRunner runner = context.node.leaderJob("reaper", Schedule.every(interval));
+    runner.start(
+        new Reaper(
+            context.node,
+            StorageBackend.STORAGE_BACKEND_LOCAL,
+            deleter,
+            rate,
+            interval,
+            System::nanoTime));
+    return runner;
   }
 
   @AfterEach
   void stop() {
-    leader.onLeadershipLost();
-    reaper.close();
-    thread.shutdownNow();
+    context.close();
     service.close();
   }
 
@@ -103,7 +109,7 @@ class ReaperTest {
     deleted("other", 2);
     undeletable.add(stuck.getLocation());
 
-    leader.onLeaderReady(1);
+    context.leader.onLeaderReady(1);
 
     await().until(() -> attempts.stream().filter(stuck.getLocation()::equals).count() >= 3);
     assertThat(service.registry.everything()).extracting(Asset::getId).containsExactly("stuck");
@@ -116,13 +122,13 @@ class ReaperTest {
   @Test
   void followerDeletesNothing() {
     deleted("k", 1);
-    leader.onLeaderReady(1);
+    context.leader.onLeaderReady(1);
     await().untilAsserted(service::assertNothingLeft);
-    leader.onLeadershipLost();
+    context.leader.onLeadershipLost();
     Asset second = deleted("second", 2);
     attempts.clear();
 
-    reaper.kick();
+    reaper.wake();
     await().during(Duration.ofMillis(200)).until(attempts::isEmpty);
     assertThat(service.filesInStore()).containsExactly(second.getLocation());
   }
@@ -137,7 +143,7 @@ class ReaperTest {
                 new ClusterUnavailableException(
                     ClusterUnavailableException.Reason.NO_LEADER, false, "deposed"));
 
-    leader.onLeaderReady(1);
+    context.leader.onLeaderReady(1);
 
     await().until(() -> !attempts.isEmpty());
     await().during(Duration.ofMillis(300)).untilAsserted(() -> assertThat(attempts).hasSize(1));
@@ -165,7 +171,7 @@ class ReaperTest {
     }
     assertThat(service.filesInStore()).hasSize(Reaper.BATCH + 3);
 
-    leader.onLeaderReady(1);
+    context.leader.onLeaderReady(1);
 
     await().atMost(Duration.ofSeconds(20)).untilAsserted(service::assertNothingLeft);
   }
@@ -185,7 +191,7 @@ class ReaperTest {
     deleted("a", 1);
     deleted("b", 2);
 
-    leader.onLeaderReady(1);
+    context.leader.onLeaderReady(1);
 
     await().untilAsserted(service::assertNothingLeft);
     assertThat(reached).as("times the point was reached").hasPositiveValue();
@@ -197,13 +203,13 @@ class ReaperTest {
     deleted("k", 1);
     service.registry.beginTerm(2); // the old leader does not know this yet
 
-    leader.onLeaderReady(1);
+    context.leader.onLeaderReady(1);
 
     await().until(() -> !attempts.isEmpty());
     await()
         .during(Duration.ofMillis(200))
         .untilAsserted(() -> assertThat(service.registry.everything()).hasSize(1));
-    leader.onLeaderReady(2);
+    context.leader.onLeaderReady(2);
     await().untilAsserted(service::assertNothingLeft);
   }
 
@@ -221,7 +227,7 @@ class ReaperTest {
             throw new AssertionError(e);
           }
         };
-    leader.onLeaderReady(1);
+    context.leader.onLeaderReady(1);
     await().until(() -> !attempts.isEmpty()); // paused right before it deletes the blob
 
     service.lead(2); // another leader finishes the work, and the bytes come back
@@ -249,11 +255,11 @@ class ReaperTest {
                     .setBackend(StorageBackend.STORAGE_BACKEND_LOCAL)
                     .addLocations("ab/" + "ab".repeat(32))));
 
-    leader.onLeaderReady(1);
+    context.leader.onLeaderReady(1);
 
     await().untilAsserted(service::assertNothingLeft);
     await().untilAsserted(() -> assertThat(condemned()).isEmpty());
-    assertThat(counters.blobsDeleted.sum()).isEqualTo(1);
+    assertThat(context.metric("assetmanager_blobs_deleted")).isEqualTo(1);
   }
 
   @Test
@@ -261,7 +267,7 @@ class ReaperTest {
     Asset kept = service.upload(kernel("kept").setId("kept"), bytes(10, 1));
     deleted("shared", 1);
 
-    leader.onLeaderReady(1);
+    context.leader.onLeaderReady(1);
 
     await().untilAsserted(() -> assertThat(service.registry.everything()).containsExactly(kept));
     assertThat(attempts).isEmpty();
@@ -279,7 +285,7 @@ class ReaperTest {
         here.toBuilder().setId("elsewhere").setBackend(StorageBackend.STORAGE_BACKEND_S3).build());
     deleted("other", 2);
 
-    leader.onLeaderReady(1);
+    context.leader.onLeaderReady(1);
 
     await()
         .untilAsserted(
@@ -287,7 +293,7 @@ class ReaperTest {
                 assertThat(service.registry.everything())
                     .extracting(Asset::getId)
                     .containsExactlyInAnyOrder("here", "elsewhere"));
-    await().until(() -> counters.deletionsFailed.sum() >= 2);
+    await().until(() -> context.metric("assetmanager_blob_deletions_failed") >= 2);
     assertThat(attempts).doesNotContain(here.getLocation());
     assertThat(service.filesInStore()).containsExactly(here.getLocation());
   }
@@ -305,7 +311,7 @@ class ReaperTest {
             .setChecksum("ab".repeat(32))
             .build());
 
-    leader.onLeaderReady(1);
+    context.leader.onLeaderReady(1);
 
     await().untilAsserted(service::assertNothingLeft);
     assertThat(attempts).isEmpty();
@@ -328,10 +334,12 @@ class ReaperTest {
     deleted("second", 2);
     away.set(true);
 
-    leader.onLeaderReady(1);
+    context.leader.onLeaderReady(1);
 
     await().until(() -> attempts.size() >= 3);
-    assertThat(counters.deletionsFailed.sum()).as("operators are told").isPositive();
+    assertThat(context.metric("assetmanager_blob_deletions_failed"))
+        .as("operators are told")
+        .isPositive();
     assertThat(service.registry.everything()).hasSize(2);
     away.set(false);
     await().untilAsserted(service::assertNothingLeft);
@@ -342,11 +350,11 @@ class ReaperTest {
     for (int i = 0; i < 15; i++) {
       deleted("k" + i, i);
     }
-    reaper.close();
+    context.close();
     reaper = reaper(RateLimiter.create(20)); // created late, because it saves up unused permits
     long start = System.nanoTime();
 
-    leader.onLeaderReady(1);
+    context.leader.onLeaderReady(1);
 
     await().untilAsserted(service::assertNothingLeft);
     assertThat(Duration.ofNanos(System.nanoTime() - start)).isGreaterThan(Duration.ofMillis(500));

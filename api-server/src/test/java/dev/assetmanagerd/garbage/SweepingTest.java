@@ -90,7 +90,7 @@ class SweepingTest {
                 assertThat(service.filesInStore())
                     .containsExactlyInAnyOrder(kept.getLocation(), young));
     assertThat(service.registry.everything()).containsExactly(kept);
-    assertThat(service.module.garbageCounters().sweeps.sum()).isEqualTo(1);
+    assertThat(service.module.metric("assetmanager_orphan_blobs")).isEqualTo(2);
     assertThat(sweep(SWEEP)).isEqualTo(SweepOrphansResponse.getDefaultInstance());
   }
 
@@ -218,9 +218,9 @@ class SweepingTest {
       plant(100 + i, "", Duration.ofDays(2));
     }
     service.lead(2);
-    long sweeps = service.module.garbageCounters().sweeps.sum();
+    long sweeps = service.module.metric("assetmanager_sweeps_refused");
 
-    await().until(() -> service.module.garbageCounters().sweeps.sum() > sweeps + 2);
+    await().until(() -> service.module.metric("assetmanager_sweeps_refused") > sweeps + 2);
     assertThat(service.filesInStore())
         .filteredOn(file -> !file.startsWith(".")) // a sweep's own temporary files
         .hasSize(14);
@@ -237,7 +237,7 @@ class SweepingTest {
 
     assertThat(failure.getStatus().getCode()).isEqualTo(Status.Code.FAILED_PRECONDITION);
     assertThat(failure).hasMessageContaining("1 blobs").hasMessageContaining("no asset");
-    assertThat(service.module.garbageCounters().sweepsRefused.sum()).isOne();
+    assertThat(service.module.metric("assetmanager_sweeps_refused")).isOne();
     assertThat(sweep(DRY_RUN).getOrphanBlobCount()).as("a dry run tells").isOne();
     assertThat(service.filesInStore()).containsExactly(orphan);
     assertThat(service.registry.countApplied(Command.KindCase.CONDEMN_BLOBS)).isZero();
@@ -253,7 +253,7 @@ class SweepingTest {
     String orphan = plant(2, "", Duration.ofDays(2));
     start(Map.of("GC_SWEEP_INTERVAL", "200ms"));
 
-    await().until(() -> service.module.garbageCounters().sweepsRefused.sum() > 2);
+    await().until(() -> service.module.metric("assetmanager_sweeps_refused") > 2);
     // The store writes test files while it is being opened.
     await().untilAsserted(() -> assertThat(service.filesInStore()).containsExactly(orphan));
 

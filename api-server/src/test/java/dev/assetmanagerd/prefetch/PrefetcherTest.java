@@ -10,6 +10,7 @@ import dev.assetmanagerd.asset.LocalCopies;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.cluster.blob.PeerBlobs;
 import dev.assetmanagerd.cluster.peer.NodeLinks;
+import dev.assetmanagerd.feature.TestContext;
 import dev.assetmanagerd.prefetch.v1.Host;
 import dev.assetmanagerd.prepare.CopiesAhead;
 import dev.assetmanagerd.server.ServiceFixture;
@@ -61,7 +62,8 @@ class PrefetcherTest {
             new CopiesAhead(
                 Optional.empty(), files, registry, ServiceFixture.config(Map.of()).prepare()),
             new PeerBlobs(new NodeLinks(List.of(), ChannelSecurity.PLAIN), System::nanoTime),
-            new PrefetchOptions(Map.of(), bytesPerSecond, maxBytes, Duration.ofHours(1), true));
+            new PrefetchOptions(Map.of(), bytesPerSecond, maxBytes, Duration.ofHours(1), true),
+            new TestContext().node.meters());
   }
 
   @AfterEach

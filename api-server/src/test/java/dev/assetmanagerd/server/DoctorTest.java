@@ -7,6 +7,7 @@ import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.leader.LeaderJobs;
 import dev.assetmanagerd.raft.RaftNode;
 import dev.assetmanagerd.raft.RaftNodeOptions;
 import dev.assetmanagerd.raft.data.Founding;
@@ -23,6 +24,7 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Clock;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -189,9 +191,9 @@ class DoctorTest {
     try (NodeSecurity security = NodeSecurity.open(config);
         RaftNode raft =
             RaftNode.start(
-                change.apply(NodeParts.raftOptions(config, security)),
+                change.apply(NodeMember.options(config, security)),
                 new OnRaftTest.NoPeers(),
-                new LeadershipRelay())) {
+                new LeaderJobs(Clock.systemUTC()))) {
       assertThat(raft.formatLevel()).isEqualTo(FormatLevels.BASE);
     }
   }

@@ -9,6 +9,7 @@ import com.google.gson.JsonParser;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.setup.StartException;
 import java.net.http.HttpResponse;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
@@ -81,7 +82,9 @@ class JoiningTest {
     try (NodeServer first = NodeServer.start(founder.config())) {
       try (NodeServer second = NodeServer.start(joining(joining, founder, "listener"))) {
         awaitReady(joining);
-        Awaitility.await().atMost(SOON).until(() -> !JoinNote.exists(directory.resolve("n2/data")));
+        Awaitility.await()
+            .atMost(SOON)
+            .until(() -> !Files.exists(directory.resolve("n2/data/joining")));
         assertThat(second.terminated()).isNotDone();
       }
       try (NodeServer second = NodeServer.start(joining(joining, founder, "voter"))) {
@@ -94,7 +97,8 @@ class JoiningTest {
         assertThat(second.terminated()).isNotDone();
       }
 
-      JoinNote.write(directory.resolve("n2/data")); // as if it had stopped while joining
+      Files.writeString(
+          directory.resolve("n2/data/joining"), ""); // as if it had stopped while joining
       try (NodeServer second = NodeServer.start(joining(joining, founder, "voter"))) {
         awaitRole(founder, "voter");
         assertThat(second.terminated()).isNotDone();

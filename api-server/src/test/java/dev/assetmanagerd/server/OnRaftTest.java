@@ -23,7 +23,7 @@ import dev.assetmanagerd.asset.LocalCopies;
 import dev.assetmanagerd.asset.SignatureCheck;
 import dev.assetmanagerd.build.TestBuilds;
 import dev.assetmanagerd.call.CallInterceptor;
-import dev.assetmanagerd.cluster.peer.NodeLinks;
+import dev.assetmanagerd.feature.TestContext;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.RaiseFormatLevel;
 import dev.assetmanagerd.node.v1.ProposeRequest;
@@ -45,7 +45,6 @@ import dev.assetmanagerd.registry.FormatLevels;
 import dev.assetmanagerd.s3server.FreePorts;
 import dev.assetmanagerd.storage.blob.SharedDirectoryBlobStore;
 import dev.assetmanagerd.storage.place.Placement;
-import dev.assetmanagerd.tls.ChannelSecurity;
 import dev.assetmanagerd.transfer.TransferSettings;
 import io.grpc.Deadline;
 import io.grpc.ManagedChannel;
@@ -262,7 +261,7 @@ class OnRaftTest {
 
   private static final class Node implements AutoCloseable {
     final RaftNode raft;
-    final AssetModule module;
+    final TestFeatures module;
     private final ExecutorService executor = Executors.newCachedThreadPool();
     private final Server server;
     private final ManagedChannel channel;
@@ -286,25 +285,23 @@ class OnRaftTest {
       SharedDirectoryBlobStore blobs =
           SharedDirectoryBlobStore.open(directory.resolve("blobs"), "n1");
       module =
-          new AssetModule(
-              ServiceFixture.config(Map.of()),
-              Duration.ofSeconds(30),
-              raft,
-              blobs,
-              LocalCopies.none(),
-              new TransferSettings(
-                  blobs.parts(),
-                  Optional.empty(),
-                  ServiceFixture.UPLOAD_TTL,
-                  ServiceFixture.PART_BYTES,
-                  ServiceFixture.UPLOAD_LIMITS),
-              new Placement(List.of(directory.resolve("jail")), Clock.systemUTC()),
-              TestBuilds.waiters(raft, false),
-              SignatureCheck.none(),
-              new NodeLinks(List.of(), ChannelSecurity.PLAIN),
-              executor,
-              Clock.systemUTC(),
-              FailPoints.off());
+          new TestFeatures(
+              new TestContext(
+                  raft, Duration.ofSeconds(30), executor, Clock.systemUTC(), FailPoints.off()),
+              new AssetFeature.Inputs(
+                  ServiceFixture.config(Map.of()),
+                  raft,
+                  blobs,
+                  LocalCopies.none(),
+                  new TransferSettings(
+                      blobs.parts(),
+                      Optional.empty(),
+                      ServiceFixture.UPLOAD_TTL,
+                      ServiceFixture.PART_BYTES,
+                      ServiceFixture.UPLOAD_LIMITS),
+                  new Placement(List.of(directory.resolve("jail")), Clock.systemUTC()),
+                  TestBuilds.waiters(raft, false),
+                  SignatureCheck.none()));
       leadership.add(module.leadershipListener());
       NettyServerBuilder builder =
           NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))

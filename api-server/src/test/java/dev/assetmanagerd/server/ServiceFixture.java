@@ -21,10 +21,10 @@ import dev.assetmanagerd.build.Builds;
 import dev.assetmanagerd.build.TestBuilds;
 import dev.assetmanagerd.call.CallInterceptor;
 import dev.assetmanagerd.call.LocalRegistry;
-import dev.assetmanagerd.cluster.peer.NodeLinks;
 import dev.assetmanagerd.config.ConfigText;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.feature.TestContext;
 import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
 import dev.assetmanagerd.lease.v1.LeaseServiceGrpc.LeaseServiceBlockingStub;
 import dev.assetmanagerd.process.FailPoints;
@@ -35,7 +35,6 @@ import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.SharedDirectoryBlobStore;
 import dev.assetmanagerd.storage.place.Placement;
 import dev.assetmanagerd.storage.place.ReadyCopies;
-import dev.assetmanagerd.tls.ChannelSecurity;
 import dev.assetmanagerd.transfer.TransferSettings;
 import dev.assetmanagerd.transfer.UploadLimits;
 import io.grpc.BindableService;
@@ -105,7 +104,7 @@ public final class ServiceFixture implements AutoCloseable {
   public final Path vmRoot;
   public final ReadyCopies copies;
   public final Builds builds;
-  public final AssetModule module;
+  public final TestFeatures module;
   private final ExecutorService executor = Executors.newCachedThreadPool();
   private final Server server;
   private final ManagedChannel channel;
@@ -238,22 +237,20 @@ public final class ServiceFixture implements AutoCloseable {
     blobs = SharedDirectoryBlobStore.open(blobDirectory, "n1");
     builds = TestBuilds.waiters(registry, automaticBuilds);
     module =
-        new AssetModule(
-            config(options),
-            Duration.ofSeconds(10),
-            registry,
-            storeSeenByService.apply(blobs),
-            otherBlobs,
-            transfers.apply(
-                new TransferSettings(
-                    blobs.parts(), Optional.empty(), UPLOAD_TTL, PART_BYTES, UPLOAD_LIMITS)),
-            new Placement(List.of(vmRoot), Clock.systemUTC(), copies),
-            builds,
-            signatures(config(options)),
-            new NodeLinks(List.of(), ChannelSecurity.PLAIN),
-            executor,
-            new RegistryClock(),
-            failPoints);
+        new TestFeatures(
+            new TestContext(
+                registry, Duration.ofSeconds(10), executor, new RegistryClock(), failPoints),
+            new AssetFeature.Inputs(
+                config(options),
+                registry,
+                storeSeenByService.apply(blobs),
+                otherBlobs,
+                transfers.apply(
+                    new TransferSettings(
+                        blobs.parts(), Optional.empty(), UPLOAD_TTL, PART_BYTES, UPLOAD_LIMITS)),
+                new Placement(List.of(vmRoot), Clock.systemUTC(), copies),
+                builds,
+                signatures(config(options))));
     module.leadershipListener().onLeaderReady(LEADER_TERM);
     NettyServerBuilder builder =
         NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))

@@ -17,11 +17,14 @@ class ServiceNamesTest {
   @Test
   void bothServiceNamesHaveTheSameTenMethods() {
     try (ServiceFixture service = ServiceFixture.in(directory)) {
-      List<ServerServiceDefinition> services = service.module.services();
+      List<ServerServiceDefinition> services =
+          service.module.services().stream()
+              .filter(one -> one.getServiceDescriptor().getName().endsWith(".AssetManagerService"))
+              .toList();
 
       assertThat(services)
           .extracting(definition -> definition.getServiceDescriptor().getName())
-          .startsWith(
+          .containsExactly(
               "asset.v1.AssetManagerService", "deploy.assetmanagerd.v1.AssetManagerService");
       assertThat(methods(services.get(0)))
           .containsOnlyKeys(

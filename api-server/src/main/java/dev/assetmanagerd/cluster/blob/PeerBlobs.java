@@ -1,5 +1,6 @@
 package dev.assetmanagerd.cluster.blob;
 
+import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.cluster.peer.NodeLinks;
 import dev.assetmanagerd.cluster.peer.SentTracer;
 import dev.assetmanagerd.node.v1.NodeServiceGrpc;
@@ -8,7 +9,6 @@ import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.BlobSource;
 import io.grpc.ClientCall;
-import io.grpc.Deadline;
 import java.io.IOException;
 import java.nio.channels.ClosedByInterruptException;
 import java.nio.channels.ReadableByteChannel;
@@ -17,7 +17,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
@@ -97,7 +96,7 @@ public final class PeerBlobs {
           links.newCall(
               nodeId,
               NodeServiceGrpc.getReadCachedBlobMethod(),
-              Deadline.after(STREAM_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS),
+              Deadlines.after(STREAM_TIMEOUT),
               new SentTracer());
     } catch (IllegalArgumentException e) { // the member was removed meanwhile
       throw lacking(nodeId, digest, e);

@@ -1,5 +1,7 @@
 package dev.assetmanagerd.cluster.member;
 
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.cluster.member.FoundingRule.RefusedException;
 import dev.assetmanagerd.cluster.peer.NodeErrors;
 import dev.assetmanagerd.cluster.peer.NodeLinks;
@@ -21,8 +23,6 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
@@ -129,7 +129,7 @@ public final class ClusterFounding {
    *     the limit, or if the wait was stopped
    */
   public Founding await(Duration limit, CompletableFuture<?> stop) throws IOException {
-    Deadline deadline = Deadline.after(limit.toMillis(), TimeUnit.MILLISECONDS);
+    Deadline deadline = Deadlines.after(limit);
     long said = System.nanoTime() - SAY_INTERVAL.toNanos() + ASK_TIMEOUT.toNanos();
     while (true) {
       Map<String, String> silent = new ConcurrentHashMap<>();
@@ -160,7 +160,7 @@ public final class ClusterFounding {
   }
 
   private Map<String, Foundation> ask(Map<String, String> silent) {
-    Deadline deadline = Deadline.after(ASK_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+    Deadline deadline = Deadlines.after(ASK_TIMEOUT);
     Map<String, Foundation> answers = new ConcurrentHashMap<>();
     CompletableFuture.allOf(
             founders.stream()
@@ -193,16 +193,9 @@ public final class ClusterFounding {
   }
 
   private static void pause(CompletableFuture<?> stop) throws IOException {
-    try {
-      var unused = stop.get(PAUSE.toMillis(), TimeUnit.MILLISECONDS);
-      throw new IOException("stopped while waiting for the other founders");
-    } catch (TimeoutException e) {
-      // not stopped
-    } catch (ExecutionException e) {
-      throw new IOException(e);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new IOException("interrupted while starting", e);
+    Optional<Throwable> waited = Await.failure(stop, PAUSE);
+    if (!(waited.orElse(null) instanceof TimeoutException)) {
+      throw new IOException("stopped while waiting for the other founders", waited.orElse(null));
     }
   }
 }

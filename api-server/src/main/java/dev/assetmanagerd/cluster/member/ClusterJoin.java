@@ -1,6 +1,8 @@
 package dev.assetmanagerd.cluster.member;
 
-import com.google.common.util.concurrent.ThreadFactoryBuilder;
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.cluster.peer.AnyMember;
 import dev.assetmanagerd.cluster.peer.NodeErrors;
 import dev.assetmanagerd.cluster.peer.NodeLinks;
@@ -9,13 +11,11 @@ import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc;
 import dev.assetmanagerd.cluster.v1.ListMembersResponse;
 import dev.assetmanagerd.raft.data.Joining;
 import dev.assetmanagerd.tls.ChannelSecurity;
-import io.grpc.Deadline;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -115,12 +115,7 @@ public final class ClusterJoin implements AutoCloseable {
 
   /** Asks in the background to be added, until this node is a member or is closed. */
   public void start() {
-    new ThreadFactoryBuilder()
-        .setNameFormat("cluster-join")
-        .setDaemon(true)
-        .build()
-        .newThread(this::ask)
-        .start();
+    Threads.start("cluster-join", this::ask);
   }
 
   private void ask() {
@@ -130,7 +125,7 @@ public final class ClusterJoin implements AutoCloseable {
           break;
         }
       }
-      if (!done.getAsBoolean() && closedInPause()) {
+      if (!done.getAsBoolean() && Await.opens(closed, PAUSE)) {
         return;
       }
     }
@@ -145,7 +140,7 @@ public final class ClusterJoin implements AutoCloseable {
                   address,
                   ClusterServiceGrpc.getAddMemberMethod(),
                   request,
-                  Deadline.after(ADD_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS))
+                  Deadlines.after(ADD_TIMEOUT))
               .get();
       log.info(
           "this node has joined as a {} and caught up to index {} in {} ms",
@@ -156,15 +151,6 @@ public final class ClusterJoin implements AutoCloseable {
     } catch (ExecutionException e) {
       log.warn("cannot join through {}: {}", address, NodeErrors.message(e));
       return false;
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      return true;
-    }
-  }
-
-  private boolean closedInPause() {
-    try {
-      return closed.await(PAUSE.toMillis(), TimeUnit.MILLISECONDS);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       return true;

@@ -1,5 +1,7 @@
 package dev.assetmanagerd.cluster.member;
 
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.cluster.peer.AnyMember;
 import dev.assetmanagerd.cluster.peer.NodeErrors;
 import dev.assetmanagerd.cluster.peer.NodeLinks;
@@ -8,13 +10,11 @@ import dev.assetmanagerd.cluster.v1.ListMembersResponse;
 import dev.assetmanagerd.cluster.v1.Member;
 import dev.assetmanagerd.cluster.v1.RemoveMemberRequest;
 import dev.assetmanagerd.tls.ChannelSecurity;
-import io.grpc.Deadline;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -144,22 +144,18 @@ public final class ClusterLeave {
   public void leave() throws IOException {
     List<String> failures = new ArrayList<>();
     for (String address : addresses) {
-      try {
-        var unused =
-            NodeLinks.callAt(
-                    security,
-                    address,
-                    ClusterServiceGrpc.getRemoveMemberMethod(),
-                    RemoveMemberRequest.newBuilder().setNodeId(nodeId).build(),
-                    Deadline.after(REMOVE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS))
-                .get();
+      var removal =
+          NodeLinks.callAt(
+              security,
+              address,
+              ClusterServiceGrpc.getRemoveMemberMethod(),
+              RemoveMemberRequest.newBuilder().setNodeId(nodeId).build(),
+              Deadlines.after(REMOVE_TIMEOUT));
+      Optional<Throwable> failure = Await.failure(removal, Await.FOREVER);
+      if (failure.isEmpty()) {
         return;
-      } catch (ExecutionException e) {
-        failures.add(address + ": " + NodeErrors.message(e));
-      } catch (InterruptedException e) {
-        Thread.currentThread().interrupt();
-        throw new IOException("interrupted", e);
       }
+      failures.add(address + ": " + NodeErrors.message(failure.get()));
       if (member().isEmpty()) {
         return; // removed, but the response was lost
       }

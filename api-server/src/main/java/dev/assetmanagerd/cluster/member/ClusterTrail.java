@@ -1,6 +1,7 @@
 package dev.assetmanagerd.cluster.member;
 
 import dev.assetmanagerd.access.Caller;
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.cluster.peer.NodeErrors;
 import dev.assetmanagerd.log.v1.ClusterOperation;
 import dev.assetmanagerd.log.v1.Command;
@@ -24,7 +25,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class ClusterTrail {
   private static final Logger log = LoggerFactory.getLogger(ClusterTrail.class);
-  private static final long NOTE_MILLIS_MAX = 5_000;
+  private static final long TIMEOUT_MILLIS = 5_000;
 
   private final ReplicatedRegistry registry;
 
@@ -39,13 +40,13 @@ public final class ClusterTrail {
    * @param nodeIds ids of the nodes concerned; may be empty
    * @return the operation's result, after the event is written
    */
-  public <T> CompletableFuture<T> noted(
+  public <T> CompletableFuture<T> audited(
       MethodDescriptor<?, ?> method, List<String> nodeIds, Supplier<CompletableFuture<T>> work) {
     Origin origin =
         Origin.newBuilder().setCaller(Caller.current().name()).setMethod(shortName(method)).build();
     CompletableFuture<T> done = work.get();
     return done.handle((value, failure) -> refusal(failure))
-        .thenCompose(refusal -> note(origin, nodeIds, refusal))
+        .thenCompose(refusal -> record(origin, nodeIds, refusal))
         .thenCompose(noted -> done);
   }
 
@@ -54,7 +55,7 @@ public final class ClusterTrail {
   }
 
   /** Completes when the event is written, or cannot be. Never fails. */
-  private CompletableFuture<?> note(Origin origin, List<String> nodeIds, String refusal) {
+  private CompletableFuture<?> record(Origin origin, List<String> nodeIds, String refusal) {
     Command command =
         Command.newBuilder()
             .setRequestId(UUID.randomUUID().toString())
@@ -63,7 +64,7 @@ public final class ClusterTrail {
                 ClusterOperation.newBuilder().addAllNodeIds(nodeIds).setRefusal(refusal))
             .build();
     return registry
-        .propose(command, Deadline.after(NOTE_MILLIS_MAX, TimeUnit.MILLISECONDS))
+        .propose(command, Deadline.after(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS))
         .handle(
             (committed, failure) -> {
               if (failure != null) {
@@ -72,7 +73,7 @@ public final class ClusterTrail {
                     origin.getMethod(),
                     origin.getCaller(),
                     nodeIds,
-                    NodeErrors.unwrap(failure).toString());
+                    Await.cause(failure).toString());
               }
               return null;
             });

@@ -70,11 +70,11 @@ public final class LeadershipTransfer {
 
   private CompletableFuture<String> newLeader(String from, Deadline deadline) {
     CompletableFuture<String> found = new CompletableFuture<>();
-    look(from, deadline, found);
+    poll(from, deadline, found);
     return found;
   }
 
-  private void look(String from, Deadline deadline, CompletableFuture<String> found) {
+  private void poll(String from, Deadline deadline, CompletableFuture<String> found) {
     Optional<String> leader = node.leaderId().filter(id -> !id.equals(from));
     if (leader.isPresent()) {
       found.complete(leader.get());
@@ -83,7 +83,7 @@ public final class LeadershipTransfer {
           new ClusterUnavailableException(
               Reason.DEADLINE, true, "leadership was transferred, but no new leader is known"));
     } else {
-      later.execute(() -> look(from, deadline, found));
+      later.execute(() -> poll(from, deadline, found));
     }
   }
 

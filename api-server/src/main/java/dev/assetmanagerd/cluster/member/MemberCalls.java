@@ -179,7 +179,7 @@ public final class MemberCalls {
 
   private <S> CompletableFuture<S> change(
       MethodDescriptor<?, S> method, List<String> nodeIds, Supplier<S> change) {
-    return trail.noted(method, nodeIds, () -> CompletableFuture.supplyAsync(change, executor));
+    return trail.audited(method, nodeIds, () -> CompletableFuture.supplyAsync(change, executor));
   }
 
   /**

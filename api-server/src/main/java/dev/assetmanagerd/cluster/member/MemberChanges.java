@@ -1,5 +1,6 @@
 package dev.assetmanagerd.cluster.member;
 
+import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.cluster.peer.MembershipException;
 import dev.assetmanagerd.cluster.peer.MembershipException.Rule;
 import dev.assetmanagerd.cluster.peer.NodeErrors;
@@ -201,7 +202,7 @@ final class MemberChanges {
                   apiAddress,
                   NodeServiceGrpc.getGetNodeStatusMethod(),
                   GetNodeStatusRequest.getDefaultInstance(),
-                  Deadline.after(IDENTIFY_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS))
+                  Deadlines.after(IDENTIFY_TIMEOUT))
               .get();
     } catch (ExecutionException | RuntimeException e) {
       throw new MembershipException(
@@ -336,10 +337,7 @@ final class MemberChanges {
   /** Returns how far another member has applied the log. */
   static CompletableFuture<Long> applied(NodeLinks links, String id) {
     return links
-        .status(
-            id,
-            GetNodeStatusRequest.getDefaultInstance(),
-            Deadline.after(STATUS_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS))
+        .status(id, GetNodeStatusRequest.getDefaultInstance(), Deadlines.after(STATUS_TIMEOUT))
         .thenApply(NodeStatus::getAppliedIndex);
   }
 
@@ -350,7 +348,7 @@ final class MemberChanges {
 
   /** Returns the members, after each had time to answer this leader once. */
   private Members contactedMembers() {
-    Deadline limit = Deadline.after(LISTEN_MAX.toMillis(), TimeUnit.MILLISECONDS);
+    Deadline limit = Deadlines.after(LISTEN_MAX);
     Members now = settled();
     while (!limit.isExpired()
         && now.voters().stream()

@@ -1,12 +1,12 @@
 package dev.assetmanagerd.cluster.member;
 
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.cluster.peer.LocalNode;
-import dev.assetmanagerd.cluster.peer.NodeErrors;
 import dev.assetmanagerd.cluster.peer.NodeLinks;
 import dev.assetmanagerd.node.v1.GetNodeStatusRequest;
 import dev.assetmanagerd.node.v1.NodeStatus;
 import dev.assetmanagerd.raft.PeerSpec;
-import io.grpc.Deadline;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -56,8 +56,8 @@ public final class MemberStatuses {
             : links.status(
                 member.id(),
                 GetNodeStatusRequest.newBuilder().setIncludeStateHash(includeStateHash).build(),
-                Deadline.after(timeout.toMillis(), TimeUnit.MILLISECONDS));
-    return status.exceptionally(failure -> unreachable(member, NodeErrors.unwrap(failure)));
+                Deadlines.after(timeout));
+    return status.exceptionally(failure -> unreachable(member, Await.cause(failure)));
   }
 
   private static NodeStatus unreachable(PeerSpec member, Throwable failure) {

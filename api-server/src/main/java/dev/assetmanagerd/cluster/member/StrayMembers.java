@@ -1,14 +1,16 @@
 package dev.assetmanagerd.cluster.member;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.cluster.peer.LocalNode;
 import dev.assetmanagerd.cluster.peer.NodeLinks;
+import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.leader.Schedule;
 import dev.assetmanagerd.node.v1.Foundation;
 import dev.assetmanagerd.node.v1.GetFoundationRequest;
 import dev.assetmanagerd.node.v1.NodeServiceGrpc;
 import dev.assetmanagerd.node.v1.TellOfMembershipRequest;
 import dev.assetmanagerd.raft.ClusterName;
-import dev.assetmanagerd.raft.LeadershipListener;
 import dev.assetmanagerd.raft.Member;
 import dev.assetmanagerd.raft.MemberProgress;
 import dev.assetmanagerd.raft.PeerSpec;
@@ -19,8 +21,6 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
@@ -34,7 +34,7 @@ import org.slf4j.LoggerFactory;
  * grown since and the node loses its disk, it forms another cluster, alone again. It no longer
  * takes part in the real one, but would serve its clients from an empty registry. Thread-safe.
  */
-public final class StrayMembers implements LeadershipListener {
+public final class StrayMembers {
   private static final Logger log = LoggerFactory.getLogger(StrayMembers.class);
 
   private static final Duration INTERVAL = Duration.ofSeconds(3);
@@ -50,13 +50,9 @@ public final class StrayMembers implements LeadershipListener {
   private final Function<String, MemberProgress> progress;
   private final LocalNode node;
   private final ChannelSecurity security;
-  private final Executor executor;
 
   /** Members and lineages that were logged already; there are few. */
   private final Set<String> logged = ConcurrentHashMap.newKeySet();
-
-  @GuardedBy("this")
-  private long leadingTerm = -1;
 
   /**
    * @param cluster this cluster and its generation
@@ -64,7 +60,6 @@ public final class StrayMembers implements LeadershipListener {
    * @param progress returns what the leader knows of a member
    * @param node this node
    * @param security of the connections to members
-   * @param executor starts the next check; not blocked
    */
   public StrayMembers(
       ClusterName cluster,
@@ -72,46 +67,25 @@ public final class StrayMembers implements LeadershipListener {
       Supplier<List<Member>> members,
       Function<String, MemberProgress> progress,
       LocalNode node,
-      ChannelSecurity security,
-      Executor executor) {
+      ChannelSecurity security) {
     this.cluster = cluster;
     this.selfId = selfId;
     this.members = members;
     this.progress = progress;
     this.node = node;
     this.security = security;
-    this.executor = executor;
   }
 
-  @Override
-  public void onLeaderReady(long term) {
-    synchronized (this) {
-      leadingTerm = term;
-    }
-    later(term);
-  }
-
-  @Override
-  public synchronized void onLeadershipLost() {
-    leadingTerm = -1;
-  }
-
-  private synchronized boolean leads(long term) {
-    return leadingTerm == term;
-  }
-
-  private void later(long term) {
-    CompletableFuture.delayedExecutor(INTERVAL.toMillis(), TimeUnit.MILLISECONDS, executor)
-        .execute(
-            () -> {
-              if (leads(term)) {
-                var unused = look().whenComplete((done, failure) -> later(term));
-              }
-            });
+  /** Starts the job. */
+  public void start(NodeContext context) {
+    context
+        .leaderJob("stray-members", Schedule.every(INTERVAL).firstAfter(INTERVAL))
+        .interruptAtClose()
+        .start(term -> Await.failure(check(), Await.FOREVER));
   }
 
   /** Checks once. Completes when all silent members have been asked; never fails. */
-  CompletableFuture<Void> look() {
+  CompletableFuture<Void> check() {
     return CompletableFuture.allOf(
         members.get().stream()
             .filter(member -> !member.id().equals(selfId) && silent(member.id()))
@@ -134,7 +108,7 @@ public final class StrayMembers implements LeadershipListener {
         .thenCompose(
             answer ->
                 isStray(member, answer)
-                    ? tell(member, answer)
+                    ? notifyStray(member, answer)
                     : CompletableFuture.completedFuture(answer));
   }
 
@@ -146,7 +120,7 @@ public final class StrayMembers implements LeadershipListener {
   }
 
   /** Tells a member, after this node has confirmed that it still leads. */
-  private CompletableFuture<Foundation> tell(PeerSpec member, Foundation answer) {
+  private CompletableFuture<Foundation> notifyStray(PeerSpec member, Foundation answer) {
     if (logged.add(member.id() + " " + answer.getLineage())) {
       logStray(member, answer);
     }
@@ -178,6 +152,6 @@ public final class StrayMembers implements LeadershipListener {
   }
 
   private static Deadline deadline() {
-    return Deadline.after(CALL_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+    return Deadlines.after(CALL_TIMEOUT);
   }
 }

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.cluster.peer;
 
+import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc;
 import dev.assetmanagerd.cluster.v1.ListMembersRequest;
 import dev.assetmanagerd.cluster.v1.ListMembersResponse;
@@ -43,7 +44,7 @@ public record AnyMember(List<String> addresses, ChannelSecurity security) {
    * @throws IOException if no member answered; has the last error of each
    */
   public ListMembersResponse members(Duration limit) throws IOException {
-    Deadline end = Deadline.after(limit.toMillis(), TimeUnit.MILLISECONDS);
+    Deadline end = Deadlines.after(limit);
     if (addresses.isEmpty()) {
       throw new IOException("the cluster did not answer: no other member is known");
     }
@@ -57,7 +58,7 @@ public record AnyMember(List<String> addresses, ChannelSecurity security) {
                   address,
                   ClusterServiceGrpc.getListMembersMethod(),
                   ListMembersRequest.getDefaultInstance(),
-                  Deadline.after(ASK_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS))
+                  Deadlines.after(ASK_TIMEOUT))
               .get();
         } catch (ExecutionException e) {
           failures.add(address + ": " + NodeErrors.message(e));

@@ -1,13 +1,11 @@
 package dev.assetmanagerd.cluster.peer;
 
 import dev.assetmanagerd.connect.CallEnd;
-import dev.assetmanagerd.raft.ClusterUnavailableException;
 import dev.assetmanagerd.raft.ClusterUnavailableException.Reason;
 import io.grpc.Metadata;
 import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
 import io.grpc.ServerInterceptor;
-import io.grpc.StatusRuntimeException;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -23,8 +21,7 @@ public final class CallGate implements ServerInterceptor {
   public <Q, S> ServerCall.Listener<Q> interceptCall(
       ServerCall<Q, S> call, Metadata headers, ServerCallHandler<Q, S> next) {
     if (!enter()) {
-      refuse(call);
-      return new ServerCall.Listener<>() {};
+      return NodeErrors.refuse(call, Reason.STOPPING, "this node is stopping");
     }
     return CallEnd.startCall(next, call, headers, this::leave);
   }
@@ -40,20 +37,6 @@ public final class CallGate implements ServerInterceptor {
       drained.complete(null);
     }
     return drained;
-  }
-
-  private static void refuse(ServerCall<?, ?> call) {
-    StatusRuntimeException stopping =
-        NodeErrors.toStatus(
-            new ClusterUnavailableException(
-                Reason.STOPPING, false, "this node is stopping; nothing was changed"));
-    Metadata trailers = new Metadata();
-    Metadata details = stopping.getTrailers();
-    if (details != null) {
-      trailers.merge(details);
-    }
-    trailers.put(ForwardedCall.OUTCOME, ForwardedCall.UNCHANGED);
-    call.close(stopping.getStatus(), trailers);
   }
 
   private synchronized boolean enter() {

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.cluster.peer;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.assetmanagerd.call.ApiErrors;
 import io.grpc.ClientCall;
 import io.grpc.Deadline;
 import io.grpc.Metadata;
@@ -13,11 +14,7 @@ import org.jspecify.annotations.Nullable;
  * and errors with their details are returned as the other node gave them.
  */
 final class ForwardedCall<Q, S> extends ServerCall.Listener<Q> {
-  /** Tells clients whether a failed call may have changed anything. */
-  static final Metadata.Key<String> OUTCOME =
-      Metadata.Key.of("assetmanager-outcome", Metadata.ASCII_STRING_MARSHALLER);
-
-  static final String UNCHANGED = "unchanged";
+  private static final String UNCHANGED = "unchanged";
   private static final String UNKNOWN = "unknown";
 
   private static final String OUR_PREFIX = "assetmanager-";
@@ -156,7 +153,7 @@ final class ForwardedCall<Q, S> extends ServerCall.Listener<Q> {
       if (details != null) {
         trailers.put(DETAILS, details);
       }
-      boolean explained = details != null || trailers.containsKey(OUTCOME);
+      boolean explained = details != null || trailers.containsKey(ApiErrors.OUTCOME);
       end(explained ? status : withOutcome(status, trailers), trailers);
     }
 
@@ -175,7 +172,7 @@ final class ForwardedCall<Q, S> extends ServerCall.Listener<Q> {
     }
 
     private Status noAnswer(Status kind, Status status, Metadata trailers) {
-      trailers.put(OUTCOME, tracer.sent() ? UNKNOWN : UNCHANGED);
+      trailers.put(ApiErrors.OUTCOME, tracer.sent() ? UNKNOWN : UNCHANGED);
       return kind.withDescription(
           "the leader, node %s, did not answer: %s; %s"
               .formatted(

@@ -2,18 +2,14 @@ package dev.assetmanagerd.cluster.peer;
 
 import dev.assetmanagerd.access.Caller;
 import dev.assetmanagerd.access.MethodRule;
-import dev.assetmanagerd.raft.ClusterUnavailableException;
+import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.raft.ClusterUnavailableException.Reason;
-import io.grpc.Context;
-import io.grpc.Deadline;
 import io.grpc.Metadata;
 import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
 import io.grpc.ServerInterceptor;
-import io.grpc.StatusRuntimeException;
 import java.time.Duration;
 import java.util.Optional;
-import java.util.concurrent.TimeUnit;
 
 /**
  * Forwards calls that only the leader can answer to the leader. Other calls are answered here.
@@ -48,23 +44,28 @@ public final class LeaderForwarding implements ServerInterceptor {
     }
     Optional<String> leader = node.leaderId();
     if (leader.isEmpty()) {
-      return refuse(call, "no leader is known; nothing was changed");
+      return NodeErrors.refuse(call, Reason.NO_LEADER, "no leader is known");
     }
     if (leader.get().equals(selfId)) {
       return next.startCall(call, headers);
     }
     if (!links.knows(leader.get())) {
-      return refuse(call, "the leader is not known yet; nothing was changed");
+      return NodeErrors.refuse(call, Reason.NO_LEADER, "the leader is not known yet");
     }
     String forwardedBy = headers.get(FORWARDED_BY);
     if (forwardedBy != null) {
-      return refuse(
+      return NodeErrors.refuse(
           call,
-          "the call was forwarded to node %s, which does not lead; nothing was changed"
-              .formatted(selfId));
+          Reason.NO_LEADER,
+          "the call was forwarded to node %s, which does not lead".formatted(selfId));
     }
     ForwardedCall<Q, S> forwarded =
-        new ForwardedCall<>(call, leader.get(), links, requestHeaders(headers), deadline());
+        new ForwardedCall<>(
+            call,
+            leader.get(),
+            links,
+            requestHeaders(headers),
+            Deadlines.ofCallOr(DEFAULT_DEADLINE));
     call.request(2); // the message, and the end of the request
     return forwarded;
   }
@@ -74,25 +75,5 @@ public final class LeaderForwarding implements ServerInterceptor {
     kept.put(FORWARDED_BY, selfId);
     Caller.passOn(kept);
     return kept;
-  }
-
-  private static Deadline deadline() {
-    Deadline deadline = Context.current().getDeadline();
-    return deadline == null
-        ? Deadline.after(DEFAULT_DEADLINE.toMillis(), TimeUnit.MILLISECONDS)
-        : deadline;
-  }
-
-  private static <Q> ServerCall.Listener<Q> refuse(ServerCall<Q, ?> call, String message) {
-    StatusRuntimeException status =
-        NodeErrors.toStatus(new ClusterUnavailableException(Reason.NO_LEADER, false, message));
-    Metadata trailers = new Metadata();
-    Metadata details = status.getTrailers();
-    if (details != null) {
-      trailers.merge(details);
-    }
-    trailers.put(ForwardedCall.OUTCOME, ForwardedCall.UNCHANGED);
-    call.close(status.getStatus(), trailers);
-    return new ServerCall.Listener<>() {};
   }
 }

@@ -4,16 +4,18 @@ import com.google.protobuf.Any;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.rpc.Code;
 import com.google.rpc.ErrorInfo;
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.node.v1.NotLeader;
 import dev.assetmanagerd.raft.ClusterUnavailableException;
 import dev.assetmanagerd.raft.ClusterUnavailableException.Reason;
 import dev.assetmanagerd.raft.NotLeaderException;
+import io.grpc.ServerCall;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.protobuf.StatusProto;
 import java.util.Arrays;
-import java.util.concurrent.CompletionException;
-import java.util.concurrent.ExecutionException;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,7 +32,7 @@ public final class NodeErrors {
 
   /** Converts a failure into the status that the server side sends. */
   public static StatusRuntimeException toStatus(Throwable failure) {
-    Throwable cause = unwrap(failure);
+    Throwable cause = Await.cause(failure);
     if (cause instanceof NotLeaderException notLeader) {
       String leaderId = notLeader.leaderId();
       return status(
@@ -56,7 +58,7 @@ public final class NodeErrors {
    * @param sent whether any part of the request may have reached the other node
    */
   static RuntimeException fromStatus(String nodeId, Throwable failure, boolean sent) {
-    Throwable cause = unwrap(failure);
+    Throwable cause = Await.cause(failure);
     com.google.rpc.Status details = StatusProto.fromThrowable(cause);
     if (details != null) {
       for (Any detail : details.getDetailsList()) {
@@ -81,20 +83,20 @@ public final class NodeErrors {
     return unavailable;
   }
 
-  public static Throwable unwrap(Throwable failure) {
-    Throwable cause = failure.getCause();
-    return failure instanceof CompletionException && cause != null ? unwrap(cause) : failure;
-  }
-
   /** Returns the message of a failure, without wrapping exceptions. */
   public static String message(Throwable failure) {
-    Throwable cause = failure.getCause();
-    if (cause != null
-        && (failure instanceof CompletionException || failure instanceof ExecutionException)) {
-      return message(cause);
-    }
-    String message = failure.getMessage();
-    return message == null ? failure.toString() : message;
+    Throwable cause = Await.cause(failure);
+    return Objects.requireNonNullElseGet(cause.getMessage(), cause::toString);
+  }
+
+  /** Ends a call before it has changed anything, in a way that clients and nodes understand. */
+  static <Q> ServerCall.Listener<Q> refuse(ServerCall<Q, ?> call, Reason reason, String message) {
+    StatusRuntimeException error =
+        ApiErrors.unchangedByDefault(
+            toStatus(
+                new ClusterUnavailableException(reason, false, message + "; nothing was changed")));
+    call.close(error.getStatus(), error.getTrailers());
+    return new ServerCall.Listener<>() {};
   }
 
   private static StatusRuntimeException status(Code code, Throwable failure, Any detail) {

@@ -1,13 +1,12 @@
 package dev.assetmanagerd.cluster.peer;
 
-import io.grpc.Context;
+import dev.assetmanagerd.call.Deadlines;
 import io.grpc.Deadline;
 import io.grpc.stub.StreamObserver;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 
-/** Helps gRPC services to answer with futures. */
+/** Answers calls that other nodes make, with the errors of {@link NodeErrors}. */
 public final class Replies {
   private static final Duration DEFAULT_DEADLINE = Duration.ofSeconds(30);
 
@@ -15,18 +14,7 @@ public final class Replies {
 
   /** Returns the deadline of the current call; 30 s from now if the caller has set none. */
   public static Deadline deadline() {
-    return deadline(DEFAULT_DEADLINE);
-  }
-
-  /**
-   * Returns the deadline of the current call; {@code otherwise} from now if the caller has set
-   * none.
-   */
-  public static Deadline deadline(Duration otherwise) {
-    Deadline deadline = Context.current().getDeadline();
-    return deadline == null
-        ? Deadline.after(otherwise.toMillis(), TimeUnit.MILLISECONDS)
-        : deadline;
+    return Deadlines.ofCallOr(DEFAULT_DEADLINE);
   }
 
   /** Sends the future's result or failure when it completes. */

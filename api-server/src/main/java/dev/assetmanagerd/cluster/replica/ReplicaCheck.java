@@ -1,12 +1,16 @@
 package dev.assetmanagerd.cluster.replica;
 
+import com.google.common.util.concurrent.AtomicDouble;
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.cluster.peer.LocalNode;
-import dev.assetmanagerd.cluster.peer.NodeErrors;
 import dev.assetmanagerd.cluster.peer.NodeLinks;
 import dev.assetmanagerd.cluster.replica.ReplicaHashCollector.Collected;
 import dev.assetmanagerd.cluster.v1.CheckClusterResponse;
 import dev.assetmanagerd.cluster.v1.CheckClusterResponse.Verdict;
 import dev.assetmanagerd.cluster.v1.CheckedReplica;
+import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.leader.Schedule;
 import dev.assetmanagerd.log.v1.CheckReplicas;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Outcome;
@@ -16,15 +20,20 @@ import dev.assetmanagerd.raft.Member;
 import dev.assetmanagerd.telemetry.Meters;
 import io.grpc.Deadline;
 import io.grpc.Status;
+import io.micrometer.core.instrument.Counter;
 import java.time.Duration;
+import java.util.EnumMap;
+import java.util.EnumSet;
 import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.DoubleSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -47,7 +56,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class ReplicaCheck {
   private static final Logger log = LoggerFactory.getLogger(ReplicaCheck.class);
-  private static final Duration TELL_TIMEOUT = Duration.ofSeconds(30);
+  private static final Duration STOP_TIMEOUT = Duration.ofSeconds(30);
   private static final Duration PROPOSE_TIMEOUT = Duration.ofSeconds(20);
 
   private final String selfId;
@@ -55,7 +64,9 @@ public final class ReplicaCheck {
   private final NodeLinks links;
   private final ReplicaHashCollector collector;
   private final LongSupplier nanoClock;
-  private final ReplicaCheckCounters counters = new ReplicaCheckCounters();
+  private final Map<Verdict, Counter> runs = new EnumMap<>(Verdict.class);
+  private final AtomicDouble lastDiffering;
+  private final AtomicDouble lastSeconds;
   private final AtomicReference<CompletableFuture<CheckClusterResponse>> running =
       new AtomicReference<>(CompletableFuture.completedFuture(null));
 
@@ -70,31 +81,52 @@ public final class ReplicaCheck {
       LocalNode node,
       NodeLinks links,
       Executor executor,
-      LongSupplier nanoClock) {
+      LongSupplier nanoClock,
+      Meters meters) {
     this.selfId = selfId;
     this.node = node;
     this.links = links;
     this.nanoClock = nanoClock;
     this.collector = new ReplicaHashCollector(selfId, members, node, links, executor, nanoClock);
-  }
-
-  ReplicaCheckCounters counters() {
-    return counters;
+    for (Verdict verdict :
+        EnumSet.complementOf(EnumSet.of(Verdict.VERDICT_UNSPECIFIED, Verdict.UNRECOGNIZED))) {
+      String result = verdict.name().substring("VERDICT_".length()).toLowerCase(Locale.ROOT);
+      runs.put(
+          verdict,
+          meters.counter(
+              "assetmanager_replica_check_runs",
+              "Comparisons of the replicas that this node led, by result",
+              "result",
+              result));
+    }
+    this.lastDiffering =
+        meters.gauge(
+            "assetmanager_replica_check_differing",
+            "Members whose replica differed in the last comparison that this node led");
+    this.lastSeconds =
+        meters.gauge(
+            "assetmanager_replica_check_last_seconds",
+            "Duration of the last comparison that this node led");
   }
 
   /**
-   * Registers the metrics of the comparisons.
+   * Compares the replicas regularly while this node leads. A new leader begins after a tenth of the
+   * interval, because it does not know when the last comparison was.
    *
-   * @param setAside returns when this node was last found to differ and rebuilt, in Unix time; 0 if
-   *     the old data are gone
+   * @param interval pause between two comparisons; zero: never
    */
-  public void registerMetrics(Meters meters, DoubleSupplier setAside) {
-    counters.registerMetrics(meters);
-    meters.gauge(
-        "assetmanager_replica_set_aside_timestamp_seconds",
-        "When this node last set aside data that differed from the other replicas; 0 if there are"
-            + " none",
-        setAside);
+  public void schedule(NodeContext context, Duration interval) {
+    if (!interval.isZero()) {
+      context
+          .leaderJob("replica-check", Schedule.every(interval).firstAfter(interval.dividedBy(10)))
+          .interruptAtClose()
+          .start(
+              term ->
+                  Await.failure(run(), Await.FOREVER)
+                      .ifPresent(
+                          failure ->
+                              log.info("cannot compare the replicas: {}", failure.toString())));
+    }
   }
 
   /**
@@ -113,7 +145,7 @@ public final class ReplicaCheck {
                     if (failure == null) {
                       mine.complete(response);
                     } else {
-                      mine.completeExceptionally(NodeErrors.unwrap(failure));
+                      mine.completeExceptionally(Await.cause(failure));
                     }
                   });
     }
@@ -130,7 +162,7 @@ public final class ReplicaCheck {
             .build();
     return node.propose(
             ProposeRequest.newBuilder().addCommands(command).build(),
-            Deadline.after(PROPOSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS))
+            Deadlines.after(PROPOSE_TIMEOUT))
         .thenCompose(
             proposed -> {
               requireDone(proposed.getOutcomes(0));
@@ -156,7 +188,9 @@ public final class ReplicaCheck {
         verdict.verdict() == Verdict.VERDICT_UNDECIDED
             ? replicas.size()
             : verdict.deviating().size();
-    counters.count(verdict.verdict(), differing, millis);
+    Objects.requireNonNull(runs.get(verdict.verdict())).increment();
+    lastDiffering.set(differing);
+    lastSeconds.set(millis / 1000.0);
     CheckClusterResponse response = response(checkId, index, replicas, verdict);
     logResult(index, replicas, verdict, millis);
     return verdict.verdict() == Verdict.VERDICT_DEVIATING
@@ -213,7 +247,7 @@ public final class ReplicaCheck {
     CompletableFuture<?>[] told =
         verdict.deviating().stream()
             .filter(id -> !id.equals(selfId))
-            .map(id -> tell(id, checkId))
+            .map(id -> requestStop(id, checkId))
             .toArray(CompletableFuture[]::new);
     CompletableFuture<Void> others = CompletableFuture.allOf(told);
     if (!verdict.deviating().contains(selfId)) {
@@ -226,7 +260,7 @@ public final class ReplicaCheck {
             .map(replica -> replica.member().id())
             .findFirst();
     return others
-        .thenCompose(done -> node.handOverLeadership(successor, tellDeadline()))
+        .thenCompose(done -> node.handOverLeadership(successor, stopDeadline()))
         .exceptionally(
             failure -> {
               log.warn("cannot transfer leadership; the others will elect a leader", failure);
@@ -240,24 +274,24 @@ public final class ReplicaCheck {
             });
   }
 
-  private CompletableFuture<?> tell(String nodeId, String checkId) {
+  private CompletableFuture<?> requestStop(String nodeId, String checkId) {
     return links
         .leaveIfDeviating(
             nodeId,
             LeaveIfDeviatingRequest.newBuilder().setCheckId(checkId).build(),
-            tellDeadline())
+            stopDeadline())
         .exceptionally(
             failure -> {
               log.error(
                   "node {} may still be running, although its replica differs: {}",
                   nodeId,
-                  NodeErrors.unwrap(failure).toString());
+                  Await.cause(failure).toString());
               return null;
             });
   }
 
-  private static Deadline tellDeadline() {
-    return Deadline.after(TELL_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+  private static Deadline stopDeadline() {
+    return Deadlines.after(STOP_TIMEOUT);
   }
 
   /**

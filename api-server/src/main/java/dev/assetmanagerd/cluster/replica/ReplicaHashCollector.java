@@ -1,12 +1,12 @@
 package dev.assetmanagerd.cluster.replica;
 
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.cluster.peer.LocalNode;
-import dev.assetmanagerd.cluster.peer.NodeErrors;
 import dev.assetmanagerd.cluster.peer.NodeLinks;
 import dev.assetmanagerd.node.v1.GetReplicaHashRequest;
 import dev.assetmanagerd.node.v1.ReplicaHash;
 import dev.assetmanagerd.raft.Member;
-import io.grpc.Deadline;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -89,7 +89,7 @@ final class ReplicaHashCollector {
       Member member, String checkId, long startNanos, CompletableFuture<ReplicaHash> result) {
     var unused =
         askOnce(member, checkId)
-            .exceptionally(failure -> unknown(NodeErrors.unwrap(failure).getMessage()))
+            .exceptionally(failure -> unknown(Await.cause(failure).getMessage()))
             .thenAccept(
                 hash -> {
                   if (isPending(hash, startNanos)) {
@@ -118,7 +118,7 @@ final class ReplicaHashCollector {
             .replicaHash(
                 member.id(),
                 GetReplicaHashRequest.newBuilder().setCheckId(checkId).build(),
-                Deadline.after(CALL_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS))
+                Deadlines.after(CALL_TIMEOUT))
             .thenApply(ReplicaHashCollector::explained);
   }
 

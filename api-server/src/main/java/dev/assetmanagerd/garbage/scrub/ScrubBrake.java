@@ -41,11 +41,10 @@ final class ScrubBrake {
     inAll++;
     withoutCopy += hasCopy ? 0 : 1;
     if (withoutCopy > MAX_WITHOUT_COPY) {
-      throw new DistrustedException(
-          "of %d wrong blobs there is no other copy".formatted(withoutCopy));
+      throw new DistrustedException("%d damaged blobs have no other copy".formatted(withoutCopy));
     }
     if (inAll > MAX_IN_ALL) {
-      throw new DistrustedException("%d blobs are wrong".formatted(inAll));
+      throw new DistrustedException("%d blobs are damaged".formatted(inAll));
     }
   }
 }

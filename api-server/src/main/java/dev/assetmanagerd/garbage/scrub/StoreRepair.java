@@ -4,8 +4,8 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.LocalCopies;
-import dev.assetmanagerd.garbage.LeaderRegistry;
-import dev.assetmanagerd.leader.LeaderTerm;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.leader.LeaderJobs;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.NoteBlobs;
 import dev.assetmanagerd.log.v1.ReserveBlob;
@@ -47,8 +47,8 @@ final class StoreRepair {
   private static final int BUFFER_BYTES = 256 << 10;
   private static final int MAX_ASSETS = 1000;
 
-  private final LeaderRegistry registry;
-  private final LeaderTerm leader;
+  private final RegistryAccess registry;
+  private final LeaderJobs leader;
   private final StorageBackend backend;
   private final BlobStore store;
   private final LocalCopies copies;
@@ -63,8 +63,8 @@ final class StoreRepair {
    * @param timeout how long fetching a copy from another node may take
    */
   StoreRepair(
-      LeaderRegistry registry,
-      LeaderTerm leader,
+      RegistryAccess registry,
+      LeaderJobs leader,
       StorageBackend backend,
       BlobStore store,
       LocalCopies copies,
@@ -100,7 +100,7 @@ final class StoreRepair {
 
   /** Returns all assets whose bytes are at a location. */
   List<Asset> assetsAt(String location) {
-    return registry.query(view -> view.storedAt(backend, location, MAX_ASSETS));
+    return registry.readLocal(view -> view.storedAt(backend, location, MAX_ASSETS));
   }
 
   /**
@@ -112,7 +112,7 @@ final class StoreRepair {
   Replacement fetch(String location, List<Asset> assets) throws BlobStoreUnavailableException {
     Sha256 digest = new Sha256(assets.get(0).getChecksum());
     if (!digest.isLocation(location)) {
-      return Replacement.none("it is in a place of its own; put the right bytes there by hand");
+      return Replacement.none("it was registered at its own path; restore that file by hand");
     }
     if (copies.cache().isEmpty()) {
       return Replacement.none("the nodes have no caches");
@@ -139,7 +139,7 @@ final class StoreRepair {
         spool = null;
         return found;
       }
-      throw new IOException("the copy on this node has rotted while it was read");
+      throw new IOException("the copy on this node was damaged while it was read");
     } finally {
       if (spool != null) {
         spool.close();
@@ -157,7 +157,7 @@ final class StoreRepair {
     if (assets.isEmpty() || store.stat(location).isPresent()) {
       return false; // deleted or stored again since; the next round checks it
     }
-    noteMissing(term, available(assets));
+    recordMissing(term, available(assets));
     try (Replacement replacement = fetch(location, assets)) {
       return put(term, location, assets, replacement);
     }
@@ -181,10 +181,10 @@ final class StoreRepair {
       return false;
     }
     List<String> noted = available(assets);
-    noteMissing(term, noted);
+    recordMissing(term, noted);
     requireLeading(term);
     if (isReserved(location) || !makeRoom(wrong, assets, replacement)) {
-      noteFound(term, noted);
+      recordFound(term, noted);
       return false;
     }
     return put(term, location, assets, replacement);
@@ -223,10 +223,10 @@ final class StoreRepair {
           location,
           ids(assets),
           replacement.reason());
-      noteMissing(term, available(assetsAt(location)));
+      recordMissing(term, available(assetsAt(location)));
       return false;
     }
-    noteFound(term, errors(assetsAt(location)));
+    recordFound(term, errors(assetsAt(location)));
     return true;
   }
 
@@ -243,7 +243,7 @@ final class StoreRepair {
    */
   void found(long term, BlobStat right) throws IOException {
     if (!isAnother(right)) {
-      noteFound(term, errors(assetsAt(right.location())));
+      recordFound(term, errors(assetsAt(right.location())));
     }
   }
 
@@ -252,7 +252,7 @@ final class StoreRepair {
   }
 
   private boolean isReserved(String location) {
-    return registry.query(view -> view.isReserved(backend, location));
+    return registry.readLocal(view -> view.isReserved(backend, location));
   }
 
   private static SpooledFile copy(Path from, Spool to) throws IOException {
@@ -271,38 +271,37 @@ final class StoreRepair {
    * only in its term.
    */
   private void hold(long term, Sha256 digest, long sizeBytes) {
-    var unused =
-        registry.propose(
-            term,
-            Command.newBuilder()
-                .setReserveBlob(
-                    ReserveBlob.newBuilder()
-                        .setBackend(backend)
-                        .setChecksum(digest.hex())
-                        .setSizeBytes(sizeBytes)
-                        .setTtlMillis(reservation.toMillis())));
+    registry.proposeInTerm(
+        term,
+        Command.newBuilder()
+            .setReserveBlob(
+                ReserveBlob.newBuilder()
+                    .setBackend(backend)
+                    .setChecksum(digest.hex())
+                    .setSizeBytes(sizeBytes)
+                    .setTtlMillis(reservation.toMillis())));
     requireLeading(term);
   }
 
   private void requireLeading(long term) {
     if (!leader.holds(term)) {
-      throw new CancellationException("this node leads no more");
+      throw new CancellationException("this node is no longer the leader");
     }
   }
 
-  private void noteMissing(long term, List<String> ids) {
+  private void recordMissing(long term, List<String> ids) {
     if (!ids.isEmpty()) {
-      note(term, NoteBlobs.newBuilder().addAllMissingAssetIds(ids));
+      record(term, NoteBlobs.newBuilder().addAllMissingAssetIds(ids));
     }
   }
 
-  private void noteFound(long term, List<String> ids) {
+  private void recordFound(long term, List<String> ids) {
     if (!ids.isEmpty()) {
-      note(term, NoteBlobs.newBuilder().addAllFoundAssetIds(ids));
+      record(term, NoteBlobs.newBuilder().addAllFoundAssetIds(ids));
     }
   }
 
-  private void note(long term, NoteBlobs.Builder note) {
-    var unused = registry.propose(term, Command.newBuilder().setNoteBlobs(note));
+  private void record(long term, NoteBlobs.Builder note) {
+    registry.proposeInTerm(term, Command.newBuilder().setNoteBlobs(note));
   }
 }

@@ -2,9 +2,10 @@ package dev.assetmanagerd.garbage.scrub;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.garbage.LeaderRegistry;
+import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.garbage.scrub.ScrubBrake.DistrustedException;
-import dev.assetmanagerd.leader.LeaderTerm;
+import dev.assetmanagerd.leader.LeaderJob;
+import dev.assetmanagerd.leader.LeaderJobs;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
@@ -37,13 +38,13 @@ import org.slf4j.LoggerFactory;
  * blob has another time. An unreadable blob is reported, and does not end the round. For one
  * thread.
  */
-final class StoreScrub {
+final class StoreScrub implements LeaderJob {
   private static final Logger log = LoggerFactory.getLogger(StoreScrub.class);
   private static final int PAGE = 256;
   private static final int MAX_REMEMBERED = 10_000;
 
-  private final LeaderRegistry registry;
-  private final LeaderTerm leader;
+  private final RegistryAccess registry;
+  private final LeaderJobs leader;
   private final StorageBackend backend;
   private final BlobReader reader;
   private final StoreReading reading;
@@ -55,7 +56,6 @@ final class StoreScrub {
   /** Locations whose blob is damaged, unreadable or missing. */
   private final Set<String> bad = new HashSet<>();
 
-  private long badInTerm;
   private ScrubBrake brake = new ScrubBrake();
 
   /**
@@ -64,8 +64,8 @@ final class StoreScrub {
    * @param interval from the start of one round to the start of the next
    */
   StoreScrub(
-      LeaderRegistry registry,
-      LeaderTerm leader,
+      RegistryAccess registry,
+      LeaderJobs leader,
       StorageBackend backend,
       BlobReader reader,
       StoreRepair repair,
@@ -85,11 +85,8 @@ final class StoreScrub {
   }
 
   /** Runs one round. Throws a {@link CancellationException} if the term ends. */
-  void run(long term) {
-    if (term != badInTerm) {
-      bad.clear(); // another leader was responsible meanwhile
-      badInTerm = term;
-    }
+  @Override
+  public void run(long term) {
     brake = new ScrubBrake();
     String digits = ScrubStart.at(clock.millis(), interval);
     String start = digits.substring(0, 2) + "/" + digits;
@@ -102,8 +99,8 @@ final class StoreScrub {
     } catch (DistrustedException e) {
       counters.distrusted.increment();
       log.error(
-          "THE STORE IS NOT SCRUBBED ANY FURTHER in this round: {}. This node's reading is not to be"
-              + " trusted: look at its memory, network and mount before the blobs; no more of them"
+          "SCRUBBING OF THE STORE HAS STOPPED for this round: {}. This node may be reading wrong"
+              + " bytes: check its memory, network and mount first. No more blobs"
               + " are set aside",
           e.getMessage());
       return;
@@ -111,6 +108,13 @@ final class StoreScrub {
     bad.removeIf(location -> repair.assetsAt(location).isEmpty());
     counters.unrepaired.set(bad.size());
     counters.rounds.increment();
+  }
+
+  /** Another leader is responsible for the damaged blobs from now on. */
+  @Override
+  public void termEnded() {
+    bad.clear();
+    counters.unrepaired.set(0);
   }
 
   /**
@@ -136,12 +140,12 @@ final class StoreScrub {
   }
 
   private List<String> page(String after) {
-    return registry.query(view -> view.storedLocations(backend, after, PAGE));
+    return registry.readLocal(view -> view.storedLocations(backend, after, PAGE));
   }
 
   private void stopUnlessLeading(long term) {
     if (!leader.holds(term)) {
-      throw new CancellationException("this node leads no more");
+      throw new CancellationException("this node is no longer the leader");
     }
   }
 
@@ -164,7 +168,7 @@ final class StoreScrub {
       log.debug("{} was deleted meanwhile", location, e);
     } catch (IOException e) {
       reading.requireStore(e);
-      note(location, true);
+      markBad(location, true);
       log.error("blob {} can be neither checked nor restored: {}", location, e.toString());
     } catch (StatusRuntimeException e) {
       log.warn("blob {} is left to the next round: {}", location, e.getStatus());
@@ -188,13 +192,13 @@ final class StoreScrub {
       wrong(term, stat, assets);
       return;
     }
-    note(stat.location(), false);
+    markBad(stat.location(), false);
     if (!StoreRepair.errors(assets).isEmpty()) {
       repair.found(term, stat);
     }
   }
 
-  private void note(String location, boolean isBad) {
+  private void markBad(String location, boolean isBad) {
     if (!isBad) {
       bad.remove(location);
     } else if (bad.size() < MAX_REMEMBERED) {
@@ -211,17 +215,17 @@ final class StoreScrub {
     if (StoreRepair.errors(assets).isEmpty() && !bad.contains(location)) {
       return;
     }
-    note(location, true);
+    markBad(location, true);
     if (repair.restore(term, location)) {
       counters.repaired.increment();
-      note(location, false);
+      markBad(location, false);
     }
   }
 
   private void wrong(long term, BlobStat stat, List<Asset> assets)
       throws IOException, DistrustedException {
     String location = stat.location();
-    note(location, true);
+    markBad(location, true);
     counters.corrupt.increment();
     log.error("blob {} is damaged: it does not have the size or checksum of its assets", location);
     try (Replacement replacement = repair.fetch(location, assets)) {
@@ -239,7 +243,7 @@ final class StoreScrub {
   private void unreadable(long term, BlobStat stat, List<Asset> assets, IOException failure)
       throws IOException, DistrustedException {
     String location = stat.location();
-    note(location, true);
+    markBad(location, true);
     log.error("blob {} cannot be read: {}", location, failure.toString());
     if (!isDiskError(failure)) {
       return;
@@ -261,7 +265,7 @@ final class StoreScrub {
   private void exchange(long term, BlobStat stat, Replacement replacement) throws IOException {
     if (repair.exchange(term, stat, replacement)) {
       counters.repaired.increment();
-      note(stat.location(), false);
+      markBad(stat.location(), false);
     }
   }
 }

@@ -8,11 +8,11 @@ import java.util.function.LongSupplier;
 /**
  * Detects that committed entries are waiting, but none is applied. Thread-safe.
  *
- * <p>It must be shown the node's status regularly. It is patient, because a slow disk is no
+ * <p>It must be shown the node's status regularly. Its timeout is long, because a slow disk is no
  * failure.
  */
 public final class ApplyWatch {
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
   private final LongSupplier nanoClock;
   private long applied = -1;
@@ -29,7 +29,7 @@ public final class ApplyWatch {
    *
    * @param installing whether the node installs a snapshot, which may take any time
    */
-  public synchronized void look(NodeStatus status, boolean installing) {
+  public synchronized void update(NodeStatus status, boolean installing) {
     boolean waiting = !installing && status.getAppliedIndex() < status.getCommitIndex();
     if (!waiting || !behind || status.getAppliedIndex() != applied) {
       movedNanos = nanoClock.getAsLong();
@@ -41,7 +41,7 @@ public final class ApplyWatch {
   /** Describes the problem; empty if there is none. */
   public synchronized Optional<String> problem() {
     Duration still = Duration.ofNanos(nanoClock.getAsLong() - movedNanos);
-    return behind && still.compareTo(PATIENCE) > 0
+    return behind && still.compareTo(TIMEOUT) > 0
         ? Optional.of(
             "committed entries wait, and none was applied for "
                 + still.toSeconds()

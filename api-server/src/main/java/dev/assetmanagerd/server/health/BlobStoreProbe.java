@@ -1,14 +1,13 @@
 package dev.assetmanagerd.server.health;
 
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.blob.Sha256;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Optional;
-import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
@@ -33,7 +32,7 @@ public final class BlobStoreProbe implements AutoCloseable {
   private final BlobReader blobs;
   private final Supplier<Optional<String>> hanging;
   private final LongSupplier nanoClock;
-  private final ScheduledExecutorService thread;
+  private final ScheduledExecutorService thread = Threads.timer("blob-store-probe");
   private volatile Result last;
 
   /**
@@ -48,16 +47,7 @@ public final class BlobStoreProbe implements AutoCloseable {
     this.hanging = hanging;
     this.nanoClock = nanoClock;
     this.last = ask();
-    this.thread =
-        Executors.newSingleThreadScheduledExecutor(
-            task -> {
-              Thread created = new Thread(task, "blob-store-probe");
-              created.setDaemon(true);
-              return created;
-            });
-    var unused =
-        thread.scheduleWithFixedDelay(
-            this::probe, INTERVAL.toMillis(), INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
+    Threads.repeat(thread, INTERVAL, INTERVAL, this::probe);
   }
 
   /** Describes the problem with the store; empty if there is none. Does not call the store. */

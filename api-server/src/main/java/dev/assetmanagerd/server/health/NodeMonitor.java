@@ -1,5 +1,6 @@
 package dev.assetmanagerd.server.health;
 
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.connect.RpcServer;
 import io.grpc.ServerServiceDefinition;
 import io.grpc.health.v1.HealthCheckResponse.ServingStatus;
@@ -7,9 +8,7 @@ import io.grpc.protobuf.services.HealthStatusManager;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -23,7 +22,7 @@ public final class NodeMonitor implements AutoCloseable {
   private final HealthStatusManager grpcHealth;
   private final List<String> services;
   private final Runnable watch;
-  private final ScheduledExecutorService thread;
+  private final ScheduledExecutorService thread = Threads.timer("node-monitor");
   private final CompletableFuture<Void> firstReady = new CompletableFuture<>();
   private boolean ready;
 
@@ -41,19 +40,11 @@ public final class NodeMonitor implements AutoCloseable {
                 services.stream().map(service -> service.getServiceDescriptor().getName()))
             .toList();
     this.watch = watch;
-    this.thread =
-        Executors.newSingleThreadScheduledExecutor(
-            task -> {
-              Thread created = new Thread(task, "node-monitor");
-              created.setDaemon(true);
-              return created;
-            });
-    tell(ServingStatus.NOT_SERVING);
+    publish(ServingStatus.NOT_SERVING);
   }
 
   public void start() {
-    var unused =
-        thread.scheduleWithFixedDelay(this::tick, 0, INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
+    Threads.repeat(thread, Duration.ZERO, INTERVAL, this::tick);
   }
 
   /** Completes when the node is ready for the first time. */
@@ -65,13 +56,13 @@ public final class NodeMonitor implements AutoCloseable {
   public void tick() {
     try {
       watch.run();
-      look();
+      updateReadiness();
     } catch (RuntimeException e) {
       log.warn("the node's health could not be checked", e);
     }
   }
 
-  private synchronized void look() {
+  private synchronized void updateReadiness() {
     HealthReport report = health.ready();
     if (report.ok() == ready) {
       return;
@@ -83,10 +74,10 @@ public final class NodeMonitor implements AutoCloseable {
     } else {
       log.info("not ready: {}", report.summary());
     }
-    tell(ready ? ServingStatus.SERVING : ServingStatus.NOT_SERVING);
+    publish(ready ? ServingStatus.SERVING : ServingStatus.NOT_SERVING);
   }
 
-  private void tell(ServingStatus status) {
+  private void publish(ServingStatus status) {
     services.forEach(service -> grpcHealth.setStatus(service, status));
   }
 

@@ -1,9 +1,9 @@
 package dev.assetmanagerd.server.health;
 
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.node.v1.NodeStatus;
 import dev.assetmanagerd.process.ServiceManager;
 import java.time.Duration;
-import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
@@ -49,7 +49,7 @@ public final class ServiceReport implements AutoCloseable {
   }
 
   private final ServiceManager manager;
-  private final ScheduledExecutorService thread;
+  private final ScheduledExecutorService thread = Threads.timer("service-report");
   private Supplier<Pulse> node = () -> new Pulse(true, "starting");
   private boolean ready;
   private boolean stopping;
@@ -58,18 +58,10 @@ public final class ServiceReport implements AutoCloseable {
 
   public ServiceReport(ServiceManager manager) {
     this.manager = manager;
-    this.thread =
-        Executors.newSingleThreadScheduledExecutor(
-            task -> {
-              Thread created = new Thread(task, "service-report");
-              created.setDaemon(true);
-              return created;
-            });
   }
 
   public void start() {
-    var unused =
-        thread.scheduleWithFixedDelay(this::tick, 0, INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
+    Threads.repeat(thread, Duration.ZERO, INTERVAL, this::tick);
   }
 
   /**

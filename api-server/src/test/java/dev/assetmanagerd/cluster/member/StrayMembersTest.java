@@ -94,9 +94,8 @@ class StrayMembersTest {
                         new PeerSpec("n2", "127.0.0.1:1", "127.0.0.1:" + member.getPort()), true)),
             id -> new MemberProgress(-1, contactMillis),
             self,
-            ChannelSecurity.PLAIN,
-            Runnable::run);
-    assertThat(strays.look()).succeedsWithin(Duration.ofSeconds(20));
+            ChannelSecurity.PLAIN);
+    assertThat(strays.check()).succeedsWithin(Duration.ofSeconds(20));
   }
 
   private final class Stray extends NodeServiceGrpc.NodeServiceImplBase {

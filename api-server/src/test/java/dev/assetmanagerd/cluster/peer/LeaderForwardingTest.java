@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 
 import com.google.protobuf.Any;
 import com.google.rpc.BadRequest;
+import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.cluster.FakeNode;
 import dev.assetmanagerd.garbage.v1.ExplainAssetRequest;
 import dev.assetmanagerd.garbage.v1.ExplainAssetResponse;
@@ -256,7 +257,7 @@ class LeaderForwardingTest {
   }
 
   private static void assertOutcome(StatusRuntimeException failure, String outcome) {
-    assertThat(Objects.requireNonNull(failure.getTrailers()).get(ForwardedCall.OUTCOME))
+    assertThat(Objects.requireNonNull(failure.getTrailers()).get(ApiErrors.OUTCOME))
         .as("%s", failure)
         .isEqualTo(outcome);
   }

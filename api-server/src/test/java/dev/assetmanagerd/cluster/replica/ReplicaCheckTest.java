@@ -8,6 +8,7 @@ import dev.assetmanagerd.cluster.peer.NodeLinks;
 import dev.assetmanagerd.cluster.v1.CheckClusterResponse;
 import dev.assetmanagerd.cluster.v1.CheckClusterResponse.Verdict;
 import dev.assetmanagerd.cluster.v1.CheckedReplica;
+import dev.assetmanagerd.feature.TestContext;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection;
 import dev.assetmanagerd.log.v1.ReplicasChecked;
@@ -37,6 +38,7 @@ class ReplicaCheckTest {
   private static final Duration SOON = Duration.ofSeconds(20);
 
   private final List<FakeNode> nodes = List.of(new FakeNode(), new FakeNode(), new FakeNode());
+  private final TestContext leading = new TestContext();
   private final List<ReplicaCheck> checks = new ArrayList<>();
   private final List<PeerSpec> members = new ArrayList<>();
   private final List<Server> servers = new ArrayList<>();
@@ -69,7 +71,8 @@ class ReplicaCheckTest {
               nodes.get(i),
               links.get(i),
               ForkJoinPool.commonPool(),
-              System::nanoTime));
+              System::nanoTime,
+              (i == 0 ? leading : new TestContext()).node.meters()));
     }
     nodes.get(0).proposed =
         CompletableFuture.completedFuture(
@@ -83,6 +86,7 @@ class ReplicaCheckTest {
 
   @AfterEach
   void stop() {
+    leading.close();
     links.forEach(NodeLinks::close);
     servers.forEach(Server::shutdownNow);
   }
@@ -116,8 +120,8 @@ class ReplicaCheckTest {
         .isEqualTo(response.getCheckId())
         .isEqualTo(nodes.get(0).proposals.element().getCommands(0).getCheckReplicas().getCheckId());
     assertThat(nodes).allSatisfy(node -> assertThat(node.quarantined).isEmpty());
-    assertThat(checks.get(0).counters().checks.get(Verdict.VERDICT_EQUAL)).isEqualTo(1);
-    assertThat(checks.get(0).counters().differing).isZero();
+    assertThat(leading.metric("assetmanager_replica_check_runs", "result", "equal")).isEqualTo(1);
+    assertThat(leading.metric("assetmanager_replica_check_differing")).isZero();
   }
 
   @Test
@@ -135,7 +139,7 @@ class ReplicaCheckTest {
             reason -> assertThat(reason).contains("index 7").contains("wrong").contains(" a"));
     assertThat(nodes.get(0).quarantined).isEmpty();
     assertThat(nodes.get(1).quarantined).isEmpty();
-    assertThat(checks.get(0).counters().differing).isEqualTo(1);
+    assertThat(leading.metric("assetmanager_replica_check_differing")).isEqualTo(1);
   }
 
   @Test
@@ -167,7 +171,7 @@ class ReplicaCheckTest {
     assertThat(run().getVerdict()).isEqualTo(Verdict.VERDICT_UNDECIDED);
 
     assertThat(nodes).allSatisfy(node -> assertThat(node.quarantined).isEmpty());
-    assertThat(checks.get(0).counters().differing).isEqualTo(3);
+    assertThat(leading.metric("assetmanager_replica_check_differing")).isEqualTo(3);
   }
 
   @Test
@@ -212,12 +216,11 @@ class ReplicaCheckTest {
   @Test
   void theLeaderComparesAtIntervalsUntilItLosesLeadership() {
     hashes("a", "a", "a");
-    ReplicaCheckSchedule schedule =
-        new ReplicaCheckSchedule(checks.get(0), Duration.ofMillis(50), ForkJoinPool.commonPool());
-    schedule.onLeaderReady(1);
+    checks.get(0).schedule(leading.node, Duration.ofMillis(50));
+    leading.leader.onLeaderReady(1);
     Awaitility.await().atMost(SOON).until(() -> nodes.get(0).proposals.size() >= 3);
 
-    schedule.onLeadershipLost();
+    leading.leader.onLeadershipLost();
 
     AtomicInteger seen = new AtomicInteger(-1);
     Awaitility.await("no further check")
@@ -225,23 +228,17 @@ class ReplicaCheckTest {
         .pollInterval(Duration.ofMillis(400))
         .until(
             () -> seen.getAndSet(nodes.get(0).proposals.size()) == nodes.get(0).proposals.size());
-    assertThat(checks.get(0).counters().checks.get(Verdict.VERDICT_EQUAL))
+    assertThat(leading.metric("assetmanager_replica_check_runs", "result", "equal"))
         .isGreaterThanOrEqualTo(2);
   }
 
   @Test
   void anIntervalOfZeroDisablesTheSchedule() {
-    ReplicaCheckSchedule schedule =
-        new ReplicaCheckSchedule(
-            checks.get(0),
-            Duration.ZERO,
-            task -> {
-              throw new AssertionError("nothing is to be run");
-            });
+    checks.get(0).schedule(leading.node, Duration.ZERO);
 
-    schedule.onLeaderReady(1);
+    leading.leader.onLeaderReady(1);
 
-    assertThat(nodes.get(0).proposals).isEmpty();
+    Awaitility.await().during(Duration.ofMillis(100)).until(nodes.get(0).proposals::isEmpty);
   }
 
   @Test
@@ -258,6 +255,6 @@ class ReplicaCheckTest {
         .failsWithin(SOON)
         .withThrowableThat()
         .withMessageContaining("FAILED_PRECONDITION: run `cluster upgrade`");
-    assertThat(checks.get(0).counters().differing).isZero();
+    assertThat(leading.metric("assetmanager_replica_check_differing")).isZero();
   }
 }

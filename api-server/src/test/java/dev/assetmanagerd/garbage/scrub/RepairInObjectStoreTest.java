@@ -10,6 +10,7 @@ import dev.assetmanagerd.api.v1.GetAssetRequest;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.AssetSettings;
 import dev.assetmanagerd.asset.LocalCopies;
+import dev.assetmanagerd.feature.TestContext;
 import dev.assetmanagerd.garbage.v1.GarbageServiceGrpc;
 import dev.assetmanagerd.garbage.v1.SweepOrphansRequest;
 import dev.assetmanagerd.garbage.v1.SweepOrphansResponse;
@@ -21,11 +22,9 @@ import dev.assetmanagerd.server.ObjectStoreFixture;
 import dev.assetmanagerd.storage.s3.S3Checksums;
 import dev.assetmanagerd.storage.s3.S3Options;
 import dev.assetmanagerd.storage.scrub.ScrubCounters;
-import dev.assetmanagerd.storage.scrub.ScrubPlace;
 import java.io.IOException;
 import java.nio.channels.Channels;
 import java.nio.file.Path;
-import java.time.Clock;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -54,6 +53,7 @@ class RepairInObjectStoreTest {
   private static final int IN_PARTS = (int) (S3Options.MIN_PART_BYTES + 1000);
 
   @TempDir private Path directory;
+  private TestContext context;
   private final byte[] right = bytes(IN_PARTS, 1);
 
   @SuppressWarnings("NullAway.Init") // set before each test
@@ -76,6 +76,9 @@ class RepairInObjectStoreTest {
 
   @AfterEach
   void stop() throws IOException {
+    if (context != null) {
+      context.close();
+    }
     node.close();
     proxy.close();
   }
@@ -89,16 +92,15 @@ class RepairInObjectStoreTest {
             .getAsset(GetAssetRequest.newBuilder().setId("a").setEnsureLocal(true).build());
     damage(asset);
 
-    try (Scrub scrub = scrub(new LocalCopies(Optional.of(node.cache), Map.of(), of -> List.of()))) {
-      scrub.roundOfStore(TERM);
+    Scrub scrub = scrub(new LocalCopies(Optional.of(node.cache), Map.of(), of -> List.of()));
+    scrub.roundOfStore(TERM);
 
-      assertThat(stored(asset)).isEqualTo(right);
-      assertThat(status(asset)).isEqualTo(AssetStatus.ASSET_STATUS_AVAILABLE);
-      ScrubCounters counters = scrub.counters(ScrubPlace.STORE);
-      assertThat(counters.repaired.sum()).isEqualTo(1);
-      assertThat(counters.unrepaired.get()).isZero();
-      assertThat(counters.rounds.sum()).isEqualTo(1);
-    }
+    assertThat(stored(asset)).isEqualTo(right);
+    assertThat(status(asset)).isEqualTo(AssetStatus.ASSET_STATUS_AVAILABLE);
+    ScrubCounters counters = scrub.storeCounters();
+    assertThat(counters.repaired.sum()).isEqualTo(1);
+    assertThat(counters.unrepaired.get()).isZero();
+    assertThat(counters.rounds.sum()).isEqualTo(1);
     assertThat(sweep()).isEqualTo(SweepOrphansResponse.getDefaultInstance());
   }
 
@@ -106,9 +108,8 @@ class RepairInObjectStoreTest {
   void withoutACopyTheAssetIsAnErrorUntilTheBytesAreUploadedAgain() throws IOException {
     Asset asset = upload("a");
     damage(asset);
-    try (Scrub scrub = scrub(LocalCopies.none())) {
-      scrub.roundOfStore(TERM);
-    }
+    Scrub scrub = scrub(LocalCopies.none());
+    scrub.roundOfStore(TERM);
     assertThat(status(asset)).isEqualTo(AssetStatus.ASSET_STATUS_ERROR);
 
     assertThat(sweep().getAssetsWithoutBlobList()).containsExactly("a");
@@ -138,9 +139,8 @@ class RepairInObjectStoreTest {
             .getAsset(GetAssetRequest.newBuilder().setId("a").setEnsureLocal(true).build());
     kind.shared().damage(bucket, asset.getLocation(), bytes(1000, 2));
 
-    try (Scrub scrub = scrub(new LocalCopies(Optional.of(node.cache), Map.of(), of -> List.of()))) {
-      scrub.roundOfStore(TERM);
-    }
+    Scrub scrub = scrub(new LocalCopies(Optional.of(node.cache), Map.of(), of -> List.of()));
+    scrub.roundOfStore(TERM);
 
     assertThat(stored(asset)).isEqualTo(bytes(1000, 1));
   }
@@ -165,35 +165,31 @@ class RepairInObjectStoreTest {
     for (Asset each : all) {
       damage(each);
     }
-    try (Scrub scrub = scrub(LocalCopies.none())) {
-      scrub.roundOfStore(TERM);
-      assertThat(scrub.counters(ScrubPlace.STORE).distrusted.sum()).isEqualTo(1);
+    Scrub scrub = scrub(LocalCopies.none());
+    scrub.roundOfStore(TERM);
+    assertThat(scrub.storeCounters().distrusted.sum()).isEqualTo(1);
 
-      scrub.roundOfStore(TERM);
-      scrub.roundOfStore(TERM);
+    scrub.roundOfStore(TERM);
+    scrub.roundOfStore(TERM);
 
-      assertThat(scrub.counters(ScrubPlace.STORE).distrusted.sum()).isEqualTo(1);
-      assertThat(scrub.counters(ScrubPlace.STORE).rounds.sum()).isEqualTo(2);
-      assertThat(scrub.counters(ScrubPlace.STORE).unrepaired.get()).isEqualTo(all.size());
-    }
+    assertThat(scrub.storeCounters().distrusted.sum()).isEqualTo(1);
+    assertThat(scrub.storeCounters().rounds.sum()).isEqualTo(2);
+    assertThat(scrub.storeCounters().unrepaired.get()).isEqualTo(all.size());
     assertThat(all).allMatch(each -> status(each) == AssetStatus.ASSET_STATUS_ERROR);
   }
 
   private Scrub scrub(LocalCopies copies) {
-    Scrub scrub =
-        new Scrub(
-            "n1",
-            new AssetSettings(StorageBackend.STORAGE_BACKEND_S3, 10L << 30, Duration.ofMinutes(30)),
-            Duration.ofMinutes(10),
-            node.service.registry,
-            node.store,
-            copies,
-            Optional.empty(),
-            1L << 40,
-            Duration.ofDays(7),
-            Clock.systemUTC());
-    scrub.onLeaderReady(TERM);
-    return scrub;
+    context = new TestContext(node.service.registry);
+    context.leader.onLeaderReady(TERM);
+    return new Scrub(
+        context.node,
+        new AssetSettings(StorageBackend.STORAGE_BACKEND_S3, 10L << 30, Duration.ofMinutes(30)),
+        Duration.ofMinutes(10),
+        node.store,
+        copies,
+        Optional.empty(),
+        1L << 40,
+        Duration.ofDays(7));
   }
 
   private Asset upload(String id) {

@@ -11,6 +11,7 @@ import dev.assetmanagerd.api.v1.DeleteAssetRequest;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.AssetSettings;
 import dev.assetmanagerd.asset.LocalCopies;
+import dev.assetmanagerd.feature.TestContext;
 import dev.assetmanagerd.garbage.DamagedStore;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.NoteBlobs;
@@ -25,7 +26,6 @@ import dev.assetmanagerd.storage.cache.BlobCacheOptions;
 import dev.assetmanagerd.storage.cache.BlobSource;
 import dev.assetmanagerd.storage.cache.IncomingBlob;
 import dev.assetmanagerd.storage.scrub.ScrubCounters;
-import dev.assetmanagerd.storage.scrub.ScrubPlace;
 import io.grpc.Deadline;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -53,6 +53,7 @@ class ScrubbingTest {
   private static final int SIZE = 5_000_000; // more than one range
 
   @TempDir Path directory;
+  private TestContext context;
   private ServiceFixture service;
   private DamagedStore store;
   private BlobCache cache;
@@ -74,21 +75,17 @@ class ScrubbingTest {
   }
 
   private Scrub scrub(BlobStore seen) {
-    Scrub created =
-        new Scrub(
-            "n1",
-            new AssetSettings(
-                StorageBackend.STORAGE_BACKEND_LOCAL, 10L << 30, Duration.ofMinutes(30)),
-            Duration.ofMinutes(10),
-            service.registry,
-            seen,
-            new LocalCopies(Optional.of(cache), Map.of(), this::peers),
-            Optional.of(cache),
-            1L << 40,
-            Duration.ofDays(7),
-            Clock.systemUTC());
-    created.onLeaderReady(TERM);
-    return created;
+    context = new TestContext(service.registry);
+    context.leader.onLeaderReady(TERM);
+    return new Scrub(
+        context.node,
+        new AssetSettings(StorageBackend.STORAGE_BACKEND_LOCAL, 10L << 30, Duration.ofMinutes(30)),
+        Duration.ofMinutes(10),
+        seen,
+        new LocalCopies(Optional.of(cache), Map.of(), this::peers),
+        Optional.of(cache),
+        1L << 40,
+        Duration.ofDays(7));
   }
 
   private List<BlobSource> peers(Sha256 digest) {
@@ -98,7 +95,7 @@ class ScrubbingTest {
 
   @AfterEach
   void stop() {
-    scrub.close();
+    context.close();
     cache.close();
     service.close();
   }
@@ -268,7 +265,7 @@ class ScrubbingTest {
     assertThat(counters().unrepaired.get()).isEqualTo(1);
     assertThat(staged()).isEmpty();
 
-    scrub.close();
+    context.close();
     scrub = scrub(service.blobs);
     scrub.roundOfStore(TERM);
 
@@ -375,7 +372,7 @@ class ScrubbingTest {
   void leaderOfAnOldTermChangesNothing() throws IOException {
     fillCache();
     rot(file(asset));
-    scrub.onLeaderReady(TERM + 1);
+    context.leader.onLeaderReady(TERM + 1);
 
     assertThatExceptionOfType(CancellationException.class)
         .isThrownBy(() -> scrub.roundOfStore(TERM));
@@ -403,7 +400,7 @@ class ScrubbingTest {
     BoundedSteps steps =
         new BoundedSteps("blob directory", 2, Duration.ofSeconds(30), System::nanoTime);
     try (steps) {
-      scrub.close();
+      context.close();
       scrub = scrub(new BoundedBlobStore(store, service.blobs.parts(), steps));
       task.run();
     }
@@ -415,7 +412,7 @@ class ScrubbingTest {
   }
 
   private ScrubCounters counters() {
-    return scrub.counters(ScrubPlace.STORE);
+    return scrub.storeCounters();
   }
 
   private AssetStatus status() {

@@ -17,9 +17,9 @@ class ApplyWatchTest {
 
   @Test
   void waitingEntriesAreAProblemIfNoneIsApplied() {
-    watch.look(status(10, 20), false);
+    watch.update(status(10, 20), false);
     pass(LONG);
-    watch.look(status(10, 25), false);
+    watch.update(status(10, 25), false);
 
     assertThat(watch.problem()).hasValueSatisfying(why -> assertThat(why).contains("index 10"));
   }
@@ -27,7 +27,7 @@ class ApplyWatchTest {
   @Test
   void slowNodeIsFineWhileItAppliesEntries() {
     for (int applied = 0; applied < 10; applied++) {
-      watch.look(status(applied, 1000), false);
+      watch.update(status(applied, 1000), false);
       pass(Duration.ofSeconds(50));
       assertThat(watch.problem()).isEmpty();
     }
@@ -35,22 +35,22 @@ class ApplyWatchTest {
 
   @Test
   void idleNodeIsFine() {
-    watch.look(status(10, 10), false);
+    watch.update(status(10, 10), false);
     pass(LONG);
-    watch.look(status(10, 10), false);
+    watch.update(status(10, 10), false);
 
     assertThat(watch.problem()).isEmpty();
   }
 
   @Test
   void nodeThatInstallsASnapshotIsFine() {
-    watch.look(status(10, 1000), false);
+    watch.update(status(10, 1000), false);
     pass(LONG);
-    watch.look(status(10, 1000), true);
+    watch.update(status(10, 1000), true);
     pass(LONG);
     assertThat(watch.problem()).isEmpty();
 
-    watch.look(status(10, 1000), false);
+    watch.update(status(10, 1000), false);
     assertThat(watch.problem()).as("counted from the end of the installation").isEmpty();
     pass(LONG);
     assertThat(watch.problem()).isPresent();

@@ -1,7 +1,6 @@
-package dev.assetmanagerd.transfer;
+package dev.assetmanagerd.call;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.assetmanagerd.call.ApiErrors;
 import io.grpc.stub.ServerCallStreamObserver;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
@@ -14,7 +13,7 @@ import java.util.concurrent.locks.ReentrantLock;
  *
  * <p>One thread sends, and blocks.
  */
-final class PacedStream<S> {
+public final class PacedStream<S> {
   private final ServerCallStreamObserver<S> response;
   private final Duration idleMax;
   private final ReentrantLock lock = new ReentrantLock();
@@ -28,15 +27,15 @@ final class PacedStream<S> {
    *
    * @param idleMax the call ends if the client receives nothing for this long
    */
-  PacedStream(ServerCallStreamObserver<S> response, Duration idleMax) {
+  public PacedStream(ServerCallStreamObserver<S> response, Duration idleMax) {
     this.response = response;
     this.idleMax = idleMax;
     response.setMessageCompression(false);
-    response.setOnReadyHandler(() -> note(false));
-    response.setOnCancelHandler(() -> note(true));
+    response.setOnReadyHandler(() -> signal(false));
+    response.setOnCancelHandler(() -> signal(true));
   }
 
-  private void note(boolean gone) {
+  private void signal(boolean gone) {
     lock.lock();
     try {
       cancelled |= gone;
@@ -51,7 +50,7 @@ final class PacedStream<S> {
    *
    * @throws io.grpc.StatusRuntimeException if the client has disconnected or receives nothing
    */
-  void send(S message) {
+  public void send(S message) {
     awaitRoom();
     response.onNext(message);
   }
@@ -65,6 +64,7 @@ final class PacedStream<S> {
           throw ApiErrors.cancelled("the client gave up");
         }
         if (leftNanos <= 0) {
+          cancelled = true; // a sender that flushes while it cleans up must not wait again
           throw ApiErrors.deadlineExceeded(
               "the client took nothing for "
                   + TimeUnit.NANOSECONDS.toSeconds(idleMax.toNanos())
@@ -74,19 +74,19 @@ final class PacedStream<S> {
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      throw ApiErrors.unavailable("this node is stopping; go on at another one");
+      throw ApiErrors.unavailable("this node is stopping; continue on another node");
     } finally {
       lock.unlock();
     }
   }
 
   /** Ends the call successfully. */
-  void complete() {
+  public void complete() {
     response.onCompleted();
   }
 
   /** Ends the call with an error, which is lost if the client has disconnected. */
-  void fail(Exception failure) {
+  public void fail(Exception failure) {
     response.onError(ApiErrors.of(failure));
   }
 }

@@ -1,7 +1,8 @@
-package dev.assetmanagerd.telemetry;
+package dev.assetmanagerd.garbage.scrub;
 
 import dev.assetmanagerd.storage.scrub.ScrubCounters;
 import dev.assetmanagerd.storage.scrub.ScrubPlace;
+import dev.assetmanagerd.telemetry.Meters;
 import java.util.Locale;
 
 /** Metrics of the scrubbing of one place. */

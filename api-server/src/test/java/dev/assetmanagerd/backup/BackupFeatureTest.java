@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
+import dev.assetmanagerd.feature.TestContext;
 import dev.assetmanagerd.log.v1.Backup;
 import dev.assetmanagerd.log.v1.Backup.State;
 import dev.assetmanagerd.log.v1.Command;
@@ -24,7 +25,9 @@ import dev.assetmanagerd.storage.bounded.BoundedSteps;
 import dev.assetmanagerd.storage.s3.S3Checksums;
 import dev.assetmanagerd.storage.s3.S3Credentials;
 import dev.assetmanagerd.storage.s3.S3Options;
+import dev.assetmanagerd.telemetry.Meters;
 import io.grpc.Deadline;
+import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.RandomAccessFile;
@@ -45,7 +48,6 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
@@ -59,7 +61,7 @@ import org.slf4j.LoggerFactory;
 
 /** Backups of a real registry in real directories and buckets. */
 @Tag("slow")
-class BackupModuleTest {
+class BackupFeatureTest {
   private static final int KEEP = 2;
 
   /** Never closed, so that no other test gets the node's port. */
@@ -69,21 +71,23 @@ class BackupModuleTest {
 
   private final CompletableFuture<Long> term = new CompletableFuture<>();
 
-  /** How far the duty's monotonic clock is ahead. */
+  /** How far the jobs' monotonic clock is ahead. */
   private final AtomicLong waitedNanos = new AtomicLong();
 
-  /** How many seconds the duty's wall clock is ahead. The registry uses the machine's clock. */
+  /** How many seconds the jobs' wall clock is ahead. The registry uses the machine's clock. */
   private final AtomicLong ahead = new AtomicLong();
 
-  private final ScheduledExecutorService closed = Executors.newSingleThreadScheduledExecutor();
-  private final BackupCounters counters = new BackupCounters();
   private Executor makers = Runnable::run;
+
+  /** The context of the parts that were made last. */
+  private TestContext context;
+
   private RaftNode node;
   private Path kept;
 
   @BeforeEach
   void start() throws Exception {
-    closed.shutdownNow(); // the tests run the checks themselves
+
     kept = Files.createDirectory(root.resolve("kept"));
     node = begin(root.resolve("data"));
     var raised =
@@ -144,8 +148,9 @@ class BackupModuleTest {
     Path file = Path.of(made.getLocation().substring("file://".length()));
     assertThat(file).hasParent(kept).hasSize(made.getSizeBytes());
     assertThat(known()).containsExactly(made);
-    assertThat(counters.made.sum()).isOne();
-    assertThat(counters.lastSizeBytes).isEqualTo(made.getSizeBytes());
+    assertThat(context.metric("assetmanager_backup_duration")).isOne();
+    assertThat(context.metric("assetmanager_backup_last_size_bytes"))
+        .isEqualTo(made.getSizeBytes());
     assertThat(root.resolve("work")).as("temporary files are deleted").isEmptyDirectory();
     try (InputStream in = Files.newInputStream(file)) {
       UnpackedBackup read = BackupReader.read(in, Files.createDirectory(root.resolve("look")));
@@ -178,19 +183,19 @@ class BackupModuleTest {
   void backupsDamagedInTheirPlaceAreDeletedAndForgotten() throws Exception {
     Parts parts = parts(new FlippingPlace(directory(kept)), "");
     assertThatThrownBy(() -> parts.maker.makeIn(parts.place, leading()))
-        .isInstanceOf(BackupFailedException.class)
+        .isInstanceOf(StatusRuntimeException.class)
         .hasMessageContaining("the backup is damaged");
     assertThat(known()).isEmpty();
     assertThat(kept).isEmptyDirectory();
-    assertThat(counters.failed.sum()).isOne();
-    assertThat(counters.made.sum()).isZero();
+    assertThat(context.metric("assetmanager_backup_failures")).isOne();
+    assertThat(context.metric("assetmanager_backup_duration")).isZero();
   }
 
   @Test
   void missingPlacesAreReportedBeforeABackupBegins() throws Exception {
     Parts parts = parts(directory(root.resolve("missing")), "");
     assertThatThrownBy(() -> parts.maker.makeIn(parts.place, leading()))
-        .isInstanceOf(BackupFailedException.class)
+        .isInstanceOf(StatusRuntimeException.class)
         .hasMessageContaining("missing");
     assertThat(known()).isEmpty();
   }
@@ -201,11 +206,11 @@ class BackupModuleTest {
     List<String> ids = new ArrayList<>();
     for (int i = 0; i < KEEP + 2; i++) {
       ahead.set(3600);
-      parts.duty.look(leading());
+      runJobs(parts);
       List<Backup> known = known();
       ids.add(known.get(known.size() - 1).getId());
       ahead.set(0);
-      parts.duty.look(leading()); // no backup is due yet
+      runJobs(parts); // no backup is due yet
     }
     assertThat(ids).as("a new backup each time").doesNotHaveDuplicates();
     assertThat(known())
@@ -214,12 +219,12 @@ class BackupModuleTest {
     try (Stream<Path> files = Files.list(kept)) {
       assertThat(files).as("files").hasSize(KEEP);
     }
-    assertThat(counters.filesMissing).isZero();
+    assertThat(context.metric("assetmanager_backup_files_missing")).isZero();
     try (Stream<Path> files = Files.list(kept)) {
       Files.delete(files.findFirst().orElseThrow());
     }
     List<String> said = saidInTwoLooks(BackupRetention.class, parts);
-    assertThat(counters.filesMissing).as("missing files").isOne();
+    assertThat(context.metric("assetmanager_backup_files_missing")).as("missing files").isOne();
     assertThat(said).as("logged once").hasSize(1);
   }
 
@@ -230,11 +235,11 @@ class BackupModuleTest {
 
     Parts parts = parts(directory(kept), "");
 
-    assertThat(saidInTwoLooks(BackupDuty.class, parts))
+    assertThat(saidInTwoLooks(ScheduledBackups.class, parts))
         .as("while the cluster may be new")
         .isEmpty();
     waitedNanos.set(Duration.ofMinutes(5).toNanos());
-    assertThat(saidInTwoLooks(BackupDuty.class, parts))
+    assertThat(saidInTwoLooks(ScheduledBackups.class, parts))
         .singleElement()
         .asString()
         .contains("NO BACKUPS ARE MADE", "format level 2", "cluster upgrade");
@@ -247,8 +252,8 @@ class BackupModuleTest {
     log.start();
     logger.addAppender(log);
     try {
-      parts.duty.look(leading());
-      parts.duty.look(leading());
+      runJobs(parts);
+      runJobs(parts);
     } finally {
       logger.detachAppender(log);
     }
@@ -277,10 +282,10 @@ class BackupModuleTest {
                   return method.invoke(whole, arguments);
                 });
     Parts parts = parts(broken, "");
-    parts.duty.look(leading());
-    assertThat(counters.failed.sum()).isOne();
-    parts.duty.look(leading());
-    assertThat(counters.failed.sum()).as("no retry at once").isOne();
+    runJobs(parts);
+    assertThat(context.metric("assetmanager_backup_failures")).isOne();
+    runJobs(parts);
+    assertThat(context.metric("assetmanager_backup_failures")).as("no retry at once").isOne();
   }
 
   @Test
@@ -292,7 +297,7 @@ class BackupModuleTest {
     Path left = Path.of(begun.getLocation().substring("file://".length()));
     Files.writeString(left, "half of it");
     Files.writeString(left.resolveSibling("." + left.getFileName() + ".partial"), "the rest");
-    parts.duty.look(leading());
+    runJobs(parts);
     assertThat(known()).extracting(Backup::getId).doesNotContain(begun.getId());
     assertThat(left).doesNotExist();
     assertThat(left.resolveSibling("." + left.getFileName() + ".partial")).doesNotExist();
@@ -304,13 +309,13 @@ class BackupModuleTest {
     Backup old = before.maker.makeIn(before.place, leading());
     Path file = Path.of(old.getLocation().substring("file://".length()));
     Parts after = parts(directory(kept), "restored-1");
-    after.duty.look(leading());
+    runJobs(after);
     assertThat(known())
         .as("the old and the new backup are as many as to keep")
         .hasSize(2)
         .contains(old);
     ahead.set(3600);
-    after.duty.look(leading());
+    runJobs(after);
     assertThat(known()).hasSize(KEEP).extracting(Backup::getLineage).containsOnly("restored-1");
     assertThat(file).as("the old cluster may still use it").exists();
   }
@@ -322,9 +327,10 @@ class BackupModuleTest {
     for (int i = 0; i < KEEP + 1; i++) {
       ids.add(before.maker.makeIn(before.place, leading()).getId());
     }
-    BackupRegistry registry = new BackupRegistry(node, "restored-1");
-    new BackupRetention(KEEP, Optional.empty(), registry, before.maker, counters)
-        .look(leading(), () -> true);
+    BackupRegistry registry =
+        new BackupRegistry(new TestContext(node).node.registry(), "restored-1");
+    new BackupRetention(KEEP, Optional.empty(), registry, before.maker, context.node.meters())
+        .run(leading(), () -> true);
     assertThat(known())
         .extracting(Backup::getId)
         .containsExactlyElementsOf(ids.subList(1, ids.size()));
@@ -335,7 +341,7 @@ class BackupModuleTest {
 
   @Test
   void filesOfBackupsThatTheNextLeaderHasDroppedAreDeleted() throws Exception {
-    BackupRegistry registry = new BackupRegistry(node, "");
+    BackupRegistry registry = new BackupRegistry(new TestContext(node).node.registry(), "");
     BackupPlace late =
         new ForwardingPlace(directory(kept)) {
           @Override
@@ -348,7 +354,7 @@ class BackupModuleTest {
         };
     Parts parts = parts(late, "");
     assertThatThrownBy(() -> parts.maker.makeIn(late, leading()))
-        .isInstanceOf(BackupFailedException.class)
+        .isInstanceOf(StatusRuntimeException.class)
         .hasMessageContaining("no backup has the id");
     assertThat(kept).isEmptyDirectory();
   }
@@ -364,8 +370,8 @@ class BackupModuleTest {
         };
     Parts parts = parts(full, "");
     assertThatThrownBy(() -> parts.maker.makeIn(full, leading()))
-        .isInstanceOf(BackupFailedException.class)
-        .hasMessageStartingWith("no space left for file://" + kept);
+        .isInstanceOf(StatusRuntimeException.class)
+        .hasMessageStartingWith("RESOURCE_EXHAUSTED: no space left for file://" + kept);
   }
 
   @Test
@@ -378,11 +384,10 @@ class BackupModuleTest {
     Parts parts = parts(silent, "");
     ahead.set(3600);
     try {
-      parts.duty.look(leading());
+      runJobs(parts);
       assertThat(silent.asked.await(20, TimeUnit.SECONDS)).as("a backup is being made").isTrue();
       parts.registry.forget(first.getId(), false);
-
-      parts.duty.look(leading());
+      parts.retention.run(leading(), () -> true);
 
       assertThat(parts.maker.makingFor()).isPositive();
       assertThat(known())
@@ -395,7 +400,7 @@ class BackupModuleTest {
       assertThat(maker.awaitTermination(20, TimeUnit.SECONDS)).isTrue();
     }
     assertThat(parts.maker.makingFor()).isZero();
-    parts.retention.look(leading(), () -> true);
+    parts.retention.run(leading(), () -> true);
     assertThat(known()).extracting(Backup::getState).containsExactly(State.STATE_COMPLETE);
   }
 
@@ -446,8 +451,8 @@ class BackupModuleTest {
         assertThat(read.manifest().stateHash()).isEqualTo(made.getStateHash());
       }
       ahead.set(3600);
-      parts.duty.look(leading());
-      parts.duty.look(leading());
+      runJobs(parts);
+      runJobs(parts);
       assertThat(known()).hasSize(KEEP);
       assertThat(place.size(made.getLocation())).as("the oldest is deleted").isEmpty();
       assertThatThrownBy(() -> place.open("s3://another/bucket"))
@@ -572,13 +577,22 @@ class BackupModuleTest {
       BackupRegistry registry,
       BackupMaker maker,
       BackupRetention retention,
-      BackupDuty duty) {}
+      ScheduledBackups scheduled) {}
+
+  /** Runs both of the leader's jobs once. */
+  private void runJobs(Parts parts) throws Exception {
+    long leading = leading();
+    makers.execute(() -> parts.scheduled.run(leading));
+    parts.retention.run(leading, () -> true);
+  }
 
   private Parts parts(BackupPlace place, String lineage) throws Exception {
     BackupOptions options =
         new BackupOptions(
             "testing", lineage, "1.2.3", root.resolve("work"), Duration.ofHours(1), KEEP);
-    BackupRegistry registry = new BackupRegistry(node, lineage);
+    context = new TestContext(node);
+    Meters meters = context.node.meters();
+    BackupRegistry registry = new BackupRegistry(new TestContext(node).node.registry(), lineage);
     Clock clock =
         new Clock() {
           @Override
@@ -597,22 +611,20 @@ class BackupModuleTest {
           }
         };
     BackupMaker maker =
-        new BackupMaker(options, registry, node::copyRegistry, counters, clock, System::nanoTime);
+        new BackupMaker(options, registry, node::copyRegistry, meters, clock, System::nanoTime);
     BackupRetention retention =
-        new BackupRetention(KEEP, Optional.of(place), registry, maker, counters);
-    BackupDuty duty =
-        new BackupDuty(
-            options,
-            Optional.of(place),
+        new BackupRetention(KEEP, Optional.of(place), registry, maker, meters);
+    ScheduledBackups scheduled =
+        new ScheduledBackups(
+            options.interval(),
+            place,
             registry,
             maker,
             retention,
-            closed,
-            makers,
             clock,
             () -> System.nanoTime() + waitedNanos.get());
-    duty.onLeaderReady(leading());
-    return new Parts(place, registry, maker, retention, duty);
+    var unused = leading();
+    return new Parts(place, registry, maker, retention, scheduled);
   }
 
   private static DirectoryPlace directory(Path path) {

@@ -1,0 +1,92 @@
+package dev.assetmanagerd.backup;
+
+import com.google.common.collect.Comparators;
+import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.backup.v1.BackupServiceGrpc;
+import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.leader.Schedule;
+import dev.assetmanagerd.registry.LogPosition;
+import dev.assetmanagerd.storage.blob.BlobReader;
+import dev.assetmanagerd.telemetry.Meters;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.ExecutorService;
+import java.util.function.Function;
+
+/** Backups: their service, and the leader's jobs that make them and forget old ones. */
+public final class BackupFeature {
+  private static final int MAX_CALLS = 8;
+  private static final Duration SHORTEST_PAUSE = Duration.ofSeconds(1);
+  private static final Duration LONGEST_PAUSE = Duration.ofSeconds(60);
+
+  private BackupFeature() {}
+
+  /**
+   * Starts the feature. A stop interrupts a running backup, and the next leader drops it.
+   *
+   * @param place where the cluster stores backups; empty if none is configured
+   * @param copier writes a consistent copy of this node's registry
+   * @param blobs the cluster's blob store
+   * @param backend backend of that store in the registry
+   * @throws IOException if files of an earlier process cannot be removed
+   */
+  public static void start(
+      NodeContext node,
+      BackupOptions options,
+      Optional<BackupPlace> place,
+      Function<Path, LogPosition> copier,
+      BlobReader blobs,
+      StorageBackend backend)
+      throws IOException {
+    place.ifPresent(node::closeAtStop);
+    BackupWork.clear(options.work());
+    Meters meters = node.meters();
+    BackupRegistry registry = new BackupRegistry(node.registry(), options.lineage());
+    BackupMaker maker =
+        new BackupMaker(options, registry, copier, meters, node.clock(), System::nanoTime);
+    BackupRetention retention = new BackupRetention(options.keep(), place, registry, maker, meters);
+    meters.gauge(
+        "assetmanager_backup_last_success_timestamp_seconds",
+        "When the cluster's last verified backup was completed; 0 before the first",
+        retention::lastSuccessSeconds);
+    meters.gauge(
+        "assetmanager_backup_place_hanging",
+        "Calls into the backup directory that exceed their time limit",
+        () -> place.map(BackupPlace::hanging).orElse(0));
+
+    ExecutorService calls = node.threads(Threads.unqueued("backup-call-%d", MAX_CALLS));
+    node.closeAtStop(calls::shutdownNow);
+    node.servePlain(
+        BackupServiceGrpc.bindService(
+            new BackupService(
+                options, place, registry, maker, node.leader(), retention, blobs, backend, calls)));
+
+    Schedule checks = Schedule.every(pause(options.interval())).firstAfter(SHORTEST_PAUSE);
+    if (place.isPresent() && !options.interval().isZero()) {
+      node.leaderJob("backup-maker", checks)
+          .interruptAtClose()
+          .start(
+              new ScheduledBackups(
+                  options.interval(),
+                  place.get(),
+                  registry,
+                  maker,
+                  retention,
+                  node.clock(),
+                  System::nanoTime));
+    }
+    node.leaderJob("backup-retention", checks)
+        .interruptAtClose()
+        .start(term -> retention.run(term, () -> node.leader().holds(term)));
+  }
+
+  /** The pause between two checks: a tenth of the interval, within limits. */
+  private static Duration pause(Duration interval) {
+    return interval.isZero()
+        ? LONGEST_PAUSE
+        : Comparators.max(SHORTEST_PAUSE, Comparators.min(interval.dividedBy(10), LONGEST_PAUSE));
+  }
+}

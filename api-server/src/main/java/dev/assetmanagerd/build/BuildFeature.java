@@ -1,0 +1,54 @@
+package dev.assetmanagerd.build;
+
+import com.linecorp.armeria.client.ClientFactory;
+import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.leader.JobRunner;
+import dev.assetmanagerd.leader.Schedule;
+import dev.assetmanagerd.telemetry.BuildTraces;
+import java.time.Duration;
+import java.util.concurrent.Executor;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.function.Supplier;
+
+/** Automatic builds: the leader's {@link BuildCoordinator}, and the calls that wait for builds. */
+public final class BuildFeature {
+  private static final Duration WAITERS_INTERVAL = Duration.ofMillis(100);
+  private static final Duration COORDINATOR_INTERVAL = Duration.ofMillis(200);
+
+  private BuildFeature() {}
+
+  /**
+   * Starts the coordinator.
+   *
+   * @param registrar registers results that builderd does not upload
+   * @param connections to builderd; the caller closes them
+   * @param traces traces of the requests that wanted the builds
+   * @return where calls wait for builds. Close it before the server waits for its calls to end
+   */
+  public static Builds start(
+      NodeContext node,
+      BuildSettings settings,
+      ArtifactRegistrar registrar,
+      Supplier<ClientFactory> connections,
+      BuildTraces traces) {
+    // Reads one artifact at a time. The queue has room for all builds that can be at builderd.
+    Executor worker =
+        node.threads(
+            Threads.pool(
+                "build-registrar", 1, new LinkedBlockingQueue<>(BuildCoordinator.MAX_AT_BUILDERD)));
+    JobRunner runner = node.leaderJob("build-coordinator", Schedule.every(COORDINATOR_INTERVAL));
+    runner.start(
+        new BuildCoordinator(
+            node,
+            settings,
+            new BuilderdClient(settings.endpoint(), settings.callTimeout(), connections, traces),
+            new BuildResults(settings, node.registry(), registrar, worker),
+            runner,
+            System::nanoTime));
+    ScheduledExecutorService waiters = node.threads(Threads.timer("build-waiters"));
+    return node.closeAtStop(
+        new Builds(settings, node.registry(), waiters, WAITERS_INTERVAL, System::nanoTime));
+  }
+}

@@ -1,0 +1,87 @@
+package dev.assetmanagerd.cluster;
+
+import dev.assetmanagerd.cluster.blob.CachedBlobStreams;
+import dev.assetmanagerd.cluster.member.ClusterTrail;
+import dev.assetmanagerd.cluster.member.FormatUpgrade;
+import dev.assetmanagerd.cluster.member.LeadershipTransfer;
+import dev.assetmanagerd.cluster.member.MemberCalls;
+import dev.assetmanagerd.cluster.member.MemberStatuses;
+import dev.assetmanagerd.cluster.member.NewClusterLevel;
+import dev.assetmanagerd.cluster.member.StrayMembers;
+import dev.assetmanagerd.cluster.peer.LocalNode;
+import dev.assetmanagerd.cluster.peer.NodeLinks;
+import dev.assetmanagerd.cluster.replica.ReplicaCheck;
+import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.process.LogLevels;
+import dev.assetmanagerd.raft.ClusterName;
+import dev.assetmanagerd.raft.RaftNode;
+import dev.assetmanagerd.tls.ChannelSecurity;
+import java.time.Duration;
+import java.util.concurrent.Executor;
+
+/**
+ * Management of the cluster: the services for operators and other nodes, and the leader's checks.
+ */
+public final class ClusterFeature {
+  private ClusterFeature() {}
+
+  /**
+   * Starts the feature.
+   *
+   * @param security of the connections to other nodes
+   * @param cachedBlobs the blobs that other nodes may read from this node's cache
+   * @param checkInterval pause between two comparisons of the replicas; zero: never
+   */
+  public static void start(
+      NodeContext node,
+      String clusterId,
+      RaftNode raft,
+      LocalNode local,
+      NodeLinks links,
+      ChannelSecurity security,
+      CachedBlobStreams cachedBlobs,
+      LogLevels logLevels,
+      Duration checkInterval) {
+    String self = node.nodeId();
+    Executor io = node.io();
+    var statuses = new MemberStatuses(self, raft::peers, local, links);
+    var upgrade = new FormatUpgrade(statuses, local);
+    var check =
+        new ReplicaCheck(self, raft::members, local, links, io, System::nanoTime, node.meters());
+    var transfer = new LeadershipTransfer(self, local, links, io, System::nanoTime);
+    var trail = new ClusterTrail(raft);
+    var members =
+        new MemberCalls(
+            self,
+            clusterId,
+            raft.lineage(),
+            raft::formatLevel,
+            raft.membership(),
+            local,
+            links,
+            transfer,
+            trail,
+            io,
+            System::nanoTime);
+    var logCalls = new LogCalls(self, logLevels);
+    node.servePlain(
+        new ClusterGrpcService(
+                clusterId,
+                raft::peers,
+                statuses,
+                transfer,
+                upgrade,
+                members,
+                check,
+                trail,
+                logCalls)
+            .bindService());
+    node.servePlain(new NodeGrpcService(local, cachedBlobs, check).bindService());
+
+    NewClusterLevel.start(node, raft, upgrade);
+    ClusterName cluster = new ClusterName(clusterId, raft.lineage());
+    new StrayMembers(cluster, self, raft::members, raft.membership()::progress, local, security)
+        .start(node);
+    check.schedule(node, checkInterval);
+  }
+}

@@ -1,0 +1,94 @@
+package dev.assetmanagerd.feature;
+
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.call.Answers;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.leader.JobRunner;
+import dev.assetmanagerd.leader.LeaderJobs;
+import dev.assetmanagerd.leader.Schedule;
+import dev.assetmanagerd.process.FailPoints;
+import dev.assetmanagerd.telemetry.Meters;
+import io.grpc.ServerServiceDefinition;
+import java.time.Clock;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Executor;
+import java.util.concurrent.ExecutorService;
+import java.util.function.Consumer;
+
+/**
+ * What a feature gets from its node, and where it adds its services, jobs and resources. Features
+ * are listed in {@code server/NodeFeatures}. Only the thread that starts the node may add anything.
+ *
+ * @param leader knows whether this node leads
+ * @param io runs work that may block; never rejects a task while the node runs
+ * @param clock wall time
+ * @param closing receives what the node closes when it stops, in reverse order
+ * @param services served with a {@link CallScope}
+ * @param plainServices served without one
+ */
+public record NodeContext(
+    String nodeId,
+    RegistryAccess registry,
+    LeaderJobs leader,
+    Meters meters,
+    Executor io,
+    Clock clock,
+    FailPoints failPoints,
+    Consumer<AutoCloseable> closing,
+    List<ServerServiceDefinition> services,
+    List<ServerServiceDefinition> plainServices) {
+
+  /** A context without any services yet. */
+  public NodeContext(
+      String nodeId,
+      RegistryAccess registry,
+      LeaderJobs leader,
+      Meters meters,
+      Executor io,
+      Clock clock,
+      FailPoints failPoints,
+      Consumer<AutoCloseable> closing) {
+    this(
+        nodeId,
+        registry,
+        leader,
+        meters,
+        io,
+        clock,
+        failPoints,
+        closing,
+        new ArrayList<>(),
+        new ArrayList<>());
+  }
+
+  /** Serves a service whose calls have a {@link CallScope}, as {@link Answers} needs. */
+  public void serve(ServerServiceDefinition service) {
+    services.add(service);
+  }
+
+  /** Serves a service that ignores the headers of the asset API, even malformed ones. */
+  public void servePlain(ServerServiceDefinition service) {
+    plainServices.add(service);
+  }
+
+  /** Creates the runner of a job for the leader. The caller starts it. */
+  public JobRunner leaderJob(String name, Schedule schedule) {
+    return closeAtStop(leader.runner(name, schedule));
+  }
+
+  /** Closes a resource after the last call has ended, and before those that were added earlier. */
+  @CanIgnoreReturnValue
+  public <T extends AutoCloseable> T closeAtStop(T resource) {
+    closing.accept(resource);
+    return resource;
+  }
+
+  /** Like {@link #closeAtStop}, with {@link Threads#stop}. */
+  public <T extends ExecutorService> T threads(T executor) {
+    closing.accept(() -> Threads.stop(executor));
+    return executor;
+  }
+}

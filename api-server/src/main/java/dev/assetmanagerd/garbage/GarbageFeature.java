@@ -1,0 +1,85 @@
+package dev.assetmanagerd.garbage;
+
+import com.google.common.util.concurrent.RateLimiter;
+import dev.assetmanagerd.api.v1.GarbageCollectRequest;
+import dev.assetmanagerd.api.v1.GarbageCollectResponse;
+import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.asset.StoredContent;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.garbage.v1.GarbageServiceGrpc;
+import dev.assetmanagerd.leader.JobRunner;
+import dev.assetmanagerd.leader.Schedule;
+import dev.assetmanagerd.storage.blob.BlobParts;
+import dev.assetmanagerd.storage.blob.BlobStore;
+import java.time.Duration;
+
+/** Garbage collection: the {@link Reaper}, the {@link GarbageCollection} and the sweeps. */
+public final class GarbageFeature {
+  private static final Duration REAPER_INTERVAL = Duration.ofSeconds(1);
+  private static final Duration PART_SWEEP_INTERVAL = Duration.ofHours(1);
+
+  private final JobRunner reaper;
+  private final GarbageCollection collection;
+
+  /**
+   * Starts the jobs, and serves all calls except {@link #collect}.
+   *
+   * @param backend the backend that assets in the configured store are recorded with
+   */
+  public GarbageFeature(
+      NodeContext node,
+      GarbageOptions options,
+      StorageBackend backend,
+      BlobStore blobs,
+      BlobParts parts,
+      StoredContent content) {
+    RegistryAccess registry = node.registry();
+    this.reaper = node.leaderJob("asset-reaper", Schedule.every(REAPER_INTERVAL));
+    reaper.start(
+        new Reaper(
+            node,
+            backend,
+            blobs,
+            RateLimiter.create(options.rateLimit()),
+            REAPER_INTERVAL,
+            System::nanoTime));
+    this.collection =
+        new GarbageCollection(
+            node, options, RateLimiter.create(options.rateLimit()), reaper::wake, System::nanoTime);
+    PartSweep partSweep = new PartSweep(node, parts, blobs);
+    OrphanSweep sweep =
+        new OrphanSweep(
+            node,
+            options,
+            new OrphanBlobs(registry, backend, blobs, reaper::wake, node.failPoints()),
+            new MissingBlobs(registry, backend, blobs, blobs),
+            blobs,
+            partSweep);
+    node.serve(
+        GarbageServiceGrpc.bindService(
+            new GarbageService(
+                new Explanation(registry, backend, options, node.clock()),
+                sweep,
+                new DeletedAssets(registry, backend, blobs, content))));
+    if (options.enabled()) {
+      node.leaderJob("asset-collector", Schedule.spread(options.interval()))
+          .start(collection::runOnSchedule);
+      node.leaderJob("asset-sweeper", Schedule.spread(options.sweepInterval()))
+          .start(sweep::runOnSchedule);
+      node.leaderJob("upload-sweeper", Schedule.spread(PART_SWEEP_INTERVAL))
+          .start(partSweep::runOnSchedule);
+    }
+  }
+
+  /** Collects on request. Blocks until it is done or the deadline has passed. */
+  public GarbageCollectResponse collect(GarbageCollectRequest request) {
+    return collection.run(CallScope.current(), request);
+  }
+
+  /** Wakes the reaper, because there is something to delete. */
+  public void reap() {
+    reaper.wake();
+  }
+}

@@ -1,0 +1,144 @@
+package dev.assetmanagerd.server;
+
+import dev.assetmanagerd.asset.AccessTracker;
+import dev.assetmanagerd.asset.AssetFiles;
+import dev.assetmanagerd.asset.AssetQueries;
+import dev.assetmanagerd.asset.AssetReads;
+import dev.assetmanagerd.asset.AssetSettings;
+import dev.assetmanagerd.asset.Deletion;
+import dev.assetmanagerd.asset.LocalCopies;
+import dev.assetmanagerd.asset.Registration;
+import dev.assetmanagerd.asset.SignatureCheck;
+import dev.assetmanagerd.asset.StoredContent;
+import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.build.Builds;
+import dev.assetmanagerd.call.CallReads;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.garbage.GarbageFeature;
+import dev.assetmanagerd.lease.Leasing;
+import dev.assetmanagerd.lease.WorkingLeases;
+import dev.assetmanagerd.prepare.CacheCleanup;
+import dev.assetmanagerd.prepare.CopiesAhead;
+import dev.assetmanagerd.prepare.Preparation;
+import dev.assetmanagerd.prepare.RegistryAssets;
+import dev.assetmanagerd.process.FailPoints;
+import dev.assetmanagerd.raft.ReplicatedRegistry;
+import dev.assetmanagerd.storage.blob.BlobStore;
+import dev.assetmanagerd.storage.place.Placement;
+import dev.assetmanagerd.storage.place.ReadyCopies;
+import dev.assetmanagerd.transfer.TransferModule;
+import dev.assetmanagerd.transfer.TransferSettings;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.Executor;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ThreadPoolExecutor;
+
+/** The asset API, with the uploads, garbage collection and VM directories behind its calls. */
+record AssetFeature(
+    AssetFiles files,
+    StoredContent content,
+    AccessTracker access,
+    TransferModule transfers,
+    CopiesAhead ahead,
+    Preparation preparation) {
+  private static final Duration ACCESS_FLUSH_INTERVAL = Duration.ofSeconds(5);
+  private static final int FETCH_THREADS = 64;
+  private static final int WAITING_THREADS = 256;
+  private static final int CLOSING_THREADS = 16;
+
+  /**
+   * What the features of assets are built on.
+   *
+   * @param registry of this node, for writes that bypass {@link RegistryAccess}
+   * @param blobs the configured store
+   * @param copies provides blobs for which the store has no files on this host
+   * @param placement where VM directories are allowed
+   * @param builds lets calls wait for images that are being built
+   */
+  record Inputs(
+      NodeConfig config,
+      ReplicatedRegistry registry,
+      BlobStore blobs,
+      LocalCopies copies,
+      TransferSettings transfers,
+      Placement placement,
+      Builds builds,
+      SignatureCheck signatures) {}
+
+  /** Starts the feature. A stop drops times of access that are not stored yet. */
+  static AssetFeature start(NodeContext node, Inputs in) {
+    Executor closers = node.threads(Threads.pool("asset-close-%d", CLOSING_THREADS));
+    ThreadPoolExecutor fetchers = node.threads(Threads.unqueued("asset-fetch-%d", FETCH_THREADS));
+    // When all are busy, a call fetches on its own thread: it never waits for the bytes of others.
+    fetchers.setRejectedExecutionHandler(new ThreadPoolExecutor.CallerRunsPolicy());
+    Executor preparing = node.threads(Threads.unqueued("asset-prepare-%d", WAITING_THREADS));
+    Executor localPaths = node.threads(Threads.unqueued("asset-local-%d", WAITING_THREADS));
+    ScheduledExecutorService timer = node.threads(Threads.timer("asset-timer"));
+
+    NodeConfig config = in.config();
+    RegistryAccess calls = node.registry();
+    FailPoints failPoints = node.failPoints();
+    BlobStore blobs = in.blobs();
+    AssetSettings assets = config.storage().assets();
+    AssetFiles files = new AssetFiles(assets.backend(), blobs, in.copies());
+    StoredContent content = new StoredContent(in.copies().cache(), assets.fetchTimeout());
+    Optional<ReadyCopies> ready = in.placement().copies();
+    node.closeAtStop(new CacheCleanup(in.copies().cache(), ready, calls));
+    CopiesAhead ahead = node.closeAtStop(new CopiesAhead(ready, files, calls, config.prepare()));
+    TransferModule transfers =
+        node.closeAtStop(
+            new TransferModule(
+                node.nodeId(),
+                calls,
+                assets,
+                in.transfers(),
+                blobs,
+                files,
+                in.signatures(),
+                new CallReads(closers),
+                timer,
+                node.clock(),
+                failPoints));
+    var garbage =
+        new GarbageFeature(
+            node, config.garbage(), assets.backend(), blobs, in.transfers().parts(), content);
+    AccessTracker access =
+        node.closeAtStop(new AccessTracker(in.registry(), timer, ACCESS_FLUSH_INTERVAL));
+    var leases =
+        new WorkingLeases(calls, timer, "prepare:" + node.nodeId() + ":", WorkingLeases.TTL);
+    Preparation preparation =
+        new Preparation(
+            new RegistryAssets(
+                calls, leases, config.leases(), config.garbage().maxAge(), node.clock()),
+            assets.backend(),
+            blobs,
+            files,
+            fetchers,
+            in.placement(),
+            ahead,
+            in.signatures(),
+            config.prepare(),
+            failPoints);
+    preparation.registerMetrics(node.meters());
+
+    AssetService service =
+        new AssetService(
+            transfers,
+            new Registration(calls, blobs, in.copies(), content, in.signatures(), assets),
+            new AssetReads(calls, files, assets.fetchTimeout(), localPaths, access),
+            new AssetQueries(calls, in.builds(), failPoints, node.io()),
+            new Leasing(calls, config.leases()),
+            new Deletion(calls, config.garbage().undeleteWindow(), garbage::reap, failPoints),
+            garbage,
+            preparation,
+            preparing,
+            timer);
+    node.serve(dev.assetmanagerd.api.v1.AssetManagerServiceGrpc.bindService(service));
+    node.serve(dev.assetmanagerd.api.deploy.v1.AssetManagerServiceGrpc.bindService(service));
+    transfers.services().forEach(node::serve);
+    return new AssetFeature(files, content, access, transfers, ahead, preparation);
+  }
+}

@@ -1,0 +1,222 @@
+package dev.assetmanagerd.server;
+
+import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.asset.AssetSettings;
+import dev.assetmanagerd.asset.LabelService;
+import dev.assetmanagerd.asset.LeaderRegistrar;
+import dev.assetmanagerd.asset.LocalCopies;
+import dev.assetmanagerd.asset.SignatureCheck;
+import dev.assetmanagerd.asset.SignatureService;
+import dev.assetmanagerd.audit.AuditListing;
+import dev.assetmanagerd.audit.AuditRetention;
+import dev.assetmanagerd.audit.v1.AuditServiceGrpc;
+import dev.assetmanagerd.backup.BackupFeature;
+import dev.assetmanagerd.backup.BackupOptions;
+import dev.assetmanagerd.build.BuildFeature;
+import dev.assetmanagerd.build.BuildListing;
+import dev.assetmanagerd.build.Builds;
+import dev.assetmanagerd.build.DefaultKernel;
+import dev.assetmanagerd.build.v1.BuildServiceGrpc;
+import dev.assetmanagerd.call.Answers;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.channel.ChannelService;
+import dev.assetmanagerd.channel.ChannelWarming;
+import dev.assetmanagerd.channel.v1.ChannelServiceGrpc;
+import dev.assetmanagerd.cluster.ClusterFeature;
+import dev.assetmanagerd.cluster.blob.PeerBlobs;
+import dev.assetmanagerd.cluster.peer.NodeLinks;
+import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.console.ConsoleService;
+import dev.assetmanagerd.console.LastHour;
+import dev.assetmanagerd.console.v1.ConsoleServiceGrpc;
+import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.importer.ImportService;
+import dev.assetmanagerd.importer.v1.ImportServiceGrpc;
+import dev.assetmanagerd.label.v1.LabelServiceGrpc;
+import dev.assetmanagerd.lease.LeaseService;
+import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
+import dev.assetmanagerd.prefetch.PrefetchFeature;
+import dev.assetmanagerd.prefetch.Prefetcher;
+import dev.assetmanagerd.process.FailPoints;
+import dev.assetmanagerd.process.ProgramVersion;
+import dev.assetmanagerd.raft.IndexOffset;
+import dev.assetmanagerd.raft.RaftNode;
+import dev.assetmanagerd.raft.ReplicatedRegistry;
+import dev.assetmanagerd.setup.Backups;
+import dev.assetmanagerd.setup.Closing;
+import dev.assetmanagerd.setup.OpenedStore;
+import dev.assetmanagerd.setup.SignaturePolicies;
+import dev.assetmanagerd.setup.StartException;
+import dev.assetmanagerd.signature.v1.SignatureServiceGrpc;
+import dev.assetmanagerd.storage.blob.BlobStore;
+import dev.assetmanagerd.transfer.TransferSettings;
+import dev.assetmanagerd.transfer.UploadLimits;
+import dev.assetmanagerd.watch.Watches;
+import dev.assetmanagerd.watch.v1.WatchServiceGrpc;
+import java.io.IOException;
+import java.time.Clock;
+import java.time.Duration;
+
+/**
+ * The list of a node's features. Each gets a {@link NodeContext}, and adds its services, leader
+ * jobs, meters and resources there. They stop in reverse order, so list a feature after those that
+ * it uses.
+ *
+ * @param builds must be closed before the server waits for its calls
+ * @param watches the same
+ * @param offset translates log indexes of a restored cluster
+ */
+record NodeFeatures(NodeContext node, Builds builds, Watches watches, IndexOffset offset) {
+  private static final Duration DEFAULT_DEADLINE = Duration.ofSeconds(30);
+  private static final Duration UPLOAD_IDLE_TIMEOUT = Duration.ofMinutes(2);
+  private static final int MAX_UPLOADS = 64;
+
+  /** The result of {@link #startForAssets}. */
+  record ForAssets(AssetFeature assets, PrefetchFeature prefetch) {}
+
+  /**
+   * Starts all features.
+   *
+   * @throws StartException if one cannot be used as configured
+   */
+  static NodeFeatures start(
+      NodeResources resources, NodeMember member, FailPoints failPoints, Closing nodeParts)
+      throws StartException {
+    Closing parts = nodeParts.add(new Closing());
+    NodeConfig config = resources.config();
+    RaftNode raft = member.raft();
+    ReplicatedRegistry registry = resources.tracing().around(raft);
+    NodeContext node =
+        new NodeContext(
+            config.cluster().nodeId(),
+            new RegistryAccess(registry, DEFAULT_DEADLINE, resources.io()),
+            nodeParts.add(member.leadership()), // closed first, so that all jobs end together
+            resources.metrics().meters(),
+            resources.io(),
+            Clock.systemUTC(),
+            failPoints,
+            parts::add);
+
+    BlobStore blobs = resources.store().blobs();
+    NodeCache cache = NodeCache.open(config, raft, node.meters(), parts);
+    LocalCopies copies = cache.copies(new PeerBlobs(member.links(), System::nanoTime));
+    SignatureCheck signatures = SignaturePolicies.open(config, parts);
+    signatures.registerMetrics(node.meters());
+    var registrar =
+        new LeaderRegistrar(node.registry(), blobs, copies, signatures, config.storage().assets());
+    var builderd = parts.add(new LateConnections(resources.security()::toServices));
+    Builds builds =
+        BuildFeature.start(
+            node, config.builderd(), registrar, builderd, resources.tracing().builds());
+    config
+        .storage()
+        .defaultKernel()
+        .ifPresent(kernel -> DefaultKernel.start(node, blobs, registrar, kernel));
+    var inputs =
+        new AssetFeature.Inputs(
+            config,
+            registry,
+            blobs,
+            copies,
+            transferSettings(config, resources.store()),
+            resources.placement(),
+            builds,
+            signatures);
+    Prefetcher prefetcher = startForAssets(node, inputs, member.links()).prefetch().prefetcher();
+    cache.scrub(node, config, blobs, copies);
+    startBackups(node, config, raft, blobs);
+    ClusterFeature.start(
+        node,
+        config.cluster().clusterId(),
+        raft,
+        member.local(),
+        member.links(),
+        resources.security().toNodes(),
+        cache.streams(prefetcher),
+        resources.logLevels(),
+        config.cluster().replicaCheckInterval());
+    AuditRetention.start(node, config.audit());
+    IndexOffset offset = new IndexOffset(raft);
+    Watches watches = startWatches(node, raft, offset);
+    Support.start(node, resources, member);
+    startConsole(node, resources, member);
+    return new NodeFeatures(node, builds, watches, offset);
+  }
+
+  /** Starts the features that need no Raft node. Tests run these in process. */
+  static ForAssets startForAssets(NodeContext node, AssetFeature.Inputs in, NodeLinks links) {
+    NodeConfig config = in.config();
+    RegistryAccess registry = node.registry();
+    AssetSettings settings = config.storage().assets();
+    AssetFeature assets = AssetFeature.start(node, in);
+    node.serve(LeaseServiceGrpc.bindService(new LeaseService(registry, config.leases())));
+    node.serve(BuildServiceGrpc.bindService(new BuildListing(registry)));
+    node.serve(AuditServiceGrpc.bindService(new AuditListing(registry)));
+    node.serve(LabelServiceGrpc.bindService(new LabelService(registry, in.signatures())));
+    node.serve(SignatureServiceGrpc.bindService(new SignatureService(registry, in.signatures())));
+    var readers = in.copies().readers(settings.backend(), in.blobs());
+    var imports =
+        new ImportService(
+            registry, settings, config.leases(), readers, assets.content(), node.clock());
+    node.serve(ImportServiceGrpc.bindService(node.closeAtStop(imports)));
+    var prefetch =
+        PrefetchFeature.start(
+            node,
+            config.rollouts().prefetch(),
+            assets.files(),
+            assets.ahead(),
+            assets.access(),
+            links);
+    node.serve(
+        ChannelServiceGrpc.bindService(
+            new ChannelService(registry, prefetch.fleet(), in.signatures())));
+    ChannelWarming.start(node, prefetch.fleet());
+    return new ForAssets(assets, prefetch);
+  }
+
+  private static TransferSettings transferSettings(NodeConfig config, OpenedStore store) {
+    return new TransferSettings(
+        store.parts(),
+        store.direct(),
+        config.storage().uploadTtl(),
+        Math.toIntExact(config.storage().uploadPartBytes()),
+        new UploadLimits(MAX_UPLOADS, UPLOAD_IDLE_TIMEOUT, config.garbage().uploadGrace()));
+  }
+
+  private static void startBackups(
+      NodeContext node, NodeConfig config, RaftNode raft, BlobStore blobs) throws StartException {
+    BackupOptions options =
+        new BackupOptions(
+            config.cluster().clusterId(),
+            raft.lineage(),
+            ProgramVersion.text(),
+            config.cluster().dataDirectory().resolve("backup"),
+            config.backups().interval(),
+            config.backups().keep());
+    StorageBackend backend = config.storage().assets().backend();
+    try {
+      BackupFeature.start(
+          node, options, Backups.openPlace(config), raft::copyRegistry, blobs, backend);
+    } catch (IOException e) {
+      throw new StartException("cannot remove the temporary files of earlier backups: " + e, e);
+    }
+  }
+
+  private static Watches startWatches(NodeContext node, RaftNode raft, IndexOffset offset) {
+    Watches watches =
+        node.closeAtStop(new Watches(raft, raft.history(), offset::get, System::nanoTime));
+    node.meters().gauge("assetmanager_watchers", "Open streams of WatchAssets", watches::count);
+    node.servePlain(WatchServiceGrpc.bindService(watches));
+    return watches;
+  }
+
+  private static void startConsole(NodeContext node, NodeResources resources, NodeMember member) {
+    if (resources.config().security().access().console()) {
+      var registry = new RegistryAccess(member.raft(), Answers.PATIENCE, node.io());
+      var lastHour =
+          node.closeAtStop(new LastHour(member.raft(), resources.metrics(), node.clock()));
+      var console = node.closeAtStop(new ConsoleService(member.options(), registry, lastHour));
+      node.servePlain(ConsoleServiceGrpc.bindService(console));
+    }
+  }
+}

@@ -1,0 +1,107 @@
+package dev.assetmanagerd.server;
+
+import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.process.LogLevels;
+import dev.assetmanagerd.process.RecentLog;
+import dev.assetmanagerd.server.health.BlobStoreProbe;
+import dev.assetmanagerd.setup.BlobStores;
+import dev.assetmanagerd.setup.Closing;
+import dev.assetmanagerd.setup.NodeSecurity;
+import dev.assetmanagerd.setup.OpenedStore;
+import dev.assetmanagerd.setup.PrepareRoots;
+import dev.assetmanagerd.setup.StartException;
+import dev.assetmanagerd.storage.place.Placement;
+import dev.assetmanagerd.storage.place.ReadyCopies;
+import dev.assetmanagerd.telemetry.BlobTimers;
+import dev.assetmanagerd.telemetry.Metrics;
+import dev.assetmanagerd.telemetry.StoreMetrics;
+import dev.assetmanagerd.telemetry.Tracing;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Clock;
+import java.util.LinkedHashMap;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.Executor;
+
+/**
+ * What a node opens before it takes part in its cluster. None of it needs Raft.
+ *
+ * @param io for files and the store. Its queue has no limit, but the calls in flight have one
+ */
+record NodeResources(
+    NodeConfig config,
+    NodeSecurity security,
+    RecentLog recentLog,
+    Metrics metrics,
+    OpenedStore store,
+    Tracing tracing,
+    LogLevels logLevels,
+    Placement placement,
+    BlobStoreProbe probe,
+    Executor io) {
+  private static final int IO_THREADS = 64;
+
+  /**
+   * Opens the resources.
+   *
+   * @param parts receives all that must be closed
+   * @throws StartException if one of them cannot be used as configured
+   */
+  static NodeResources open(
+      NodeConfig config, NodeSecurity security, RecentLog recentLog, Closing parts)
+      throws StartException {
+    Metrics metrics = parts.add(new Metrics());
+    OpenedStore store = measured(parts.add(BlobStores.open(config)), config, metrics);
+    Tracing tracing =
+        parts.add(
+            config
+                .tracing()
+                .map(settings -> Tracing.start(settings, Clock.systemUTC(), System::nanoTime))
+                .orElseGet(Tracing::off));
+    LogLevels logLevels = parts.add(new LogLevels(config.log().level().name(), System::nanoTime));
+    ReadyCopies copies = parts.add(new ReadyCopies(config.prepareRoots()));
+    copies.start();
+    Placement placement = new Placement(config.prepareRoots(), Clock.systemUTC(), copies);
+    PrepareRoots.check(placement, NodeCache.placedFrom(config, store.blobs()), config.prepare());
+    BlobStoreProbe probe =
+        parts.add(new BlobStoreProbe(store.blobs(), store::hanging, System::nanoTime));
+    security.identity().ifPresent(any -> metrics.certificate(security::identity));
+    store.steps().ifPresent(steps -> StoreMetrics.bind(steps, metrics.meters()));
+    metrics
+        .meters()
+        .counter(
+            "assetmanager_trace_spans_lost",
+            "Spans that were made and could not be sent",
+            tracing::lostSpans);
+    metrics.disks(volumes(config));
+    Executor io = parts.add(new WarmThreads("io", IO_THREADS));
+    return new NodeResources(
+        config, security, recentLog, metrics, store, tracing, logLevels, placement, probe, io);
+  }
+
+  private static OpenedStore measured(OpenedStore store, NodeConfig config, Metrics metrics) {
+    BlobTimers timers =
+        metrics.blobs(config.storage().kind().name().toLowerCase(Locale.ROOT), store.retries());
+    return new OpenedStore(
+        timers.measured(store.blobs()),
+        timers.measured(store.parts()),
+        store.direct(),
+        store.steps(),
+        store.retries(),
+        store.resources());
+  }
+
+  /** The directories by their content. Several may be on one file system. */
+  private static Map<String, Path> volumes(NodeConfig config) {
+    Map<String, Path> volumes = new LinkedHashMap<>();
+    volumes.put("data", config.cluster().dataDirectory());
+    config.storage().root().ifPresent(root -> volumes.put("blobs", root));
+    Path cache = config.storage().cache().directory();
+    if (Files.isDirectory(cache)) { // missing if all blobs are files on this host
+      volumes.put("cache", cache);
+    }
+    config.prepareRoots().forEach(root -> volumes.put("prepare:" + root, root));
+    return volumes;
+  }
+}

@@ -1,0 +1,56 @@
+package dev.assetmanagerd.server;
+
+import dev.assetmanagerd.asset.AccessTracker;
+import dev.assetmanagerd.cluster.peer.NodeLinks;
+import dev.assetmanagerd.feature.TestContext;
+import dev.assetmanagerd.prepare.PrepareCounters;
+import dev.assetmanagerd.raft.LeadershipListener;
+import dev.assetmanagerd.tls.ChannelSecurity;
+import io.grpc.ServerServiceDefinition;
+import java.util.List;
+
+/** The features of a node that need no Raft node. */
+public final class TestFeatures implements AutoCloseable {
+  private final TestContext context;
+  private final AssetFeature assets;
+
+  TestFeatures(TestContext context, AssetFeature.Inputs inputs) {
+    this.context = context;
+    NodeLinks links = new NodeLinks(List.of(), ChannelSecurity.PLAIN);
+    this.assets = NodeFeatures.startForAssets(context.node, inputs, links).assets();
+  }
+
+  public List<ServerServiceDefinition> services() {
+    return context.node.services();
+  }
+
+  public LeadershipListener leadershipListener() {
+    return context.leader;
+  }
+
+  /** See {@link TestContext#metric}. */
+  public long metric(String name, String... tags) {
+    return context.metric(name, tags);
+  }
+
+  public PrepareCounters prepareCounters() {
+    return assets.preparation().counters();
+  }
+
+  public int runningUploads() {
+    return assets.transfers().runningUploads();
+  }
+
+  public int runningDownloads() {
+    return assets.transfers().runningDownloads();
+  }
+
+  AccessTracker access() {
+    return assets.access();
+  }
+
+  @Override
+  public void close() {
+    context.close();
+  }
+}
