@@ -129,7 +129,7 @@ public final class AssetQueries {
     }
     String id = wanted.getSuggestedAssetId();
     Optional<Asset> holder = id.isEmpty() ? Optional.empty() : view.asset(id);
-    Optional<Build> before = view.build(wanted.getKey());
+    Optional<Build> before = view.builds().find(wanted.getKey());
     if (before.isEmpty()
         && holder
             .filter(AssetQueries::isAvailable)
@@ -142,7 +142,7 @@ public final class AssetQueries {
     }
     Optional<Build> running = before.filter(build -> !Builds.hasEnded(build));
     if (running.isEmpty()
-        && view.unfinishedBuilds(Builds.MAX_UNFINISHED).size() >= Builds.MAX_UNFINISHED) {
+        && view.builds().unfinished(Builds.MAX_UNFINISHED).size() >= Builds.MAX_UNFINISHED) {
       throw ApiErrors.resourceExhausted(
           "build_options.enable_auto_build: "
               + Builds.MAX_UNFINISHED
@@ -203,7 +203,7 @@ public final class AssetQueries {
 
   private static Duration timeout(QueryAssetsRequest message) {
     int seconds = message.getBuildOptions().getBuildTimeoutSeconds();
-    return seconds == 0 ? BuildRequests.DEFAULT_PATIENCE : Duration.ofSeconds(seconds);
+    return seconds == 0 ? BuildRequests.DEFAULT_WAIT : Duration.ofSeconds(seconds);
   }
 
   private static QueryAssetsResponse response(

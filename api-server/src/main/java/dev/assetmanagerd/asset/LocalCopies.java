@@ -38,7 +38,7 @@ public record LocalCopies(
   public static PinnedBlobs leased(ReplicatedRegistry registry) {
     return digests -> {
       List<String> checksums = digests.stream().map(Sha256::hex).toList();
-      return registry.query(view -> view.leasedChecksums(checksums)).stream()
+      return registry.query(view -> view.leases().leasedChecksums(checksums)).stream()
           .map(Sha256::new)
           .collect(Collectors.toUnmodifiableSet());
     };

@@ -199,7 +199,7 @@ public final class Registration {
     }
     boolean givenOut =
         registry.readLinearizableAndWait(
-            registry.deadline(), view -> view.liveReferences(backend, location) > 0);
+            registry.deadline(), view -> view.blobs().liveReferences(backend, location) > 0);
     if (!givenOut) {
       throw ApiErrors.invalid(
           "location",

@@ -7,7 +7,6 @@ import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.call.IdPageToken;
 import dev.assetmanagerd.call.PageToken;
 import dev.assetmanagerd.call.Pages;
 import dev.assetmanagerd.call.RegistryAccess;
@@ -55,7 +54,7 @@ public final class AuditListing implements AuditServiceGrpc.AsyncService {
         Fields.orNull(Fields.optionalId("id", request.getId())),
         time("from_millis", request.getFromMillis()),
         time("until_millis", request.getUntilMillis()),
-        token.isEmpty() ? null : before(IdPageToken.decode("page_token", token, filters), token),
+        token.isEmpty() ? null : before(PageToken.decode("page_token", token, filters), token),
         Pages.size(request.getPageSize()));
   }
 
@@ -89,6 +88,6 @@ public final class AuditListing implements AuditServiceGrpc.AsyncService {
     }
     return next == null
         ? response.build()
-        : response.setNextPageToken(IdPageToken.encode(next.toString(), filters)).build();
+        : response.setNextPageToken(PageToken.encode(next.toString(), filters)).build();
   }
 }

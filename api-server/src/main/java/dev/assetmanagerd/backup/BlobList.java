@@ -5,9 +5,9 @@ import com.google.gson.JsonObject;
 import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
 import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.registry.BlobQueries.StoredBlob;
 import dev.assetmanagerd.registry.BlobRef;
 import dev.assetmanagerd.registry.RegistryView;
-import dev.assetmanagerd.registry.RegistryView.StoredBlob;
 import dev.assetmanagerd.storage.blob.Hashing;
 import java.io.BufferedReader;
 import java.io.BufferedWriter;
@@ -47,11 +47,12 @@ final class BlobList {
         new BufferedWriter(new OutputStreamWriter(counting, StandardCharsets.UTF_8), 64 << 10);
     long[] count = {0};
     try {
-      view.eachStored(
-          blob -> {
-            count[0]++;
-            writeLine(writer, blob);
-          });
+      view.blobs()
+          .eachStored(
+              blob -> {
+                count[0]++;
+                writeLine(writer, blob);
+              });
     } catch (UncheckedIOException e) {
       throw e.getCause();
     }

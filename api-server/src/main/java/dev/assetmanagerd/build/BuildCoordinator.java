@@ -73,7 +73,7 @@ final class BuildCoordinator implements LeaderJob {
         registry.readLocal(
             view ->
                 new Snapshot(
-                    view.clusterTimeMillis(), view.unfinishedBuilds(Builds.MAX_UNFINISHED)));
+                    view.clusterTimeMillis(), view.builds().unfinished(Builds.MAX_UNFINISHED)));
     forgetFinished(snapshot.unfinished());
     long atBuilderd = snapshot.unfinished().stream().filter(BuildCoordinator::isAtBuilderd).count();
     for (Build build : snapshot.unfinished()) {
@@ -109,7 +109,10 @@ final class BuildCoordinator implements LeaderJob {
             .toList();
     for (String key : ended) {
       works.remove(key);
-      if (registry.readLocal(view -> view.build(key)).filter(this::isComplete).isPresent()) {
+      if (registry
+          .readLocal(view -> view.builds().find(key))
+          .filter(this::isComplete)
+          .isPresent()) {
         failPoints.hit(FailPoint.BUILD_AFTER_COMPLETE);
       }
     }

@@ -39,7 +39,7 @@ public final class BuildLabels {
     return view.asset(wanted.getId())
         .filter(there -> isRepetition(there, wanted))
         .map(Asset::getLabelsMap)
-        .or(() -> view.buildOf(wanted).map(Build::getBuildLabelsMap));
+        .or(() -> view.builds().ofResult(wanted).map(Build::getBuildLabelsMap));
   }
 
   private static boolean isRepetition(Asset there, Asset wanted) {

@@ -36,7 +36,7 @@ public final class BuildListing implements BuildServiceGrpc.AsyncService {
     int size = Pages.size(request.getPageSize());
     String after = after(request.getPageToken());
     return registry
-        .read(scope, registry.deadline(), view -> view.builds(after, size + 1))
+        .read(scope, registry.deadline(), view -> view.builds().page(after, size + 1))
         .thenApply(builds -> page(builds, size));
   }
 

@@ -21,7 +21,7 @@ public final class BuildRequests {
   static final String DOCKER_IMAGE = "docker_image";
   public static final String BUILDING = "building";
   public static final String FAILED = "failed";
-  public static final Duration DEFAULT_PATIENCE = Duration.ofMinutes(30);
+  public static final Duration DEFAULT_WAIT = Duration.ofMinutes(30);
 
   private BuildRequests() {}
 

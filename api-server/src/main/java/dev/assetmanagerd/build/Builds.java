@@ -161,7 +161,7 @@ public final class Builds implements AutoCloseable {
     waiters.stream()
         .map(Waiter::key)
         .distinct()
-        .map(view::build)
+        .map(view.builds()::find)
         .flatMap(Optional::stream)
         .forEach(build -> builds.put(build.getKey(), build));
     return new Snapshot(view.applied().index(), builds);

@@ -85,7 +85,7 @@ public final class DefaultKernel {
     if (file.isEmpty()) {
       return;
     }
-    if (registry.readLocal(view -> view.isKept(file.get().location()))) {
+    if (registry.readLocal(view -> view.blobs().isKept(file.get().location()))) {
       log.info("the kernel at {} was deleted; it is not registered again", location);
       return;
     }

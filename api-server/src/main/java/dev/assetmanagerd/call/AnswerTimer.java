@@ -59,7 +59,7 @@ final class AnswerTimer {
     this.client = CLIENT.get();
     Deadline caller = Context.current().getDeadline();
     if (caller == null) {
-      limitNanos = Answers.PATIENCE.toNanos();
+      limitNanos = Answers.DEFAULT_TIMEOUT.toNanos();
       extendedNanos = WHOLE_CALL.toNanos();
       extendable = earlyHeaders;
     } else {
@@ -77,7 +77,7 @@ final class AnswerTimer {
     ScheduledFuture<?> polling =
         timer.scheduleWithFixedDelay(
             () -> scope.ifDoing((step, left) -> poll(answer, step, left)),
-            extendable ? Math.min(limitNanos, Answers.PATIENCE.toNanos()) : limitNanos,
+            extendable ? Math.min(limitNanos, Answers.DEFAULT_TIMEOUT.toNanos()) : limitNanos,
             POLL_INTERVAL.toNanos(),
             TimeUnit.NANOSECONDS);
     return answer.whenComplete((message, failure) -> polling.cancel(false));

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 /** Sends the result or the failure of a unary method as its response. */
 public final class Answers {
   /** How long a call without a deadline may take. The Go clients wait 10 s for the first header. */
-  public static final Duration PATIENCE = Duration.ofSeconds(8);
+  public static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(8);
 
   private Answers() {}
 

@@ -47,12 +47,12 @@ public final class RegistryAccess {
 
   /**
    * Returns the caller's deadline. If there is none, the call must be answered within {@link
-   * Answers#PATIENCE}. Must run on the thread of the call.
+   * Answers#DEFAULT_TIMEOUT}. Must run on the thread of the call.
    */
   public Deadline deadline() {
     Deadline caller = Context.current().getDeadline();
     return caller == null
-        ? Deadlines.after(Answers.PATIENCE).minimum(Deadlines.after(defaultDeadline))
+        ? Deadlines.after(Answers.DEFAULT_TIMEOUT).minimum(Deadlines.after(defaultDeadline))
         : caller;
   }
 

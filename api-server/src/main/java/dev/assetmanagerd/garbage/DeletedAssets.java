@@ -7,7 +7,7 @@ import dev.assetmanagerd.asset.StoredContent;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.call.IdPageToken;
+import dev.assetmanagerd.call.PageToken;
 import dev.assetmanagerd.call.Pages;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.garbage.v1.DeletedAsset;
@@ -66,7 +66,7 @@ final class DeletedAssets {
   private static long number(String token) {
     Long number =
         Longs.tryParse(
-            IdPageToken.decode("page_token", token, ListDeletedAssetsRequest.getDefaultInstance()));
+            PageToken.decode("page_token", token, ListDeletedAssetsRequest.getDefaultInstance()));
     if (number == null) {
       throw ApiErrors.invalid("page_token", token, "is not a token of this list");
     }
@@ -84,7 +84,7 @@ final class DeletedAssets {
         bytes += asset.getSerializedSize();
         if (page.getAssetsCount() == size || bytes > Pages.MAX_BYTES) {
           return page.setNextPageToken(
-                  IdPageToken.encode(
+                  PageToken.encode(
                       Long.toString(last), ListDeletedAssetsRequest.getDefaultInstance()))
               .build();
         }

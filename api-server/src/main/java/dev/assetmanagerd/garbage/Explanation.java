@@ -143,7 +143,7 @@ final class Explanation {
           "it is being deleted: the leader deletes the record; what is at %s stays"
               .formatted(asset.getLocation()));
     }
-    boolean condemned = view.isCondemned(asset.getBackend(), asset.getLocation());
+    boolean condemned = view.blobs().isCondemned(asset.getBackend(), asset.getLocation());
     if (condemned && asset.getBackend() != backend) {
       return reason(
           Kind.KIND_DELETING,
@@ -183,7 +183,8 @@ final class Explanation {
       return "its blob %s stays in any case, for %d other %s it"
           .formatted(blob.location(), others, others == 1 ? "asset uses" : "assets use");
     }
-    if (blob.backend() != StorageBackend.STORAGE_BACKEND_HTTP && view.keepsBlobsForBackups()) {
+    if (blob.backend() != StorageBackend.STORAGE_BACKEND_HTTP
+        && view.blobs().keepsBlobsForBackups()) {
       return "its blob %s stays until the present backups are forgotten".formatted(blob.location());
     }
     if (SharedBlobs.heldByDeleted(view, blob)) {
@@ -226,7 +227,7 @@ final class Explanation {
     String afterId = null;
     List<Lease> page;
     do {
-      page = view.leases(new LeaseQuery(assetId, null, null, null, afterId, PAGE));
+      page = view.leases().list(new LeaseQuery(assetId, null, null, null, afterId, PAGE));
       for (Lease lease : page) {
         count++;
         endless += lease.getExpiresInMillis() == 0 ? 1 : 0;

@@ -110,7 +110,7 @@ final class MissingBlobs {
   }
 
   private List<Asset> page(@Nullable String afterId) {
-    return registry.readLocal(view -> view.stored(backend, afterId, PAGE));
+    return registry.readLocal(view -> view.blobs().stored(backend, afterId, PAGE));
   }
 
   /**

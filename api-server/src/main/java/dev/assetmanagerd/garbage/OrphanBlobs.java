@@ -127,7 +127,7 @@ final class OrphanBlobs {
       check.run();
       List<String> locations = batch.stream().map(BlobStat::location).toList();
       Set<String> unreferenced =
-          new HashSet<>(registry.readLocal(view -> view.unreferenced(backend, locations)));
+          new HashSet<>(registry.readLocal(view -> view.blobs().unreferenced(backend, locations)));
       batch.stream()
           .filter(blob -> unreferenced.contains(blob.location()))
           .forEach(blob -> orphans.put(blob.location(), blob.sizeBytes()));

@@ -77,7 +77,7 @@ final class PartSweep {
     }
     registry.awaitLinearizable();
     int deleted = 0;
-    for (String id : registry.readLocal(view -> view.uploadsNotOpen(old))) {
+    for (String id : registry.readLocal(view -> view.uploads().notOpen(old))) {
       check.run();
       parts.deleteParts(id);
       swept.increment();

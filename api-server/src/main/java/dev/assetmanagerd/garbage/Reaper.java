@@ -144,16 +144,16 @@ final class Reaper implements LeaderJob {
 
   private static Work work(RegistryView view, BlobFailures failures, int limit) {
     Map<BlobRef, List<String>> condemned = new LinkedHashMap<>();
-    for (BlobRef blob : view.condemned(limit)) {
+    for (BlobRef blob : view.blobs().condemned(limit)) {
       if (failures.isDue(blob)) {
         condemned.put(blob, new ArrayList<>());
       }
     }
     List<String> purgeable = new ArrayList<>();
     int waits = 0;
-    for (Asset asset : view.deleting(limit)) {
+    for (Asset asset : view.blobs().deleting(limit)) {
       BlobRef blob = new BlobRef(asset.getBackend(), asset.getLocation());
-      if (!view.isCondemned(blob.backend(), blob.location())) {
+      if (!view.blobs().isCondemned(blob.backend(), blob.location())) {
         purgeable.add(asset.getId());
       } else if (failures.isDue(blob)) {
         condemned.computeIfAbsent(blob, key -> new ArrayList<>()).add(asset.getId());
@@ -203,7 +203,7 @@ final class Reaper implements LeaderJob {
    */
   private boolean isStillCondemned(BlobRef blob) {
     registry.awaitLinearizable();
-    return registry.readLocal(view -> view.isCondemned(blob.backend(), blob.location()));
+    return registry.readLocal(view -> view.blobs().isCondemned(blob.backend(), blob.location()));
   }
 
   private boolean delete(BlobRef blob) throws BlobStoreUnavailableException {

@@ -25,7 +25,7 @@ final class SharedBlobs {
    *     deleted already
    */
   static long bytesFreed(RegistryView view, List<Asset> going, boolean forGood) {
-    if (view.keepsBlobsForBackups()) {
+    if (view.blobs().keepsBlobsForBackups()) {
       return 0;
     }
     Map<String, Integer> counts = new HashMap<>();
@@ -47,7 +47,7 @@ final class SharedBlobs {
 
   /** Number of assets that need the blob. */
   static int references(RegistryView view, BlobRef blob) {
-    return view.liveReferences(blob.backend(), blob.location());
+    return view.blobs().liveReferences(blob.backend(), blob.location());
   }
 
   /** Whether an asset that can be undeleted needs the blob. */
@@ -57,6 +57,6 @@ final class SharedBlobs {
 
   /** Whether a running upload needs the blob. */
   static boolean reserved(RegistryView view, BlobRef blob) {
-    return view.isReserved(blob.backend(), blob.location());
+    return view.blobs().isReserved(blob.backend(), blob.location());
   }
 }

@@ -3,7 +3,7 @@ package dev.assetmanagerd.lease;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.call.IdPageToken;
+import dev.assetmanagerd.call.PageToken;
 import dev.assetmanagerd.call.Pages;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.lease.LeaseRequests.Needed;
@@ -51,7 +51,8 @@ final class LeaseReads {
         view ->
             GetLeaseResponse.newBuilder()
                 .setLease(
-                    view.lease(id)
+                    view.leases()
+                        .find(id)
                         .orElseThrow(
                             () ->
                                 ApiErrors.notFound(
@@ -83,7 +84,7 @@ final class LeaseReads {
             page.size() + 1);
     Deadline deadline = registry.deadline();
     return registry
-        .read(scope, deadline, view -> view.leases(query))
+        .read(scope, deadline, view -> view.leases().list(query))
         .thenApply(
             found ->
                 ListLeasesResponse.newBuilder()
@@ -96,7 +97,7 @@ final class LeaseReads {
     Page<ListSessionsRequest> page = LeaseRequests.list(request);
     Deadline deadline = registry.deadline();
     return registry
-        .read(scope, deadline, view -> view.sessions(page.afterId(), page.size() + 1))
+        .read(scope, deadline, view -> view.leases().sessions(page.afterId(), page.size() + 1))
         .thenApply(
             found ->
                 ListSessionsResponse.newBuilder()
@@ -114,7 +115,7 @@ final class LeaseReads {
 
   private static <T> String token(List<T> found, Page<?> page, Function<T, String> id) {
     return found.size() > page.size()
-        ? IdPageToken.encode(id.apply(found.get(page.size() - 1)), page.filters())
+        ? PageToken.encode(id.apply(found.get(page.size() - 1)), page.filters())
         : "";
   }
 
@@ -128,7 +129,7 @@ final class LeaseReads {
   }
 
   private static List<Lease> leases(RegistryView view, String sessionId) {
-    if (view.session(sessionId).isEmpty()) {
+    if (view.leases().session(sessionId).isEmpty()) {
       throw ApiErrors.notFound(
           "session_id: there is no session "
               + ApiErrors.quoted(sessionId)
@@ -138,7 +139,8 @@ final class LeaseReads {
     List<Lease> page;
     do {
       String after = all.isEmpty() ? null : all.get(all.size() - 1).getId();
-      page = view.leases(new LeaseQuery(null, null, sessionId, null, after, LEASES_PER_QUERY));
+      page =
+          view.leases().list(new LeaseQuery(null, null, sessionId, null, after, LEASES_PER_QUERY));
       all.addAll(page);
     } while (page.size() == LEASES_PER_QUERY);
     return all;

@@ -4,7 +4,7 @@ import com.google.protobuf.Message;
 import dev.assetmanagerd.api.v1.AcquireAssetRequest;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.call.IdPageToken;
+import dev.assetmanagerd.call.PageToken;
 import dev.assetmanagerd.call.Pages;
 import dev.assetmanagerd.lease.v1.AcquireLeasesRequest;
 import dev.assetmanagerd.lease.v1.AttachLeasesRequest;
@@ -140,7 +140,7 @@ final class LeaseRequests {
   private static <R extends Message> Page<R> page(R filters, int pageSize, String pageToken) {
     int size = Pages.size(pageSize);
     String afterId =
-        pageToken.isEmpty() ? null : IdPageToken.decode("page_token", pageToken, filters);
+        pageToken.isEmpty() ? null : PageToken.decode("page_token", pageToken, filters);
     return new Page<>(filters, afterId, size);
   }
 

@@ -110,7 +110,7 @@ public final class WorkingLeases {
           deadline,
           view ->
               IntStream.range(0, leaseIds.size())
-                  .filter(i -> view.lease(leaseIds.get(i)).isEmpty())
+                  .filter(i -> view.leases().find(leaseIds.get(i)).isEmpty())
                   .mapToObj(assets::get)
                   .findFirst());
     }

@@ -97,7 +97,9 @@ final class KeptLeases {
    * again.
    */
   private void checkSession(String session, Deadline deadline) {
-    if (registry.readLinearizableAndWait(deadline, view -> view.session(session)).isEmpty()) {
+    if (registry
+        .readLinearizableAndWait(deadline, view -> view.leases().session(session))
+        .isEmpty()) {
       throw ApiErrors.notFound(
           CallHeaders.SESSION_NAME + ": there is no session " + ApiErrors.quoted(session));
     }

@@ -145,7 +145,7 @@ public final class RegistryAssets implements AssetSource {
                     Command.newBuilder()
                         .setTouchAssets(TouchAssets.newBuilder().addAllAssetIds(ids)),
                     // Other callers may join, with more time than this one.
-                    Deadline.after(Answers.PATIENCE.toMillis(), TimeUnit.MILLISECONDS)));
+                    Deadline.after(Answers.DEFAULT_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)));
     // If this fails, the next VM finds the same last use and tries again.
     var unused = use.whenComplete((outcome, failure) -> recording.remove(ids, use));
     return use;

@@ -82,7 +82,7 @@ public final class ServiceManager implements AutoCloseable {
   }
 
   /** Sends assignments such as {@code READY=1} in one message. Does not wait until it is read. */
-  public void tell(String... assignments) {
+  public void send(String... assignments) {
     if (channel == null) {
       return;
     }

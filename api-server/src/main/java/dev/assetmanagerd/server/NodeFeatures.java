@@ -212,7 +212,7 @@ record NodeFeatures(NodeContext node, Builds builds, Watches watches, IndexOffse
 
   private static void startConsole(NodeContext node, NodeResources resources, NodeMember member) {
     if (resources.config().security().access().console()) {
-      var registry = new RegistryAccess(member.raft(), Answers.PATIENCE, node.io());
+      var registry = new RegistryAccess(member.raft(), Answers.DEFAULT_TIMEOUT, node.io());
       var lastHour =
           node.closeAtStop(new LastHour(member.raft(), resources.metrics(), node.clock()));
       var console = node.closeAtStop(new ConsoleService(member.options(), registry, lastHour));

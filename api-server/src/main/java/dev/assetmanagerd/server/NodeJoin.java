@@ -42,7 +42,7 @@ final class NodeJoin {
    */
   static NodeConfig rebuildIfDue(NodeConfig config, NodeSecurity security) throws StartException {
     try {
-      new NodeRebuild(config, security.toNodes(), Clock.systemUTC(), log::warn).runIfNoted();
+      new NodeRebuild(config, security.toNodes(), Clock.systemUTC(), log::warn).runIfDamaged();
       return RejoinMarker.find(config.cluster().dataDirectory())
           .map(marker -> marker.applyTo(config))
           .orElse(config);
@@ -98,7 +98,7 @@ final class NodeJoin {
 
   private static void deleteMarkers(Path directory) {
     try {
-      RejoinMarker.forget(directory);
+      RejoinMarker.delete(directory);
       Files.deleteIfExists(directory.resolve(MARKER));
     } catch (IOException e) {
       log.warn("a file for joining cannot be deleted; it does no harm", e);

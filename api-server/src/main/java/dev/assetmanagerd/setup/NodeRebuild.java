@@ -90,7 +90,7 @@ public final class NodeRebuild {
    *
    * @throws IOException with the reason, if the node was rebuilt recently or cannot be rebuilt
    */
-  public void runIfNoted() throws IOException {
+  public void runIfDamaged() throws IOException {
     Path directory = config.cluster().dataDirectory();
     Optional<String> damage = new NodeData(directory).notedDamage();
     if (damage.isEmpty() || !config.cluster().join().rebuild()) {

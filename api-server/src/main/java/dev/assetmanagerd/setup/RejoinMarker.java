@@ -60,7 +60,7 @@ public record RejoinMarker(JoinAs as, List<HostPort> members) {
   }
 
   /** Deletes the file, once the node has rejoined. */
-  public static void forget(Path dataDirectory) throws IOException {
+  public static void delete(Path dataDirectory) throws IOException {
     Files.deleteIfExists(dataDirectory.resolve(FILE));
   }
 

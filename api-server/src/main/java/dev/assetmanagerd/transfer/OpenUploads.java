@@ -12,7 +12,7 @@ import dev.assetmanagerd.asset.SignatureSlots;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.call.IdPageToken;
+import dev.assetmanagerd.call.PageToken;
 import dev.assetmanagerd.call.Pages;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.log.v1.CloseUpload;
@@ -122,7 +122,7 @@ final class OpenUploads {
         registry.readLinearizableAndWait(
             deadline,
             view ->
-                view.openUploadIds(checksum).stream()
+                view.uploads().openIds(checksum).stream()
                     .map(id -> listed(view, id))
                     .filter(upload -> upload.getDirect() == request.getDirect())
                     .filter(upload -> upload.getExpiresInSeconds() >= leastSeconds)
@@ -240,14 +240,14 @@ final class OpenUploads {
     String after =
         token.isEmpty()
             ? ""
-            : IdPageToken.decode("page_token", token, ListUploadsRequest.getDefaultInstance());
+            : PageToken.decode("page_token", token, ListUploadsRequest.getDefaultInstance());
     return registry.read(scope, registry.deadline(), view -> page(view, after, size));
   }
 
   private static ListUploadsResponse page(RegistryView view, String after, int size) {
     ListUploadsResponse.Builder page = ListUploadsResponse.newBuilder();
     long bytes = 0;
-    for (String id : view.openUploadIds("")) {
+    for (String id : view.uploads().openIds("")) {
       if (id.compareTo(after) <= 0) {
         continue;
       }
@@ -256,7 +256,7 @@ final class OpenUploads {
       // One upload is far smaller than a page, so a page is never cut before its first.
       if (page.getUploadsCount() == size || bytes > Pages.MAX_BYTES) {
         String last = page.getUploads(page.getUploadsCount() - 1).getId();
-        page.setNextPageToken(IdPageToken.encode(last, ListUploadsRequest.getDefaultInstance()));
+        page.setNextPageToken(PageToken.encode(last, ListUploadsRequest.getDefaultInstance()));
         break;
       }
       page.addUploads(upload);
@@ -265,7 +265,7 @@ final class OpenUploads {
   }
 
   private static Upload listed(RegistryView view, String id) {
-    return message(view.upload(id).orElseThrow(), view.clusterTimeMillis());
+    return message(view.uploads().find(id).orElseThrow(), view.clusterTimeMillis());
   }
 
   /** Reads the upload linearizably. Blocks the calling thread. */
@@ -275,14 +275,15 @@ final class OpenUploads {
 
   private static Found found(RegistryView view, String id) {
     UploadState state =
-        view.upload(id)
+        view.uploads()
+            .find(id)
             .orElseThrow(
                 () ->
                     ApiErrors.notFound(
                         "upload_id: there is no upload "
                             + ApiErrors.quoted(id)
                             + "; it has ended, or never existed"));
-    return new Found(state, view.uploadParts(id), view.clusterTimeMillis());
+    return new Found(state, view.uploads().parts(id), view.clusterTimeMillis());
   }
 
   AbortUploadResponse abort(CallScope scope, AbortUploadRequest request) {

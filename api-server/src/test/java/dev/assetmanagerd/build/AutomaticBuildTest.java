@@ -90,7 +90,7 @@ class AutomaticBuildTest {
   }
 
   private List<Build> builds() {
-    return service.registry.query(view -> view.builds(null, 100));
+    return service.registry.query(view -> view.builds().page(null, 100));
   }
 
   private Build build() {

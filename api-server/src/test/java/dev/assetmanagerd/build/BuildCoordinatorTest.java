@@ -161,7 +161,7 @@ class BuildCoordinatorTest {
 
   private Build build(String image) {
     String key = BuildKey.of(image, Map.of("docker_image", image, "team", "web"));
-    return registry.query(view -> view.build(key)).orElseThrow();
+    return registry.query(view -> view.builds().find(key)).orElseThrow();
   }
 
   private void lead() {
@@ -450,7 +450,7 @@ class BuildCoordinatorTest {
     assertThat(builderd.asked()).hasSize(BuildCoordinator.MAX_AT_BUILDERD);
 
     Build one =
-        registry.query(view -> view.unfinishedBuilds(1000)).stream()
+        registry.query(view -> view.builds().unfinished(1000)).stream()
             .filter(build -> build.getState() == State.STATE_STARTING)
             .findFirst()
             .orElseThrow();

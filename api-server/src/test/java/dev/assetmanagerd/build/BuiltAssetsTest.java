@@ -80,7 +80,7 @@ class BuiltAssetsTest {
   }
 
   private void advance(AdvanceBuild.Builder step) {
-    Build build = service.registry.query(view -> view.builds(null, 1)).get(0);
+    Build build = service.registry.query(view -> view.builds().page(null, 1)).get(0);
     Command command =
         Command.newBuilder()
             .setAdvanceBuild(step.setKey(build.getKey()).setAttempt(build.getAttempt()))
@@ -226,7 +226,8 @@ class BuiltAssetsTest {
         .as("a second caller")
         .isEqualTo("building");
 
-    String id = service.registry.query(view -> view.builds(null, 1)).get(0).getSuggestedAssetId();
+    String id =
+        service.registry.query(view -> view.builds().page(null, 1)).get(0).getSuggestedAssetId();
     Asset again = service.upload(result().setId(id), BYTES);
     assertThat(query().getAssetsList()).containsExactly(again);
   }

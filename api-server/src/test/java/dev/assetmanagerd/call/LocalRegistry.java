@@ -215,7 +215,7 @@ public final class LocalRegistry implements ReplicatedRegistry, AutoCloseable {
   public List<Asset> everything() {
     return query(
         view -> {
-          List<Asset> all = new ArrayList<>(view.deleting(10_000));
+          List<Asset> all = new ArrayList<>(view.blobs().deleting(10_000));
           all.addAll(
               view.list(
                       new AssetQuery(

@@ -361,7 +361,7 @@ class ReaperTest {
   }
 
   private List<BlobRef> condemned() {
-    return service.registry.query(view -> view.condemned(10));
+    return service.registry.query(view -> view.blobs().condemned(10));
   }
 
   private void propose(Command.Builder command) {

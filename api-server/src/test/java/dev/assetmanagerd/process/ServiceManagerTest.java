@@ -19,8 +19,8 @@ class ServiceManagerTest {
     String address = name ? "@test/" + UUID.randomUUID() : directory.resolve("notify").toString();
     try (ServiceManagerSocket socket = new ServiceManagerSocket(address)) {
       try (ServiceManager manager = ServiceManager.at(socket.name())) {
-        manager.tell("READY=1", "STATUS=größer");
-        manager.tell("STOPPING=1");
+        manager.send("READY=1", "STATUS=größer");
+        manager.send("STOPPING=1");
       }
 
       Awaitility.await().until(() -> socket.messages().size() == 2);
@@ -32,8 +32,8 @@ class ServiceManagerTest {
   void missingServiceManagerIsNoProblem() {
     try (ServiceManager none = ServiceManager.at(null);
         ServiceManager gone = ServiceManager.at(directory.resolve("gone").toString())) {
-      none.tell("READY=1");
-      gone.tell("READY=1");
+      none.send("READY=1");
+      gone.send("READY=1");
     }
     ServiceManager manager;
     try (ServiceManagerSocket socket =
@@ -41,7 +41,7 @@ class ServiceManagerTest {
       manager = ServiceManager.at(socket.name());
     }
 
-    manager.tell("WATCHDOG=1");
+    manager.send("WATCHDOG=1");
 
     manager.close();
   }

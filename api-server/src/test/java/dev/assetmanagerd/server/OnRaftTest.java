@@ -126,7 +126,9 @@ class OnRaftTest {
     }
     try (Node node = new Node(directory, raftPort)) {
       await().atMost(PATIENCE).until(() -> filesIn(directory.resolve("blobs")).isEmpty());
-      await().atMost(PATIENCE).until(() -> node.raft.query(view -> view.deleting(10)).isEmpty());
+      await()
+          .atMost(PATIENCE)
+          .until(() -> node.raft.query(view -> view.blobs().deleting(10)).isEmpty());
     }
   }
 

@@ -62,7 +62,7 @@ final class LeaseExpiry {
     }
     boolean sent = false;
     try {
-      if (registry.test(RegistryView::expiryDue)) {
+      if (registry.test(view -> view.leases().expiryDue())) {
         var unused = log.apply(EXPIRE).whenComplete(this::ended);
         sent = true;
       }

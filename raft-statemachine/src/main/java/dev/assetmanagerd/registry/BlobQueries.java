@@ -2,14 +2,14 @@ package dev.assetmanagerd.registry;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.registry.RegistryView.StoredBlob;
 import java.util.Collection;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Queries for blobs and builds. */
-final class BlobQueries {
+/** Reads which blobs are stored, reserved, kept and condemned. */
+public final class BlobQueries {
   static final String CONDEMNED =
       "SELECT backend, location FROM blob_tombstones WHERE state = 1"
           + " ORDER BY backend, location LIMIT ?";
@@ -37,30 +37,55 @@ final class BlobQueries {
   private static final String KEPT_FAILURE =
       "SELECT 1 FROM builds WHERE state = 5 AND not_before_millis > ? LIMIT 1";
 
+  private static final String DELETING =
+      "SELECT " + AssetRows.COLUMNS + " FROM assets AS a WHERE a.status = 3 ORDER BY a.id LIMIT ?";
+  private static final String LIVE_REFERENCES =
+      "SELECT count(*) FROM assets WHERE location = ? AND backend IN (?, ?) AND status <> 3";
+
+  /**
+   * A blob, as its assets describe it.
+   *
+   * @param checksum lower-case hexadecimal SHA-256
+   */
+  public record StoredBlob(BlobRef blob, String checksum, long sizeBytes) {}
+
   private final Sql sql;
+  private final long clockMillis;
+  private final int formatLevel;
   private final BlobRows blobs;
   private final KeptBlobs kept;
 
-  BlobQueries(Sql sql) {
-    this.sql = sql;
+  BlobQueries(ReadContext context) {
+    this.sql = context.sql();
+    this.clockMillis = context.clockMillis();
+    this.formatLevel = context.formatLevel();
     this.blobs = new BlobRows(sql);
     this.kept = new KeptBlobs(sql);
   }
 
-  List<BlobRef> condemned(int limit) {
+  /** Condemned blobs, which must be deleted from their stores, sorted by backend and location. */
+  public List<BlobRef> condemned(int limit) {
     return sql.list(CONDEMNED, row -> new BlobRef(backend(row), row.text(2)), limit);
   }
 
-  boolean isCondemned(StorageBackend backend, String location) {
+  /** Whether a blob is condemned. No asset can refer to it any more. */
+  public boolean isCondemned(StorageBackend backend, String location) {
     return blobs.condemned(backend.getNumber(), location);
   }
 
-  boolean isReserved(StorageBackend backend, String location, long clockMillis) {
+  /** Whether an unfinished upload has reserved this location. */
+  public boolean isReserved(StorageBackend backend, String location) {
     return blobs.reserved(backend.getNumber(), location, clockMillis);
   }
 
-  List<String> unreferenced(
-      StorageBackend backend, Collection<String> locations, long clockMillis, int formatLevel) {
+  /**
+   * The given locations that no asset and no live reservation refers to, and that are neither
+   * condemned nor kept for a backup or a deleted asset, in the given order. Includes locations of
+   * deleted blobs, in case a file appears there again.
+   *
+   * @param locations a page of a store's listing; each is looked up
+   */
+  public List<String> unreferenced(StorageBackend backend, Collection<String> locations) {
     int number = backend.getNumber();
     return locations.stream()
         .filter(location -> !blobs.claimed(number, location))
@@ -70,22 +95,41 @@ final class BlobQueries {
         .toList();
   }
 
-  List<Asset> stored(StorageBackend backend, @Nullable String afterId, int limit) {
+  /**
+   * AVAILABLE and ERROR assets in a backend, sorted by id. Reads all assets in this order, so a
+   * call is slow if few assets are in the backend.
+   *
+   * @param afterId the last id of the page before; null for the first page
+   * @param limit maximum number of assets
+   */
+  public List<Asset> stored(StorageBackend backend, @Nullable String afterId, int limit) {
     String after = afterId == null ? "" : afterId;
     return AssetRows.withLabels(
         sql, sql.list(STORED, AssetRows::fromRow, after, backend.getNumber(), limit));
   }
 
-  List<String> storedLocations(StorageBackend backend, String after, int limit) {
+  /**
+   * Locations of AVAILABLE and ERROR assets in a backend, sorted, without duplicates. For the
+   * cluster's own blobs, this is the order of their checksums.
+   *
+   * @param after the last location of the page before; empty for the first page
+   * @param limit maximum number of locations
+   */
+  public List<String> storedLocations(StorageBackend backend, String after, int limit) {
     return sql.list(STORED_LOCATIONS, row -> row.text(1), after, backend.getNumber(), limit);
   }
 
-  List<Asset> storedAt(StorageBackend backend, String location, int limit) {
+  /** AVAILABLE and ERROR assets at a location, in any order. */
+  public List<Asset> storedAt(StorageBackend backend, String location, int limit) {
     return AssetRows.withLabels(
         sql, sql.list(STORED_AT, AssetRows::fromRow, location, backend.getNumber(), limit));
   }
 
-  void eachStored(Consumer<StoredBlob> consumer) {
+  /**
+   * Passes the blobs of all AVAILABLE and ERROR assets to {@code consumer}, sorted by location. A
+   * blob comes once, unless its assets differ in checksum or size.
+   */
+  public void eachStored(Consumer<StoredBlob> consumer) {
     sql.each(
         ALL_STORED,
         row ->
@@ -98,10 +142,33 @@ final class BlobQueries {
    * Whether something here depends on the cluster clock: a reservation, an unfinished build, or a
    * failed build that may not be retried yet.
    */
-  boolean hasDeadlines(long clockMillis) {
+  boolean hasDeadlines() {
     return sql.first(RESERVED, row -> true, clockMillis).isPresent()
         || sql.first(UNFINISHED, row -> true).isPresent()
         || sql.first(KEPT_FAILURE, row -> true, clockMillis).isPresent();
+  }
+
+  /** DELETING assets, sorted by id. */
+  public List<Asset> deleting(int limit) {
+    return AssetRows.withLabels(sql, sql.list(DELETING, AssetRows::fromRow, limit));
+  }
+
+  /** Number of assets that refer to this blob, without DELETING ones. */
+  public int liveReferences(StorageBackend backend, String location) {
+    int number = backend.getNumber();
+    return Math.toIntExact(
+        sql.integer(LIVE_REFERENCES, location, number, BlobRows.sibling(number)));
+  }
+
+  /** Whether any store keeps this location for a deleted asset or a backup. */
+  public boolean isKept(String location) {
+    return Stream.of(StorageBackend.STORAGE_BACKEND_LOCAL, StorageBackend.STORAGE_BACKEND_S3)
+        .anyMatch(backend -> kept.isKept(backend.getNumber(), location, formatLevel));
+  }
+
+  /** Whether blobs stay for a backup when their last asset is deleted. */
+  public boolean keepsBlobsForBackups() {
+    return kept.anyBackup(formatLevel);
   }
 
   private static StorageBackend backend(Row row) {

@@ -9,9 +9,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /** Converts rows of {@code builds} and {@code build_labels} to messages of the log. */
-final class BuildRows {
+public final class BuildRows {
   /** The label with the image that a root file system was made from. */
   static final String IMAGE_LABEL = "docker_image";
 
@@ -75,21 +76,27 @@ final class BuildRows {
     this.sql = sql;
   }
 
-  Optional<Build> find(String key) {
+  /**
+   * The build with this key, if it is unfinished or ended within the last seven days of cluster
+   * time.
+   */
+  public Optional<Build> find(String key) {
     return sql.first(BY_KEY, BuildRows::fromRow, key).map(this::withLabels);
   }
 
   /**
    * A page of builds, sorted by key.
    *
-   * @param after the last key of the page before
+   * @param after the last key of the page before; null for the first page
    */
-  List<Build> page(String after, int limit) {
-    return sql.list(PAGE, BuildRows::fromRow, after, limit).stream().map(this::withLabels).toList();
+  public List<Build> page(@Nullable String after, int limit) {
+    return sql.list(PAGE, BuildRows::fromRow, after == null ? "" : after, limit).stream()
+        .map(this::withLabels)
+        .toList();
   }
 
   /** Unfinished builds. The build that has been in its state for the longest time comes first. */
-  List<Build> unfinished(int limit) {
+  public List<Build> unfinished(int limit) {
     return sql.list(UNFINISHED, BuildRows::fromRow, limit).stream().map(this::withLabels).toList();
   }
 
@@ -178,7 +185,7 @@ final class BuildRows {
    * the build, or by the asset's id: the suggested one, or that of the existing result. Reads all
    * builds.
    */
-  Optional<Build> ofResult(Asset asset) {
+  public Optional<Build> ofResult(Asset asset) {
     String buildId =
         asset.getBuildId().isEmpty() ? label(asset, BUILD_ID_LABEL) : asset.getBuildId();
     return keys(OF_RESULT, buildId, asset.getId(), label(asset, IMAGE_LABEL)).stream()

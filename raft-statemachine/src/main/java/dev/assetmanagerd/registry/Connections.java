@@ -1,5 +1,6 @@
 package dev.assetmanagerd.registry;
 
+import dev.assetmanagerd.base.DurableFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -54,7 +55,7 @@ final class Connections {
       throw new RegistryException("another process uses the new registry in " + directory);
     }
     try {
-      RegistryDatabase.sync(directory);
+      DurableFiles.syncDirectory(directory);
     } catch (IOException e) {
       throw new RegistryException("cannot sync " + directory, e);
     }

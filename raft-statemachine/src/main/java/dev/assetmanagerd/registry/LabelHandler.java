@@ -9,6 +9,7 @@ import dev.assetmanagerd.log.v1.ChangeLabels;
 import dev.assetmanagerd.log.v1.LabelsChanged;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.registry.QuotaBook.Relabelled;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -55,9 +56,6 @@ public final class LabelHandler {
     this.quotas = new QuotaBook(sql);
     this.changes = context.changes();
   }
-
-  /** An asset before and after an edit. */
-  record Relabelled(Asset before, Asset after) {}
 
   /** The asset with its labels edited. Expectations are not checked. */
   public static Asset edited(Asset asset, Edit edit) {

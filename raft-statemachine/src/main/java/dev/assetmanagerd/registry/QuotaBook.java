@@ -37,6 +37,9 @@ final class QuotaBook {
   private static final String RESERVED_BYTES =
       "SELECT coalesce(max(bytes), 0) FROM quota_reservations WHERE id = ? AND expires_at > ?";
 
+  /** An asset before and after an edit of its labels. */
+  record Relabelled(Asset before, Asset after) {}
+
   private final Sql sql;
   private final QuotaRows rows;
 
@@ -100,9 +103,9 @@ final class QuotaBook {
    * Counts assets under their new labels, or returns the reason not to and changes nothing. Only
    * the sum matters, so a label can move from one asset to another while its quota is full.
    */
-  @Nullable Outcome relabel(List<LabelHandler.Relabelled> assets, EntryTime time) {
+  @Nullable Outcome relabel(List<Relabelled> assets, EntryTime time) {
     Map<QuotaRow, QuotaRow.Amount> growth = new LinkedHashMap<>();
-    for (LabelHandler.Relabelled asset : assets) {
+    for (Relabelled asset : assets) {
       long bytes = asset.before().getSizeBytes();
       rows.about("", asset.before().getLabelsMap())
           .forEach(

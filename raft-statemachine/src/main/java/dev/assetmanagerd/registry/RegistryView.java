@@ -2,25 +2,17 @@ package dev.assetmanagerd.registry;
 
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.lease.v1.Lease;
-import dev.assetmanagerd.lease.v1.Session;
 import dev.assetmanagerd.log.v1.Backup;
-import dev.assetmanagerd.log.v1.Build;
 import dev.assetmanagerd.log.v1.IdempotencyKey;
 import dev.assetmanagerd.log.v1.ImportAssets;
 import dev.assetmanagerd.log.v1.ImportLeases;
 import dev.assetmanagerd.log.v1.Outcome;
-import dev.assetmanagerd.log.v1.UploadPart;
-import dev.assetmanagerd.log.v1.UploadState;
 import dev.assetmanagerd.quota.v1.Quota;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.function.Consumer;
 import java.util.function.Predicate;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -39,13 +31,6 @@ public final class RegistryView {
    */
   public record Unfinished(long builds, long oldestBuildAt, long uploads) {}
 
-  /**
-   * A blob, as its assets describe it.
-   *
-   * @param checksum lower-case hexadecimal SHA-256
-   */
-  public record StoredBlob(BlobRef blob, String checksum, long sizeBytes) {}
-
   private static final String ANY_ASSET = "SELECT 1 FROM assets LIMIT 1";
   private static final String ANY_IMPORT = "SELECT 1 FROM imported LIMIT 1";
   private static final String IDS =
@@ -55,21 +40,9 @@ public final class RegistryView {
       WHERE id >= ?1 AND id < ?1 || char(127) AND substr(id, -length(?2)) = ?2 LIMIT ?3
       """;
   private static final String CHECKSUM = "SELECT 1 FROM assets WHERE checksum = ? LIMIT 1";
-  private static final String LEASED_CHECKSUM =
-      "SELECT 1 FROM assets WHERE checksum = ? AND lease_count > 0 LIMIT 1";
-  private static final String EXPIRED_LEASES =
-      "SELECT (SELECT count(*) FROM leases WHERE expires_at <= ?1)"
-          + " + (SELECT coalesce(sum(lease_count), 0) FROM sessions WHERE expires_at <= ?1)";
-  private static final String EXPIRY_DUE =
-      "SELECT 1 WHERE EXISTS (SELECT 1 FROM leases WHERE expires_at <= ?1)"
-          + " OR EXISTS (SELECT 1 FROM sessions WHERE expires_at <= ?1)";
   private static final String DEADLINE =
       "SELECT 1 WHERE EXISTS (SELECT 1 FROM leases WHERE expires_at IS NOT NULL)"
           + " OR EXISTS (SELECT 1 FROM sessions)";
-  private static final String DELETING =
-      "SELECT " + AssetRows.COLUMNS + " FROM assets AS a WHERE a.status = 3 ORDER BY a.id LIMIT ?";
-  private static final String LIVE_REFERENCES =
-      "SELECT count(*) FROM assets WHERE location = ? AND backend IN (?, ?) AND status <> 3";
 
   private static final String UNFINISHED_BUILDS =
       "SELECT count(*) FROM builds INDEXED BY builds_unfinished WHERE state < 4";
@@ -103,17 +76,37 @@ public final class RegistryView {
     return sql;
   }
 
+  /** For the queries of a feature. Like the objects below, it is valid as long as this view. */
+  public ReadContext context() {
+    return new ReadContext(open(), formatLevel(), progress.clusterTimeMillis());
+  }
+
+  public LeaseQueries leases() {
+    return new LeaseQueries(context());
+  }
+
+  public BlobQueries blobs() {
+    return new BlobQueries(context());
+  }
+
+  public UploadQueries uploads() {
+    return new UploadQueries(context());
+  }
+
+  public BuildRows builds() {
+    return new BuildRows(open());
+  }
+
   /** Searches and sums for the console. */
   public Survey survey() {
     return new Survey(open());
   }
 
-  /** The channels. Valid as long as this view. */
   public ChannelRows channels() {
     return new ChannelRows(open(), formatLevel());
   }
 
-  /** The assets that can be undeleted. Valid as long as this view. */
+  /** The assets that can be undeleted. */
   public DeletedRows deleted() {
     return new DeletedRows(open(), formatLevel(), progress.clusterTimeMillis());
   }
@@ -209,60 +202,6 @@ public final class RegistryView {
         : AssetUse.isIdle(open(), asset.getId(), idle, progress.clusterTimeMillis());
   }
 
-  /** A lease that has neither ended nor expired. */
-  public Optional<Lease> lease(String id) {
-    long clock = progress.clusterTimeMillis();
-    return LeaseRow.findLive(open(), id, clock).map(lease -> lease.toMessage(clock));
-  }
-
-  /** Leases that have not expired, sorted by id. */
-  public List<Lease> leases(LeaseQuery query) {
-    return LeaseRow.list(open(), query, progress.clusterTimeMillis());
-  }
-
-  /** A session that has neither ended nor expired. */
-  public Optional<Session> session(String id) {
-    long clock = progress.clusterTimeMillis();
-    return SessionRow.findLive(open(), id, clock).map(session -> session.toMessage(clock));
-  }
-
-  /**
-   * Sessions that have not expired, sorted by id.
-   *
-   * @param afterId the last id of the page before; null for the first page
-   * @param limit maximum number of sessions
-   */
-  public List<Session> sessions(@Nullable String afterId, int limit) {
-    String after = afterId == null ? "" : afterId;
-    return SessionRow.list(open(), after, limit, progress.clusterTimeMillis());
-  }
-
-  /**
-   * Whether there is an expired lease or session that no command has ended. A session can expire
-   * without leases.
-   */
-  public boolean expiryDue() {
-    return open().first(EXPIRY_DUE, row -> true, progress.clusterTimeMillis()).isPresent();
-  }
-
-  /** Number of expired leases that no command has ended, including those of expired sessions. */
-  public int expiredLeases() {
-    return Math.toIntExact(open().integer(EXPIRED_LEASES, progress.clusterTimeMillis()));
-  }
-
-  /**
-   * The checksums of leased assets among those given. Includes expired leases that no command has
-   * ended.
-   *
-   * @param checksums each is looked up
-   */
-  public List<String> leasedChecksums(Collection<String> checksums) {
-    Sql reading = open();
-    return checksums.stream()
-        .filter(checksum -> reading.first(LEASED_CHECKSUM, row -> true, checksum).isPresent())
-        .toList();
-  }
-
   /** Whether rows of a single-node daemon were imported. */
   public boolean hasImports() {
     return has(Feature.IMPORTS) && open().first(ANY_IMPORT, row -> true).isPresent();
@@ -288,141 +227,7 @@ public final class RegistryView {
         || deleted().firstEnd().isPresent()
         || !channels().warming().isEmpty()
         || (has(Feature.QUOTAS) && new QuotaRows(sql).anyReserved())
-        || new BlobQueries(sql).hasDeadlines(progress.clusterTimeMillis());
-  }
-
-  /** DELETING assets, sorted by id. */
-  public List<Asset> deleting(int limit) {
-    return AssetRows.withLabels(sql, open().list(DELETING, AssetRows::fromRow, limit));
-  }
-
-  /** Number of assets that refer to this blob, without DELETING ones. */
-  public int liveReferences(StorageBackend backend, String location) {
-    int number = backend.getNumber();
-    return Math.toIntExact(
-        open().integer(LIVE_REFERENCES, location, number, BlobRows.sibling(number)));
-  }
-
-  /** Condemned blobs, which must be deleted from their stores, sorted by backend and location. */
-  public List<BlobRef> condemned(int limit) {
-    return new BlobQueries(open()).condemned(limit);
-  }
-
-  /** Whether a blob is condemned. No asset can refer to it any more. */
-  public boolean isCondemned(StorageBackend backend, String location) {
-    return new BlobQueries(open()).isCondemned(backend, location);
-  }
-
-  /** Whether an unfinished upload has reserved this location. */
-  public boolean isReserved(StorageBackend backend, String location) {
-    return new BlobQueries(open()).isReserved(backend, location, progress.clusterTimeMillis());
-  }
-
-  /** Whether any store keeps this location for a deleted asset or a backup. */
-  public boolean isKept(String location) {
-    KeptBlobs kept = new KeptBlobs(open());
-    return Stream.of(StorageBackend.STORAGE_BACKEND_LOCAL, StorageBackend.STORAGE_BACKEND_S3)
-        .anyMatch(backend -> kept.isKept(backend.getNumber(), location, formatLevel()));
-  }
-
-  /** Whether blobs stay for a backup when their last asset is deleted. */
-  public boolean keepsBlobsForBackups() {
-    return new KeptBlobs(open()).anyBackup(formatLevel());
-  }
-
-  /**
-   * The given locations that no asset and no live reservation refers to, and that are neither
-   * condemned nor kept for a backup or a deleted asset, in the given order. Includes locations of
-   * deleted blobs, in case a file appears there again.
-   *
-   * @param locations a page of a store's listing; each is looked up
-   */
-  public List<String> unreferenced(StorageBackend backend, Collection<String> locations) {
-    return new BlobQueries(open())
-        .unreferenced(backend, locations, progress.clusterTimeMillis(), formatLevel());
-  }
-
-  /**
-   * AVAILABLE and ERROR assets in a backend, sorted by id. Reads all assets in this order, so a
-   * call is slow if few assets are in the backend.
-   *
-   * @param afterId the last id of the page before; null for the first page
-   * @param limit maximum number of assets
-   */
-  public List<Asset> stored(StorageBackend backend, @Nullable String afterId, int limit) {
-    return new BlobQueries(open()).stored(backend, afterId, limit);
-  }
-
-  /**
-   * Locations of AVAILABLE and ERROR assets in a backend, sorted, without duplicates. For the
-   * cluster's own blobs, this is the order of their checksums.
-   *
-   * @param after the last location of the page before; empty for the first page
-   * @param limit maximum number of locations
-   */
-  public List<String> storedLocations(StorageBackend backend, String after, int limit) {
-    return new BlobQueries(open()).storedLocations(backend, after, limit);
-  }
-
-  /** AVAILABLE and ERROR assets at a location, in any order. */
-  public List<Asset> storedAt(StorageBackend backend, String location, int limit) {
-    return new BlobQueries(open()).storedAt(backend, location, limit);
-  }
-
-  /**
-   * The build with this key, if it is unfinished or ended within the last seven days of cluster
-   * time.
-   */
-  public Optional<Build> build(String key) {
-    return new BuildRows(open()).find(key);
-  }
-
-  /**
-   * The build of any state that an asset is the result of. The asset need not exist. Reads all
-   * builds of the last seven days, because there may be no index.
-   */
-  public Optional<Build> buildOf(Asset result) {
-    return new BuildRows(open()).ofResult(result);
-  }
-
-  /**
-   * Builds that are neither COMPLETED nor FAILED. The build that has been in its state for the
-   * longest time comes first.
-   */
-  public List<Build> unfinishedBuilds(int limit) {
-    return new BuildRows(open()).unfinished(limit);
-  }
-
-  /**
-   * Builds of any state, sorted by key.
-   *
-   * @param afterKey the last key of the page before; null for the first page
-   * @param limit maximum number of builds
-   */
-  public List<Build> builds(@Nullable String afterKey, int limit) {
-    return new BuildRows(open()).page(afterKey == null ? "" : afterKey, limit);
-  }
-
-  /** An upload that is open, or was completed lately. */
-  public Optional<UploadState> upload(String id) {
-    return new UploadRows(open())
-        .find(id, progress.clusterTimeMillis())
-        .map(UploadRows.Found::state);
-  }
-
-  /** The parts of an open upload, in order and without gaps. */
-  public List<UploadPart> uploadParts(String uploadId) {
-    return new UploadRows(open()).parts(uploadId);
-  }
-
-  /** The sorted ids of the open uploads with this checksum, or of all if it is empty. */
-  public List<String> openUploadIds(String checksum) {
-    return new UploadRows(open()).openIds(checksum, progress.clusterTimeMillis());
-  }
-
-  /** The given ids without an open upload, in the given order. */
-  public List<String> uploadsNotOpen(Collection<String> ids) {
-    return new UploadRows(open()).notOpen(ids, progress.clusterTimeMillis());
+        || blobs().hasDeadlines();
   }
 
   /**
@@ -504,14 +309,6 @@ public final class RegistryView {
         open().integer(UNFINISHED_BUILDS),
         sql.integer(OLDEST_BUILD),
         sql.integer(OPEN_UPLOADS, progress.clusterTimeMillis()));
-  }
-
-  /**
-   * Passes the blobs of all AVAILABLE and ERROR assets to {@code consumer}, sorted by location. A
-   * blob comes once, unless its assets differ in checksum or size.
-   */
-  public void eachStored(Consumer<StoredBlob> consumer) {
-    new BlobQueries(open()).eachStored(consumer);
   }
 
   /**

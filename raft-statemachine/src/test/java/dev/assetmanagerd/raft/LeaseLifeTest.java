@@ -198,13 +198,13 @@ class LeaseLifeTest {
       commit();
       for (Iterator<Held> left = held.iterator(); left.hasNext(); ) {
         Held lease = left.next();
-        if (database.read(view -> view.lease(lease.id())).isPresent()) {
+        if (database.read(view -> view.leases().find(lease.id())).isPresent()) {
           continue;
         }
         left.remove();
         end(lease);
       }
-      assertThat(database.<Integer>read(RegistryView::expiredLeases))
+      assertThat(database.<Integer>read((RegistryView view) -> view.leases().countExpired()))
           .as("leases that the leader has left over")
           .isZero();
     }

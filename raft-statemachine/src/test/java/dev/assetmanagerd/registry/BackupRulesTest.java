@@ -241,7 +241,7 @@ class BackupRulesTest {
       old.apply(register(uploaded("a", PLAIN)));
       assertThat(old.rejection(begin("x")).getRule()).isEqualTo(Rule.RULE_FORMAT_LEVEL);
       old.apply(mark("a"));
-      assertThat(old.database.<List<BlobRef>>read(view -> view.condemned(9))).hasSize(1);
+      assertThat(old.database.<List<BlobRef>>read(view -> view.blobs().condemned(9))).hasSize(1);
       assertThat(old.database.<List<Backup>>read(RegistryView::backups)).isEmpty();
       assertThat(old.database.<Boolean>read(RegistryView::backupsToTend)).isFalse();
     }
@@ -257,10 +257,10 @@ class BackupRulesTest {
 
   private List<String> condemned() {
     return registry.database.read(
-        view -> view.condemned(100).stream().map(BlobRef::location).toList());
+        view -> view.blobs().condemned(100).stream().map(BlobRef::location).toList());
   }
 
   private List<String> unreferenced() {
-    return registry.database.read(view -> view.unreferenced(LOCAL, List.of(PLAIN)));
+    return registry.database.read(view -> view.blobs().unreferenced(LOCAL, List.of(PLAIN)));
   }
 }

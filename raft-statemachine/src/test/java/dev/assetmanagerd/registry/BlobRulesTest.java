@@ -671,8 +671,10 @@ class BlobRulesTest {
     assertThat(condemned(3))
         .containsExactly(new BlobRef(LOCAL, "a"), new BlobRef(LOCAL, "b"), new BlobRef(LOCAL, "c"));
     assertThat(condemned(9)).last().isEqualTo(new BlobRef(StorageBackend.STORAGE_BACKEND_NFS, "0"));
-    assertThat(registry.database.<Boolean>read(view -> view.isCondemned(LOCAL, "a"))).isTrue();
-    assertThat(registry.database.<Boolean>read(view -> view.isCondemned(LOCAL, "0"))).isFalse();
+    assertThat(registry.database.<Boolean>read(view -> view.blobs().isCondemned(LOCAL, "a")))
+        .isTrue();
+    assertThat(registry.database.<Boolean>read(view -> view.blobs().isCondemned(LOCAL, "0")))
+        .isFalse();
   }
 
   @Test
@@ -707,14 +709,15 @@ class BlobRulesTest {
         register(
             uploaded("f", "0").toBuilder().setBackend(StorageBackend.STORAGE_BACKEND_NFS).build()));
 
-    assertThat(registry.database.<List<String>>read(v -> v.storedLocations(LOCAL, "", 9)))
+    assertThat(registry.database.<List<String>>read(v -> v.blobs().storedLocations(LOCAL, "", 9)))
         .containsExactly("1", "2", "3");
-    assertThat(registry.database.<List<String>>read(v -> v.storedLocations(LOCAL, "1", 1)))
+    assertThat(registry.database.<List<String>>read(v -> v.blobs().storedLocations(LOCAL, "1", 1)))
         .containsExactly("2");
-    assertThat(registry.database.<List<Asset>>read(v -> v.storedAt(LOCAL, "1", 9)))
+    assertThat(registry.database.<List<Asset>>read(v -> v.blobs().storedAt(LOCAL, "1", 9)))
         .extracting(Asset::getId)
         .containsExactlyInAnyOrder("b", "d");
-    assertThat(registry.database.<List<Asset>>read(v -> v.storedAt(LOCAL, "4", 9))).isEmpty();
+    assertThat(registry.database.<List<Asset>>read(v -> v.blobs().storedAt(LOCAL, "4", 9)))
+        .isEmpty();
   }
 
   @CanIgnoreReturnValue
@@ -746,11 +749,11 @@ class BlobRulesTest {
   }
 
   private List<BlobRef> condemned(int limit) {
-    return registry.database.read(view -> view.condemned(limit));
+    return registry.database.read(view -> view.blobs().condemned(limit));
   }
 
   private List<String> unreferenced(String... locations) {
-    return registry.database.read(view -> view.unreferenced(LOCAL, List.of(locations)));
+    return registry.database.read(view -> view.blobs().unreferenced(LOCAL, List.of(locations)));
   }
 
   private List<String> stored() {
@@ -758,7 +761,7 @@ class BlobRulesTest {
   }
 
   private List<String> stored(@Nullable String afterId, int limit) {
-    return registry.database.read(view -> view.stored(LOCAL, afterId, limit)).stream()
+    return registry.database.read(view -> view.blobs().stored(LOCAL, afterId, limit)).stream()
         .map(Asset::getId)
         .toList();
   }

@@ -672,7 +672,7 @@ class BuildRulesTest {
               .getBuildAdvanced();
       attempt = advanced.getBuild().getAttempt();
     }
-    Build build = registry.database.read(view -> view.build(key)).orElseThrow();
+    Build build = registry.database.read(view -> view.builds().find(key)).orElseThrow();
     assertThat(build.getState()).isEqualTo(state);
     return build;
   }
@@ -719,15 +719,15 @@ class BuildRulesTest {
   }
 
   private Build build() {
-    return registry.database.read(view -> view.build(KEY)).orElseThrow();
+    return registry.database.read(view -> view.builds().find(KEY)).orElseThrow();
   }
 
   private List<Build> unfinished(int limit) {
-    return registry.database.read(view -> view.unfinishedBuilds(limit));
+    return registry.database.read(view -> view.builds().unfinished(limit));
   }
 
   private List<Build> builds(@Nullable String afterKey) {
-    return registry.database.read(view -> view.builds(afterKey, 99));
+    return registry.database.read(view -> view.builds().page(afterKey, 99));
   }
 
   private boolean deadlines() {

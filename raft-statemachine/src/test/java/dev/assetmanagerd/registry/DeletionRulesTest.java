@@ -256,9 +256,10 @@ class DeletionRulesTest {
   void deletingAssetsAreListed() {
     registry.apply(mark("c", "a"));
 
-    assertThat(ids(registry.database.read(view -> view.deleting(10)))).containsExactly("a", "c");
-    assertThat(ids(registry.database.read(view -> view.deleting(1)))).containsExactly("a");
-    assertThat(registry.database.read(view -> view.deleting(1)).get(0).getLabelsMap())
+    assertThat(ids(registry.database.read(view -> view.blobs().deleting(10))))
+        .containsExactly("a", "c");
+    assertThat(ids(registry.database.read(view -> view.blobs().deleting(1)))).containsExactly("a");
+    assertThat(registry.database.read(view -> view.blobs().deleting(1)).get(0).getLabelsMap())
         .containsEntry("k", "v");
   }
 

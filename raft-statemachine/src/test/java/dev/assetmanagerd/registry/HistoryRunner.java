@@ -119,17 +119,17 @@ final class HistoryRunner implements AutoCloseable {
           equal("clock", view.clusterTimeMillis(), model.clock);
           equal(
               "leases",
-              view.leases(new LeaseQuery(null, null, null, null, null, 1000)).stream()
+              view.leases().list(new LeaseQuery(null, null, null, null, null, 1000)).stream()
                   .map(Summaries::lease)
                   .toList(),
               model.leases.liveLeases());
           equal(
               "sessions",
-              view.sessions(null, 1000).stream().map(Summaries::session).toList(),
+              view.leases().sessions(null, 1000).stream().map(Summaries::session).toList(),
               model.leases.liveSessions());
           equal(
               "builds",
-              view.builds(null, 1000).stream().map(Summaries::build).toList(),
+              view.builds().page(null, 1000).stream().map(Summaries::build).toList(),
               model.builds.texts());
           equal("uploads", uploads(view), model.uploads.liveTexts());
           model.audit.check(
@@ -158,7 +158,7 @@ final class HistoryRunner implements AutoCloseable {
               model.quotas.texts());
           equal(
               "condemned blobs",
-              view.condemned(1000).stream().map(BlobRef::location).toList(),
+              view.blobs().condemned(1000).stream().map(BlobRef::location).toList(),
               List.copyOf(model.assets.blobs.condemned));
           model.assets.byId.keySet().stream()
               .forEach(
@@ -196,13 +196,13 @@ final class HistoryRunner implements AutoCloseable {
 
   private static List<String> uploads(RegistryView view) {
     return IntStream.range(0, 9)
-        .mapToObj(i -> view.upload("upload-" + i))
+        .mapToObj(i -> view.uploads().find("upload-" + i))
         .flatMap(Optional::stream)
         .map(
             upload ->
                 Summaries.upload(upload)
                     + " "
-                    + view.uploadParts(upload.getId()).stream().map(Summaries::part).toList())
+                    + view.uploads().parts(upload.getId()).stream().map(Summaries::part).toList())
         .toList();
   }
 

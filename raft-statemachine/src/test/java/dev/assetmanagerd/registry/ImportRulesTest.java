@@ -104,12 +104,12 @@ class ImportRulesTest {
   private Lease leaseOf(String id) {
     return registry
         .database
-        .read(view -> view.lease(id))
+        .read(view -> view.leases().find(id))
         .orElseThrow(() -> new AssertionError("no lease " + id));
   }
 
   private boolean hasLease(String id) {
-    return registry.database.read(view -> view.lease(id).isPresent());
+    return registry.database.read(view -> view.leases().find(id).isPresent());
   }
 
   @Test

@@ -80,13 +80,15 @@ class LeaseBatchRulesTest {
   private List<String> leases(
       @Nullable String assetId, @Nullable String holder, @Nullable Long within) {
     var query = new LeaseQuery(assetId, holder, null, within, null, 100);
-    return registry.database.read(view -> view.leases(query)).stream().map(Lease::getId).toList();
+    return registry.database.read(view -> view.leases().list(query)).stream()
+        .map(Lease::getId)
+        .toList();
   }
 
   private Lease lease(String id) {
     return registry
         .database
-        .read(view -> view.lease(id))
+        .read(view -> view.leases().find(id))
         .orElseThrow(() -> new AssertionError("no lease " + id));
   }
 
@@ -151,7 +153,7 @@ class LeaseBatchRulesTest {
     assertThat(leases("a", null, null)).containsExactly("l");
     registry.advanceClock(1);
     assertThat(leases("a", null, null)).isEmpty();
-    Optional<Lease> expired = registry.database.read(view -> view.lease("l"));
+    Optional<Lease> expired = registry.database.read(view -> view.leases().find("l"));
     assertThat(expired).isEmpty();
   }
 
@@ -162,7 +164,8 @@ class LeaseBatchRulesTest {
 
     assertThat(registry.one(renew(60, "l", "never")).getLeasesRenewed())
         .isEqualTo(LeasesRenewed.newBuilder().addNotFoundIds("l").addNotFoundIds("never").build());
-    assertThat(registry.database.read(RegistryView::expiredLeases)).isEqualTo(1);
+    assertThat(registry.database.read((RegistryView view) -> view.leases().countExpired()))
+        .isEqualTo(1);
   }
 
   @Test
@@ -294,7 +297,7 @@ class LeaseBatchRulesTest {
   void listContinuesAfterAnId() {
     registry.apply(acquire("a", "l1", 0), acquire("a", "l2", 0), acquire("a", "l3", 0));
     var second = new LeaseQuery("a", null, null, null, "l1", 1);
-    List<Lease> page = registry.database.read(view -> view.leases(second));
+    List<Lease> page = registry.database.read(view -> view.leases().list(second));
     assertThat(page).extracting(Lease::getId).containsExactly("l2");
   }
 }

@@ -111,7 +111,8 @@ class LeaseRulesTest {
     assertThat(registry.one(expire(10)).getLeasesExpired().getCount()).isZero();
 
     registry.advanceClock(1);
-    assertThat(registry.database.read(RegistryView::expiredLeases)).isEqualTo(1);
+    assertThat(registry.database.read((RegistryView view) -> view.leases().countExpired()))
+        .isEqualTo(1);
     assertThat(registry.one(expire(10)).getLeasesExpired().getCount()).isEqualTo(1);
     assertThat(registry.asset("a").getReferenceCount()).isZero();
     assertThat(registry.rejection(release("l")).getRule()).isEqualTo(Rule.RULE_LEASE_NOT_FOUND);
@@ -123,9 +124,11 @@ class LeaseRulesTest {
     registry.one(acquire("a", "l", 1));
 
     registry.advanceClock(999);
-    assertThat(registry.database.read(RegistryView::expiredLeases)).isZero();
+    assertThat(registry.database.read((RegistryView view) -> view.leases().countExpired()))
+        .isZero();
     registry.advanceClock(1);
-    assertThat(registry.database.read(RegistryView::expiredLeases)).isEqualTo(1);
+    assertThat(registry.database.read((RegistryView view) -> view.leases().countExpired()))
+        .isEqualTo(1);
     assertThat(registry.database.read(RegistryView::clusterTimeMillis)).isEqualTo(8_000);
   }
 

@@ -54,7 +54,7 @@ class SessionRulesTest {
   }
 
   private Optional<Session> session(String id) {
-    return registry.database.read(view -> view.session(id));
+    return registry.database.read(view -> view.leases().session(id));
   }
 
   private List<Asset> collectable() {
@@ -65,7 +65,7 @@ class SessionRulesTest {
   private Lease lease(String id) {
     return registry
         .database
-        .read(view -> view.lease(id))
+        .read(view -> view.leases().find(id))
         .orElseThrow(() -> new AssertionError("no lease " + id));
   }
 
@@ -85,10 +85,10 @@ class SessionRulesTest {
 
     registry.advanceClock(TTL + GRACE - 1);
     assertThat(session("s")).isPresent();
-    assertThat(registry.database.read(RegistryView::expiryDue)).isFalse();
+    assertThat(registry.database.read((RegistryView view) -> view.leases().expiryDue())).isFalse();
     registry.advanceClock(1);
     assertThat(session("s")).isEmpty();
-    assertThat(registry.database.read(RegistryView::expiryDue)).isTrue();
+    assertThat(registry.database.read((RegistryView view) -> view.leases().expiryDue())).isTrue();
   }
 
   @Test
@@ -115,7 +115,8 @@ class SessionRulesTest {
     for (Command late : List.of(keepSession("s"), acquireIn("s", "a", "l2"), attach("s", "l"))) {
       assertThat(registry.rejection(late).getRule()).isEqualTo(Rule.RULE_SESSION_NOT_FOUND);
     }
-    assertThat(registry.database.read(RegistryView::expiredLeases)).isEqualTo(1);
+    assertThat(registry.database.read((RegistryView view) -> view.leases().countExpired()))
+        .isEqualTo(1);
   }
 
   @Test
@@ -146,7 +147,7 @@ class SessionRulesTest {
     assertThat(registry.one(expire(1)).getLeasesExpired())
         .as("the session without leases")
         .isEqualTo(LeasesExpired.getDefaultInstance());
-    assertThat(registry.database.read(RegistryView::expiryDue)).isFalse();
+    assertThat(registry.database.read((RegistryView view) -> view.leases().expiryDue())).isFalse();
   }
 
   @Test

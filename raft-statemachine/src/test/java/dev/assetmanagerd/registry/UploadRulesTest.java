@@ -260,15 +260,15 @@ class UploadRulesTest {
   }
 
   private Optional<UploadState> upload(String id) {
-    return registry.database.read(view -> view.upload(id));
+    return registry.database.read(view -> view.uploads().find(id));
   }
 
   private List<UploadPart> parts(String id) {
-    return registry.database.read(view -> view.uploadParts(id));
+    return registry.database.read(view -> view.uploads().parts(id));
   }
 
   private List<String> notOpen(String... ids) {
-    return registry.database.read(view -> view.uploadsNotOpen(List.of(ids)));
+    return registry.database.read(view -> view.uploads().notOpen(List.of(ids)));
   }
 
   private boolean hasDeadlines() {

@@ -87,9 +87,7 @@ public final class Scrub {
       CacheScrub scrub =
           new CacheScrub(
               cache.get(), this::fetchAgain, rate, cacheCounters, node.clock(), interval);
-      node.closeAtStop(
-              new ScrubRounds("cache", term -> scrub.run(), interval, new Random()::nextDouble))
-          .start(0);
+      node.closeAtStop(new ScrubRounds(scrub::run, interval)).start(new Random().nextDouble());
     }
     Duration latest = Comparators.min(interval.dividedBy(10), LONGEST_FIRST_DELAY);
     Schedule rounds =
@@ -110,7 +108,7 @@ public final class Scrub {
   /** Fetches a file again that the cache has set aside, if an asset needs it. */
   boolean fetchAgain(Sha256 digest) throws IOException {
     List<Asset> assets =
-        registry.readLocal(view -> view.storedAt(settings.backend(), digest.location(), 1));
+        registry.readLocal(view -> view.blobs().storedAt(settings.backend(), digest.location(), 1));
     if (assets.isEmpty()) {
       return false;
     }

@@ -100,7 +100,7 @@ final class StoreRepair {
 
   /** Returns all assets whose bytes are at a location. */
   List<Asset> assetsAt(String location) {
-    return registry.readLocal(view -> view.storedAt(backend, location, MAX_ASSETS));
+    return registry.readLocal(view -> view.blobs().storedAt(backend, location, MAX_ASSETS));
   }
 
   /**
@@ -252,7 +252,7 @@ final class StoreRepair {
   }
 
   private boolean isReserved(String location) {
-    return registry.readLocal(view -> view.isReserved(backend, location));
+    return registry.readLocal(view -> view.blobs().isReserved(backend, location));
   }
 
   private static SpooledFile copy(Path from, Spool to) throws IOException {

@@ -140,7 +140,7 @@ final class StoreScrub implements LeaderJob {
   }
 
   private List<String> page(String after) {
-    return registry.readLocal(view -> view.storedLocations(backend, after, PAGE));
+    return registry.readLocal(view -> view.blobs().storedLocations(backend, after, PAGE));
   }
 
   private void stopUnlessLeading(long term) {

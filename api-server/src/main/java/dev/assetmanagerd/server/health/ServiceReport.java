@@ -76,7 +76,7 @@ public final class ServiceReport implements AutoCloseable {
     this.node = node;
     if (!ready && !stopping) {
       ready = true;
-      manager.tell("READY=1");
+      manager.send("READY=1");
     }
     tick();
   }
@@ -89,7 +89,7 @@ public final class ServiceReport implements AutoCloseable {
   public synchronized void stopping(Duration bound) {
     if (!stopping) {
       stopping = true;
-      manager.tell("STOPPING=1", "STATUS=stopping", extension(bound));
+      manager.send("STOPPING=1", "STATUS=stopping", extension(bound));
     }
   }
 
@@ -102,12 +102,12 @@ public final class ServiceReport implements AutoCloseable {
       Pulse pulse = node.get();
       if (!pulse.text().equals(told)) {
         told = pulse.text();
-        manager.tell("STATUS=" + told);
+        manager.send("STATUS=" + told);
       }
       if (ready && pulse.alive()) {
-        manager.tell("WATCHDOG=1");
+        manager.send("WATCHDOG=1");
       } else if (!ready && startTicks++ < START_TICKS_MAX) {
-        manager.tell(extension(START_EXTENSION));
+        manager.send(extension(START_EXTENSION));
       }
     } catch (RuntimeException e) {
       log.warn("the node's state cannot be reported to the service manager", e);

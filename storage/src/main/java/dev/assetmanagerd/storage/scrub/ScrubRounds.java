@@ -3,13 +3,9 @@ package dev.assetmanagerd.storage.scrub;
 import dev.assetmanagerd.base.Threads;
 import java.time.Duration;
 import java.util.concurrent.CancellationException;
-import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
-import java.util.function.DoubleSupplier;
-import java.util.function.LongConsumer;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -23,71 +19,46 @@ public final class ScrubRounds implements AutoCloseable {
   private static final Duration LONGEST_FIRST_WAIT = Duration.ofMinutes(10);
   private static final int FIRST_SHARE = 10;
 
-  private final String what;
-  private final LongConsumer round;
+  private final Runnable round;
   private final Duration interval;
-  private final DoubleSupplier chance;
-  private final ScheduledExecutorService thread;
-  private @Nullable Future<?> next;
-  private long run;
+  private final ScheduledExecutorService thread = Threads.timer("scrub-cache");
 
   /**
-   * @param what is scrubbed, for the log
-   * @param round runs one round. It gets the term that was passed to {@link #start}, and must end
-   *     by itself when that term is over
    * @param interval from the start of a round to the next
-   * @param chance random numbers from 0 to 1
    */
-  public ScrubRounds(String what, LongConsumer round, Duration interval, DoubleSupplier chance) {
-    this.what = what;
+  public ScrubRounds(Runnable round, Duration interval) {
     this.round = round;
     this.interval = interval;
-    this.chance = chance;
-    this.thread = Threads.timer("scrub-" + what);
   }
 
   /**
-   * Starts rounds. Rounds that were started earlier end.
+   * Starts the rounds.
    *
-   * @param term passed to each round
+   * @param chance a random number from 0 to 1
    */
-  public synchronized void start(long term) {
-    stop();
+  public void start(double chance) {
     Duration tenth = interval.dividedBy(FIRST_SHARE);
-    Duration longest = tenth.compareTo(LONGEST_FIRST_WAIT) < 0 ? tenth : LONGEST_FIRST_WAIT;
-    schedule(run, term, (long) (longest.toNanos() * chance.getAsDouble()));
+    schedule((long) (Math.min(tenth.toNanos(), LONGEST_FIRST_WAIT.toNanos()) * chance));
   }
 
-  /** Starts no more rounds. The current one must end by itself. */
-  public synchronized void stop() {
-    run++;
-    if (next != null) {
-      next.cancel(false); // an interrupt looks like a failing disk
-      next = null;
-    }
-  }
-
-  private synchronized void schedule(long ofRun, long term, long delayNanos) {
-    if (ofRun != run) {
-      return;
-    }
+  private void schedule(long delayNanos) {
     try {
-      next = thread.schedule(() -> runRound(ofRun, term), delayNanos, TimeUnit.NANOSECONDS);
+      var unused = thread.schedule(this::runRound, delayNanos, TimeUnit.NANOSECONDS);
     } catch (RejectedExecutionException e) {
       log.debug("The node is stopping", e);
     }
   }
 
-  private void runRound(long ofRun, long term) {
+  private void runRound() {
     long start = System.nanoTime();
     try {
-      round.accept(term);
+      round.run();
     } catch (CancellationException e) {
-      log.debug("Scrubbing the {} has stopped", what, e);
+      log.debug("Scrubbing the cache has stopped", e);
     } catch (RuntimeException e) {
-      log.warn("Scrubbing the {} failed; it starts again with the next round", what, e);
+      log.warn("Scrubbing the cache failed; it starts again with the next round", e);
     }
-    schedule(ofRun, term, Math.max(0, interval.toNanos() - (System.nanoTime() - start)));
+    schedule(Math.max(0, interval.toNanos() - (System.nanoTime() - start)));
   }
 
   /**
@@ -95,7 +66,6 @@ public final class ScrubRounds implements AutoCloseable {
    */
   @Override
   public void close() {
-    stop();
     Threads.stop(thread);
   }
 }
