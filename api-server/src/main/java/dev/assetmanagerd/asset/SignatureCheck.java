@@ -5,7 +5,7 @@ import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.registry.RegistryView;
-import dev.assetmanagerd.registry.SignatureHandler;
+import dev.assetmanagerd.registry.command.SignatureHandler;
 import dev.assetmanagerd.signature.SignatureFormat;
 import dev.assetmanagerd.signature.SignaturePolicy;
 import dev.assetmanagerd.telemetry.Meters;

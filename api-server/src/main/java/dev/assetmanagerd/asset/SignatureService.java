@@ -11,7 +11,7 @@ import dev.assetmanagerd.log.v1.AddSignature;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.RemoveSignatures;
 import dev.assetmanagerd.registry.RegistryView;
-import dev.assetmanagerd.registry.SignatureHandler;
+import dev.assetmanagerd.registry.command.SignatureHandler;
 import dev.assetmanagerd.signature.SignatureFormat;
 import dev.assetmanagerd.signature.SignaturePolicy;
 import dev.assetmanagerd.signature.v1.AddSignatureRequest;

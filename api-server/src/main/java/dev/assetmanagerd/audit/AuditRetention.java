@@ -6,7 +6,7 @@ import dev.assetmanagerd.leader.LeaderJob;
 import dev.assetmanagerd.leader.Schedule;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.KeepAudit;
-import dev.assetmanagerd.registry.AuditPolicy;
+import dev.assetmanagerd.registry.audit.AuditPolicy;
 import io.grpc.StatusRuntimeException;
 import java.time.Duration;
 import org.slf4j.Logger;

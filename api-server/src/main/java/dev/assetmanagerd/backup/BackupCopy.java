@@ -1,10 +1,10 @@
 package dev.assetmanagerd.backup;
 
 import com.google.common.io.CountingOutputStream;
-import dev.assetmanagerd.registry.LogPosition;
-import dev.assetmanagerd.registry.RegistryCounts;
 import dev.assetmanagerd.registry.RegistryDatabase;
 import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.registry.model.LogPosition;
+import dev.assetmanagerd.registry.model.RegistryCounts;
 import dev.assetmanagerd.storage.blob.Hashing;
 import java.io.IOException;
 import java.io.OutputStream;

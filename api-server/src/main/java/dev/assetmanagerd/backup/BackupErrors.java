@@ -1,7 +1,7 @@
 package dev.assetmanagerd.backup;
 
 import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.registry.RegistryException;
+import dev.assetmanagerd.registry.model.RegistryException;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.file.DiskFailure;
 import io.grpc.Status;

@@ -6,7 +6,7 @@ import dev.assetmanagerd.backup.v1.BackupServiceGrpc;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.leader.Schedule;
-import dev.assetmanagerd.registry.LogPosition;
+import dev.assetmanagerd.registry.model.LogPosition;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.telemetry.Meters;
 import java.io.IOException;

@@ -1,8 +1,8 @@
 package dev.assetmanagerd.backup;
 
 import dev.assetmanagerd.registry.RegistryDatabase;
-import dev.assetmanagerd.registry.RegistryException;
 import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.registry.model.RegistryException;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;

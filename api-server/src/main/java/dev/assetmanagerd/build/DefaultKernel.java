@@ -6,7 +6,7 @@ import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.leader.Schedule;
-import dev.assetmanagerd.registry.AssetQuery;
+import dev.assetmanagerd.registry.model.AssetQuery;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import io.grpc.StatusRuntimeException;

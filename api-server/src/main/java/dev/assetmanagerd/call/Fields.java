@@ -4,7 +4,7 @@ import com.google.protobuf.ProtocolMessageEnum;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.registry.ChannelRows;
+import dev.assetmanagerd.registry.table.ChannelRows;
 import java.util.Locale;
 import java.util.Map;
 import java.util.regex.Pattern;

@@ -1,6 +1,6 @@
 package dev.assetmanagerd.config;
 
-import dev.assetmanagerd.registry.AuditPolicy;
+import dev.assetmanagerd.registry.audit.AuditPolicy;
 import java.time.Duration;
 
 /** The options for the audit trail. */

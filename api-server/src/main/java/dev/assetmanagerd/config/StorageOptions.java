@@ -2,7 +2,7 @@ package dev.assetmanagerd.config;
 
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.AssetSettings;
-import dev.assetmanagerd.registry.AssetSize;
+import dev.assetmanagerd.registry.model.AssetSize;
 import dev.assetmanagerd.storage.cache.BlobCacheOptions;
 import dev.assetmanagerd.storage.http.HttpSourceOptions;
 import java.nio.file.Path;

@@ -13,7 +13,7 @@ import dev.assetmanagerd.console.v1.GetUsageResponse;
 import dev.assetmanagerd.console.v1.SearchAssetsRequest;
 import dev.assetmanagerd.console.v1.SearchAssetsResponse;
 import dev.assetmanagerd.raft.RaftNodeOptions;
-import dev.assetmanagerd.registry.Survey;
+import dev.assetmanagerd.registry.table.Survey;
 import io.grpc.stub.StreamObserver;
 import java.util.Locale;
 import java.util.concurrent.ExecutorService;

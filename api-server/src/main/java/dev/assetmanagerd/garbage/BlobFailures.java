@@ -1,7 +1,7 @@
 package dev.assetmanagerd.garbage;
 
 import dev.assetmanagerd.base.Backoff;
-import dev.assetmanagerd.registry.BlobRef;
+import dev.assetmanagerd.registry.model.BlobRef;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;

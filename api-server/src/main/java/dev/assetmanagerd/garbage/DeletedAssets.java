@@ -22,7 +22,7 @@ import dev.assetmanagerd.log.v1.DeletedPurged;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.PurgeDeleted;
 import dev.assetmanagerd.log.v1.UndeleteAsset;
-import dev.assetmanagerd.registry.DeletedRows;
+import dev.assetmanagerd.registry.table.DeletedRows;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.Sha256;

@@ -2,8 +2,8 @@ package dev.assetmanagerd.garbage;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.registry.BlobRef;
 import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.registry.model.BlobRef;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;

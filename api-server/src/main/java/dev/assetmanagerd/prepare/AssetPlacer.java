@@ -10,7 +10,7 @@ import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.prepare.AssetSource.Found;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
-import dev.assetmanagerd.registry.ChannelRows;
+import dev.assetmanagerd.registry.table.ChannelRows;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.place.PlacedFile;

@@ -8,7 +8,7 @@ import dev.assetmanagerd.asset.AssetFiles;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.RegistryAccess;
-import dev.assetmanagerd.registry.AssetQuery;
+import dev.assetmanagerd.registry.model.AssetQuery;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.place.PlacementException;
 import dev.assetmanagerd.storage.place.PlacementMode;

@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
-import dev.assetmanagerd.registry.LogPosition;
-import dev.assetmanagerd.registry.RegistryCounts;
 import dev.assetmanagerd.registry.RegistryDatabase;
 import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.registry.model.LogPosition;
+import dev.assetmanagerd.registry.model.RegistryCounts;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;

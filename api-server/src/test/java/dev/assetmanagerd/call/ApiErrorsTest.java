@@ -2,8 +2,8 @@ package dev.assetmanagerd.call;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.assetmanagerd.registry.RegistryClosedException;
-import dev.assetmanagerd.registry.RegistryException;
+import dev.assetmanagerd.registry.model.RegistryClosedException;
+import dev.assetmanagerd.registry.model.RegistryException;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import org.junit.jupiter.api.Test;

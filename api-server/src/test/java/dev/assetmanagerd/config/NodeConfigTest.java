@@ -11,7 +11,7 @@ import dev.assetmanagerd.build.BuildSettings;
 import dev.assetmanagerd.garbage.GarbageOptions;
 import dev.assetmanagerd.lease.LeaseLimits;
 import dev.assetmanagerd.prefetch.PrefetchOptions;
-import dev.assetmanagerd.registry.AuditPolicy;
+import dev.assetmanagerd.registry.audit.AuditPolicy;
 import dev.assetmanagerd.storage.cache.BlobCacheOptions;
 import dev.assetmanagerd.storage.http.HttpSourceOptions;
 import dev.assetmanagerd.storage.place.FileAccess;

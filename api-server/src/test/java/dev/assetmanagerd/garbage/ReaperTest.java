@@ -20,7 +20,7 @@ import dev.assetmanagerd.log.v1.RegisterAsset;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.raft.ClusterUnavailableException;
-import dev.assetmanagerd.registry.BlobRef;
+import dev.assetmanagerd.registry.model.BlobRef;
 import dev.assetmanagerd.server.ServiceFixture;
 import dev.assetmanagerd.storage.blob.BlobDeleter;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.raft;
 
-import dev.assetmanagerd.registry.RegistryException;
 import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.registry.model.RegistryException;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.slf4j.Logger;

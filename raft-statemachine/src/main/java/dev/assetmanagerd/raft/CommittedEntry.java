@@ -1,7 +1,7 @@
 package dev.assetmanagerd.raft;
 
 import dev.assetmanagerd.log.v1.LogEntry;
-import dev.assetmanagerd.registry.LogPosition;
+import dev.assetmanagerd.registry.model.LogPosition;
 import java.util.concurrent.CompletableFuture;
 import org.apache.ratis.protocol.Message;
 import org.jspecify.annotations.Nullable;

@@ -1,14 +1,14 @@
 package dev.assetmanagerd.raft;
 
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.registry.LogPosition;
-import dev.assetmanagerd.registry.RegistryClosedException;
 import dev.assetmanagerd.registry.RegistryDatabase;
-import dev.assetmanagerd.registry.RegistryEvents;
 import dev.assetmanagerd.registry.RegistrySnapshot;
 import dev.assetmanagerd.registry.RegistryTotals;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.RegistryWriter;
+import dev.assetmanagerd.registry.model.LogPosition;
+import dev.assetmanagerd.registry.model.RegistryClosedException;
+import dev.assetmanagerd.registry.model.RegistryEvents;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

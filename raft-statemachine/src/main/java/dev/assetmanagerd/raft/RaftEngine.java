@@ -10,7 +10,7 @@ import dev.assetmanagerd.raft.ratis.ConnectionWatchdog;
 import dev.assetmanagerd.raft.ratis.DurableVotes;
 import dev.assetmanagerd.raft.ratis.EarlyElection;
 import dev.assetmanagerd.raft.ratis.LeadershipEvidence;
-import dev.assetmanagerd.registry.LogPosition;
+import dev.assetmanagerd.registry.model.LogPosition;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.security.SecureRandom;

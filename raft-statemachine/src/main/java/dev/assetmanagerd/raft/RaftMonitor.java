@@ -91,8 +91,8 @@ public final class RaftMonitor {
    * Totals of the registry. The first call after the registry was opened reads all assets, about a
    * million a second.
    *
-   * @throws dev.assetmanagerd.registry.RegistryException if the database fails, or this node has
-   *     stopped
+   * @throws dev.assetmanagerd.registry.model.RegistryException if the database fails, or this node
+   *     has stopped
    */
   public RegistryTotals totals() {
     return engine.registry.totals();

@@ -10,10 +10,10 @@ import dev.assetmanagerd.raft.ClusterUnavailableException.Reason;
 import dev.assetmanagerd.raft.data.DataDirectory;
 import dev.assetmanagerd.raft.data.Founding;
 import dev.assetmanagerd.registry.FormatLevels;
-import dev.assetmanagerd.registry.LogPosition;
 import dev.assetmanagerd.registry.RegistryDatabase;
-import dev.assetmanagerd.registry.RegistryException;
 import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.registry.model.LogPosition;
+import dev.assetmanagerd.registry.model.RegistryException;
 import io.grpc.Deadline;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -185,9 +185,10 @@ public final class RaftNode implements ReplicatedRegistry, AutoCloseable {
    *
    * @param target must not exist; its directory must
    * @return the log position of the copy
-   * @throws dev.assetmanagerd.registry.RegistryBusyException if another copy is being made, for
-   *     example for a snapshot
-   * @throws dev.assetmanagerd.registry.RegistryException if the copy fails; then no file is left
+   * @throws dev.assetmanagerd.registry.model.RegistryBusyException if another copy is being made,
+   *     for example for a snapshot
+   * @throws dev.assetmanagerd.registry.model.RegistryException if the copy fails; then no file is
+   *     left
    */
   public LogPosition copyRegistry(Path target) {
     return engine.registry.copyTo(target);
@@ -196,7 +197,8 @@ public final class RaftNode implements ReplicatedRegistry, AutoCloseable {
   /**
    * Checks this node's whole registry, while the node keeps working.
    *
-   * @throws dev.assetmanagerd.registry.RegistryException if a page, a reference or a count is wrong
+   * @throws dev.assetmanagerd.registry.model.RegistryException if a page, a reference or a count is
+   *     wrong
    */
   public void verifyRegistry() {
     RegistryDatabase.verify(engine.directory.database());

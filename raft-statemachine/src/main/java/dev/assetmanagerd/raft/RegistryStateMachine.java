@@ -3,7 +3,7 @@ package dev.assetmanagerd.raft;
 import dev.assetmanagerd.log.v1.LogEntry;
 import dev.assetmanagerd.raft.data.SnapshotFiles;
 import dev.assetmanagerd.raft.ratis.PauseWatch;
-import dev.assetmanagerd.registry.LogPosition;
+import dev.assetmanagerd.registry.model.LogPosition;
 import dev.assetmanagerd.watch.v1.Change;
 import dev.assetmanagerd.watch.v1.MembersDetail;
 import java.io.IOException;

@@ -35,7 +35,7 @@ public interface ReplicatedRegistry {
   /**
    * Queries this node's registry on the calling thread.
    *
-   * @throws dev.assetmanagerd.registry.RegistryException if the database fails
+   * @throws dev.assetmanagerd.registry.model.RegistryException if the database fails
    */
   <T> T query(Function<RegistryView, T> query);
 

@@ -3,7 +3,7 @@ package dev.assetmanagerd.raft;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.raft.data.SnapshotFiles;
 import dev.assetmanagerd.raft.data.SnapshotFiles.Prepared;
-import dev.assetmanagerd.registry.LogPosition;
+import dev.assetmanagerd.registry.model.LogPosition;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,6 +1,9 @@
 package dev.assetmanagerd.registry;
 
 import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.registry.model.RegistryException;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.Progress;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;

@@ -1,5 +1,10 @@
 package dev.assetmanagerd.registry;
 
+import dev.assetmanagerd.registry.command.RegistryFeatures;
+import dev.assetmanagerd.registry.model.RegistryException;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.BaseSchema;
+import dev.assetmanagerd.registry.table.Table;
 import java.nio.file.Path;
 
 /**

@@ -1,5 +1,8 @@
 package dev.assetmanagerd.registry;
 
+import dev.assetmanagerd.registry.model.RegistryBusyException;
+import dev.assetmanagerd.registry.model.RegistryClosedException;
+import dev.assetmanagerd.registry.sql.Sql;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayDeque;

@@ -1,6 +1,14 @@
 package dev.assetmanagerd.registry;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.assetmanagerd.registry.model.LogPosition;
+import dev.assetmanagerd.registry.model.RegistryBusyException;
+import dev.assetmanagerd.registry.model.RegistryClosedException;
+import dev.assetmanagerd.registry.model.RegistryEvents;
+import dev.assetmanagerd.registry.model.RegistryException;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.Progress;
+import dev.assetmanagerd.registry.table.Tally;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;

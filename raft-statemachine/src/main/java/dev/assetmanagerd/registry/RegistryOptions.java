@@ -6,7 +6,7 @@ import java.time.Duration;
  * Limits of an open registry.
  *
  * @param readers maximum number of concurrent reads, at least 1
- * @param readerWait how long a read waits for a connection before it fails with {@link
+ * @param readerWait how long a read waits for a connection before it fails with {@code
  *     RegistryBusyException}
  * @param closeWait how long closing waits for current reads
  */

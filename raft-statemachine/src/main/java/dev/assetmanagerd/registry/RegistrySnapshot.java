@@ -1,5 +1,9 @@
 package dev.assetmanagerd.registry;
 
+import dev.assetmanagerd.registry.model.LogPosition;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.Progress;
+import dev.assetmanagerd.registry.table.Tally;
 import java.nio.file.Path;
 
 /**

@@ -2,6 +2,8 @@ package dev.assetmanagerd.registry;
 
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.registry.model.RegistryEvents;
+import dev.assetmanagerd.registry.table.Tally;
 import java.util.ArrayList;
 import java.util.List;
 

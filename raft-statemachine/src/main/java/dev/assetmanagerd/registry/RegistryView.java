@@ -8,6 +8,38 @@ import dev.assetmanagerd.log.v1.ImportAssets;
 import dev.assetmanagerd.log.v1.ImportLeases;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.quota.v1.Quota;
+import dev.assetmanagerd.registry.audit.AuditPolicy;
+import dev.assetmanagerd.registry.audit.AuditSearch;
+import dev.assetmanagerd.registry.command.ImportPreviews;
+import dev.assetmanagerd.registry.command.SignatureHandler;
+import dev.assetmanagerd.registry.model.AssetPage;
+import dev.assetmanagerd.registry.model.AssetQuery;
+import dev.assetmanagerd.registry.model.AuditPage;
+import dev.assetmanagerd.registry.model.AuditQuery;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.Idle;
+import dev.assetmanagerd.registry.model.ImportPreview;
+import dev.assetmanagerd.registry.model.LogPosition;
+import dev.assetmanagerd.registry.model.RegistryCounts;
+import dev.assetmanagerd.registry.sql.ReadContext;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.AssetRows;
+import dev.assetmanagerd.registry.table.AssetUse;
+import dev.assetmanagerd.registry.table.BackupRows;
+import dev.assetmanagerd.registry.table.BlobQueries;
+import dev.assetmanagerd.registry.table.BuildRows;
+import dev.assetmanagerd.registry.table.ChannelRows;
+import dev.assetmanagerd.registry.table.Collectable;
+import dev.assetmanagerd.registry.table.DeletedRows;
+import dev.assetmanagerd.registry.table.LabelRows;
+import dev.assetmanagerd.registry.table.LeaseQueries;
+import dev.assetmanagerd.registry.table.Listing;
+import dev.assetmanagerd.registry.table.Progress;
+import dev.assetmanagerd.registry.table.QuotaRows;
+import dev.assetmanagerd.registry.table.Replies;
+import dev.assetmanagerd.registry.table.Survey;
+import dev.assetmanagerd.registry.table.UploadQueries;
+import dev.assetmanagerd.registry.table.UploadRows;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -18,7 +50,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The registry at one log position. All calls see the same snapshot, while the writer continues.
  *
- * <p>Only valid in the callback that receives it, on that thread. Throws {@link RegistryException}
+ * <p>Only valid in the callback that receives it, on that thread. Throws {@code RegistryException}
  * if the database fails.
  */
 public final class RegistryView {

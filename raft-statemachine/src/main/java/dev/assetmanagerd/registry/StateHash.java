@@ -1,5 +1,9 @@
 package dev.assetmanagerd.registry;
 
+import dev.assetmanagerd.registry.command.RegistryFeatures;
+import dev.assetmanagerd.registry.sql.Row;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.Table;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;

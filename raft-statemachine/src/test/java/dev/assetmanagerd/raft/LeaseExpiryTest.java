@@ -6,7 +6,7 @@ import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.LeasesExpired;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.node.v1.ProposeResponse;
-import dev.assetmanagerd.registry.RegistryException;
+import dev.assetmanagerd.registry.model.RegistryException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

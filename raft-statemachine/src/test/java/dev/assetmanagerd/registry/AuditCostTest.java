@@ -7,6 +7,7 @@ import dev.assetmanagerd.log.v1.KeepAudit;
 import dev.assetmanagerd.log.v1.LogEntry;
 import dev.assetmanagerd.log.v1.Origin;
 import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.registry.model.LogPosition;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -24,6 +24,8 @@ import dev.assetmanagerd.log.v1.Backup.State;
 import dev.assetmanagerd.log.v1.BackupsTended;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.registry.command.BackupHandler;
+import dev.assetmanagerd.registry.model.BlobRef;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;

@@ -29,6 +29,8 @@ import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.CondemnBlobs;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.ReserveBlob;
+import dev.assetmanagerd.registry.model.BlobRef;
+import dev.assetmanagerd.registry.sql.Sql;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;

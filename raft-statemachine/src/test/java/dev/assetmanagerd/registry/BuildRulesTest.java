@@ -18,6 +18,7 @@ import dev.assetmanagerd.log.v1.BuildRequested;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.RequestBuild;
+import dev.assetmanagerd.registry.sql.Sql;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;

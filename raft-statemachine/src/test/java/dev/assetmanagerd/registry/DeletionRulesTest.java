@@ -16,6 +16,7 @@ import dev.assetmanagerd.log.v1.DeletionMarked.Refusal;
 import dev.assetmanagerd.log.v1.DeletionMarked.Why;
 import dev.assetmanagerd.log.v1.ImportAssets;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.registry.model.Idle;
 import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

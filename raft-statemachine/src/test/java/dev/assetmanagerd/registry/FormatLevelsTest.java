@@ -12,6 +12,8 @@ import dev.assetmanagerd.log.v1.FormatLevelRaised;
 import dev.assetmanagerd.log.v1.LogEntry;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.registry.model.RegistryException;
+import dev.assetmanagerd.registry.sql.Sql;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;

@@ -13,6 +13,7 @@ import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.registry.sql.Sql;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;

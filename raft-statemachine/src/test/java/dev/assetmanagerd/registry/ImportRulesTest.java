@@ -20,6 +20,7 @@ import dev.assetmanagerd.log.v1.ImportAssets;
 import dev.assetmanagerd.log.v1.ImportLeases;
 import dev.assetmanagerd.log.v1.ImportedLease;
 import dev.assetmanagerd.log.v1.Rejection;
+import dev.assetmanagerd.registry.model.ImportPreview;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.registry;
 
+import dev.assetmanagerd.registry.sql.Sql;
 import java.util.LinkedHashMap;
 import java.util.Map;
 

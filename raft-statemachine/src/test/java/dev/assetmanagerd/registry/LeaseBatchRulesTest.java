@@ -23,6 +23,8 @@ import dev.assetmanagerd.log.v1.LeasesRenewed;
 import dev.assetmanagerd.log.v1.Rejection;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.ReleaseLeases;
+import dev.assetmanagerd.registry.model.LeaseQuery;
+import dev.assetmanagerd.registry.sql.Sql;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;

@@ -3,6 +3,7 @@ package dev.assetmanagerd.registry;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.KeepAudit;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.registry.audit.AuditTrail;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;

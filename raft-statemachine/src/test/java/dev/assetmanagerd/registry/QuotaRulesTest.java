@@ -24,6 +24,8 @@ import dev.assetmanagerd.log.v1.Rejection;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.quota.v1.Quota;
 import dev.assetmanagerd.quota.v1.Subject;
+import dev.assetmanagerd.registry.command.QuotaHandler;
+import dev.assetmanagerd.registry.model.AssetSize;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;

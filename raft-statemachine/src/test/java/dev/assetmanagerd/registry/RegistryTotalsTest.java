@@ -7,6 +7,8 @@ import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.log.v1.AdvanceBuild;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.RequestBuild;
+import dev.assetmanagerd.registry.model.RegistryBusyException;
+import dev.assetmanagerd.registry.model.RegistryEvents;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;

@@ -12,6 +12,8 @@ import dev.assetmanagerd.log.v1.LogEntry;
 import dev.assetmanagerd.log.v1.Origin;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.RequestBuild;
+import dev.assetmanagerd.registry.model.LogPosition;
+import dev.assetmanagerd.registry.sql.Sql;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;

@@ -25,6 +25,8 @@ import dev.assetmanagerd.log.v1.LeasesExpired;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.registry.command.SessionHandler;
+import dev.assetmanagerd.registry.model.Idle;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;

@@ -6,6 +6,9 @@ import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.LogEntry;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection;
+import dev.assetmanagerd.registry.model.LogPosition;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.Progress;
 import java.nio.file.Path;
 import java.util.List;
 

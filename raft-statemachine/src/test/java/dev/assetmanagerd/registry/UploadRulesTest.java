@@ -18,6 +18,7 @@ import dev.assetmanagerd.log.v1.Rejection;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.UploadPart;
 import dev.assetmanagerd.log.v1.UploadState;
+import dev.assetmanagerd.registry.command.UploadHandler;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;

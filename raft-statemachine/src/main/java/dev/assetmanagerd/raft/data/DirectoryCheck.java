@@ -1,9 +1,9 @@
 package dev.assetmanagerd.raft.data;
 
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.registry.LogPosition;
 import dev.assetmanagerd.registry.RegistryDatabase;
-import dev.assetmanagerd.registry.RegistryException;
+import dev.assetmanagerd.registry.model.LogPosition;
+import dev.assetmanagerd.registry.model.RegistryException;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.charset.CharacterCodingException;

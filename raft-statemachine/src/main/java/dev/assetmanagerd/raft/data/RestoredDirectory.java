@@ -1,8 +1,8 @@
 package dev.assetmanagerd.raft.data;
 
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.registry.LogPosition;
 import dev.assetmanagerd.registry.RegistryDatabase;
+import dev.assetmanagerd.registry.model.LogPosition;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;

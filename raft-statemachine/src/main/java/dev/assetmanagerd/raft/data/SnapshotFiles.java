@@ -1,7 +1,7 @@
 package dev.assetmanagerd.raft.data;
 
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.registry.LogPosition;
+import dev.assetmanagerd.registry.model.LogPosition;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -12,7 +12,7 @@ import dev.assetmanagerd.raft.Committed;
 import dev.assetmanagerd.raft.RaftNode;
 import dev.assetmanagerd.raft.TestCluster;
 import dev.assetmanagerd.raft.TestCommands;
-import dev.assetmanagerd.registry.LogPosition;
+import dev.assetmanagerd.registry.model.LogPosition;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -33,7 +33,7 @@ public enum PlantedBug {
       "transfer-storm",
       ImmutableSet.of(CheckNames.LINEARIZABLE, CheckNames.OBSERVED, CheckNames.BLOBS),
       new Edit(
-          "raft-statemachine/src/main/java/dev/assetmanagerd/registry/DeletionHandler.java",
+          "raft-statemachine/src/main/java/dev/assetmanagerd/registry/command/DeletionHandler.java",
           "if (holding > 0 && !command.getEndLeases()) {",
           "if (holding > 1_000_000 && !command.getEndLeases()) {")),
   /** Leases end by a wall clock. */
@@ -53,7 +53,7 @@ public enum PlantedBug {
       "clock-steps",
       ImmutableSet.of(CheckNames.LINEARIZABLE, CheckNames.OBSERVED, CheckNames.LOST_WRITES),
       new Edit(
-          "raft-statemachine/src/main/java/dev/assetmanagerd/registry/AssetUse.java",
+          "raft-statemachine/src/main/java/dev/assetmanagerd/registry/table/AssetUse.java",
           "return before(idle.seconds(), 500, clockMillis);",
           "return clockMillis;")),
   /** A leader answers reads without checking that it still leads. */
@@ -98,7 +98,7 @@ public enum PlantedBug {
       "kill-one",
       ImmutableSet.of(CheckNames.CHANNELS),
       new Edit(
-          "raft-statemachine/src/main/java/dev/assetmanagerd/registry/ChannelHandler.java",
+          "raft-statemachine/src/main/java/dev/assetmanagerd/registry/command/ChannelHandler.java",
           """
                 return changed(channel, command.getExpectedRevision());
               }

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
 import dev.assetmanagerd.registry.RegistryDatabase;
-import dev.assetmanagerd.registry.RegistryException;
+import dev.assetmanagerd.registry.model.RegistryException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;

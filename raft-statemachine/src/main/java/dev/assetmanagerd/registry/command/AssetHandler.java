@@ -1,0 +1,406 @@
+package dev.assetmanagerd.registry.command;
+
+import static dev.assetmanagerd.registry.command.CommandType.command;
+import static dev.assetmanagerd.registry.table.Table.table;
+
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.log.v1.AssetRegistered;
+import dev.assetmanagerd.log.v1.AssetsTouched;
+import dev.assetmanagerd.log.v1.AuditedChange;
+import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.RegisterAsset;
+import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.log.v1.TouchAssets;
+import dev.assetmanagerd.registry.audit.Audit;
+import dev.assetmanagerd.registry.model.AssetSize;
+import dev.assetmanagerd.registry.model.EntryTime;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.AssetRows;
+import dev.assetmanagerd.registry.table.AssetUse;
+import dev.assetmanagerd.registry.table.BlobRows;
+import dev.assetmanagerd.registry.table.BlobRows.Reservation;
+import dev.assetmanagerd.registry.table.DeletedRows;
+import dev.assetmanagerd.registry.table.KeptBlobs;
+import dev.assetmanagerd.registry.table.LabelRows;
+import dev.assetmanagerd.registry.table.QuotaBook;
+import dev.assetmanagerd.registry.table.Table;
+import dev.assetmanagerd.registry.table.Tally;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/** Registers assets, and notes their use. */
+final class AssetHandler {
+  private static final String INSERT =
+      """
+      INSERT INTO assets (id, name, type, status, backend, location, size_bytes, checksum,
+        created_by, created_at, last_accessed_at, lease_count, build_id, source_image)
+      VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, 0, ?, ?)
+      """;
+  private static final String HEAL =
+      "UPDATE assets SET status = 2, location = ? WHERE id = ? AND status = 4";
+  private static final String TOUCH =
+      "UPDATE assets SET last_accessed_at = ?1 WHERE id = ?2 AND status = 2"
+          + " AND last_accessed_at < ?1";
+  private static final String TOUCH_ON_BOTH_CLOCKS =
+      "UPDATE assets SET last_accessed_at = max(last_accessed_at, ?1), used_at = ?3"
+          + " WHERE id = ?2 AND status = 2"
+          + " AND (last_accessed_at < ?1 OR used_at < ?3)";
+
+  private static final List<Table> TABLES =
+      List.of(
+          table(
+              Feature.ASSET_USE,
+              "uses",
+              "SELECT id, used_at FROM assets ORDER BY id",
+              "TI",
+              // Assets that exist already count as used at this moment.
+              "ALTER TABLE assets ADD COLUMN used_at INTEGER NOT NULL DEFAULT " + Table.CLOCK));
+
+  static final RegistryFeature<AssetHandler> FEATURE =
+      new RegistryFeature<>(
+          AssetHandler::new,
+          List.of(
+              command(
+                  RegisterAsset.class,
+                  Feature.BASE,
+                  Audit.id((RegisterAsset command) -> command.getAsset().getId())
+                      .onSuccess(AssetHandler::event),
+                  AssetHandler::register),
+              command(TouchAssets.class, Feature.BASE, Audit.never(), AssetHandler::touch)),
+          TABLES);
+
+  private final Sql sql;
+  private final BlobRows blobs;
+  private final KeptBlobs kept;
+  private final SignatureHandler signatures;
+  private final BuildHandler builds;
+  private final UploadHandler uploads;
+  private final QuotaBook quotas;
+  private final Tally tally;
+
+  AssetHandler(HandlerContext context) {
+    this.sql = context.sql();
+    this.blobs = new BlobRows(sql);
+    this.kept = new KeptBlobs(sql);
+    this.signatures = new SignatureHandler(context);
+    this.builds = new BuildHandler(context);
+    this.uploads = new UploadHandler(context);
+    this.quotas = new QuotaBook(sql);
+    this.tally = context.tally();
+  }
+
+  Outcome register(RegisterAsset command, EntryTime time) {
+    Asset wanted = command.getAsset();
+    Outcome malformed = malformed(wanted, time.formatLevel());
+    if (malformed != null) {
+      return malformed;
+    }
+    String uploadId = command.getUploadId();
+    if (!uploadId.isEmpty()) {
+      Optional<String> before = uploads.assetOf(uploadId, time);
+      Outcome instead =
+          before.isPresent()
+              ? completedBefore(command, before.get())
+              : uploads.refusal(uploadId, wanted, time);
+      if (instead != null) {
+        return instead;
+      }
+    }
+    String reservationId = command.getReservationId();
+    Optional<Reservation> reservation =
+        reservationId.isEmpty() ? Optional.empty() : blobs.reservation(reservationId);
+    Optional<Asset> holder = AssetRows.find(sql, wanted.getId()).map(Asset.Builder::build);
+    Outcome outcome;
+    if (holder.isPresent()) {
+      outcome =
+          idTaken(command, holder.get(), reservation.filter(r -> r.live(time.clockMillis())), time);
+    } else {
+      outcome = registerNew(command, reservation, time.caller(), time);
+    }
+    if (outcome.hasAssetRegistered()) {
+      blobs.unreserve(reservationId);
+      quotas.release(quotaReservation(command), time);
+      if (!uploadId.isEmpty()) {
+        uploads.complete(uploadId, outcome.getAssetRegistered().getAsset().getId(), time);
+      }
+      if (signatures.addAll(command) && holder.isPresent() && time.has(Feature.SIGNATURE_LISTS)) {
+        outcome =
+            outcome.toBuilder()
+                .setAssetRegistered(outcome.getAssetRegistered().toBuilder().setSigned(true))
+                .build();
+      }
+      completeBuilds(outcome.getAssetRegistered().getAsset(), time);
+    }
+    return outcome;
+  }
+
+  /**
+   * Completing an upload again returns its asset. The bytes stored for the second attempt are not
+   * needed.
+   */
+  private Outcome completedBefore(RegisterAsset command, String assetId) {
+    Optional<Asset> asset = AssetRows.find(sql, assetId).map(Asset.Builder::build);
+    if (asset.isEmpty()) {
+      return Outcomes.assetNotFound("upload_id", assetId);
+    }
+    blobs.unreserve(command.getReservationId());
+    return registered(asset.get(), true);
+  }
+
+  private void completeBuilds(Asset asset, EntryTime time) {
+    if (asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE) {
+      builds.completeBy(asset, time);
+    }
+  }
+
+  /** A resumable upload has reserved under its own id. */
+  private static String quotaReservation(RegisterAsset command) {
+    return command.getUploadId().isEmpty()
+        ? command.getQuotaReservationId()
+        : command.getUploadId();
+  }
+
+  private Outcome registerNew(
+      RegisterAsset command, Optional<Reservation> reservation, String caller, EntryTime time) {
+    Asset wanted = command.getAsset();
+    if (!command.getReservationId().isEmpty()) {
+      if (reservation.isEmpty() || !reservation.get().live(time.clockMillis())) {
+        return Outcomes.rejected(
+            Rule.RULE_RESERVATION_EXPIRED,
+            "reservation_id",
+            "the reservation \"" + command.getReservationId() + "\" has expired or does not exist");
+      }
+      if (!reservation.get().isFor(wanted)) {
+        return Outcomes.invalid(
+            "reservation_id",
+            "the reservation \"" + command.getReservationId() + "\" is for other bytes");
+      }
+    }
+    if (blobs.condemned(wanted.getBackendValue(), wanted.getLocation())) {
+      return locationBeingDeleted(wanted);
+    }
+    Outcome exceeded = quotas.refusal(wanted, caller, quotaReservation(command), time);
+    if (exceeded != null) {
+      return exceeded;
+    }
+    Outcome tooMany = signatures.refusal(command, time);
+    if (tooMany != null) {
+      return tooMany;
+    }
+    Asset asset = stamped(wanted, time);
+    insert(asset, time);
+    new DeletedRows(sql, time).removeReplacedBy(asset);
+    quotas.added(asset, caller, time);
+    return registered(asset, false);
+  }
+
+  /** Writes an imported asset, after all checks. */
+  void add(Asset asset, EntryTime time) {
+    restore(asset, "", time);
+    new DeletedRows(sql, time).removeReplacedBy(asset);
+  }
+
+  /**
+   * Writes an undeleted asset, after all checks.
+   *
+   * @param owner empty for none
+   */
+  void restore(Asset asset, String owner, EntryTime time) {
+    insert(asset, time);
+    quotas.added(asset, owner, time);
+    completeBuilds(asset, time);
+  }
+
+  /**
+   * Sets the time of last use of AVAILABLE assets, but never to an earlier one. Returns how many
+   * assets it changed.
+   */
+  Outcome touch(TouchAssets command, EntryTime time) {
+    int count = 0;
+    for (String id : command.getAssetIdsList()) {
+      count +=
+          !time.has(Feature.ASSET_USE)
+              ? sql.update(TOUCH, time.wallSeconds(), id)
+              : sql.update(TOUCH_ON_BOTH_CLOCKS, time.wallSeconds(), id, time.clockMillis());
+    }
+    return Outcome.newBuilder()
+        .setAssetsTouched(AssetsTouched.newBuilder().setCount(count))
+        .build();
+  }
+
+  /** The reason to reject an invalid asset; null if it is valid. */
+  static @Nullable Outcome malformed(Asset asset, int formatLevel) {
+    if (asset.getId().isEmpty()) {
+      return Outcomes.invalid("asset.id", "the asset has no id");
+    }
+    if (asset.getTypeValue() <= 0) {
+      return Outcomes.invalid("asset.type", "the asset has no type");
+    }
+    if (asset.getBackendValue() <= 0) {
+      return Outcomes.invalid("asset.backend", "the asset has no storage backend");
+    }
+    if (asset.getLocation().isEmpty()) {
+      return Outcomes.invalid("asset.location", "the asset has no location");
+    }
+    if (asset.getSizeBytes() < 0) {
+      return Outcomes.invalid("asset.size_bytes", asset.getSizeBytes() + " is negative");
+    }
+    if (asset.getCreatedAt() < 0) {
+      return Outcomes.invalid("asset.created_at", asset.getCreatedAt() + " is negative");
+    }
+    if (asset.getLastAccessedAt() < 0) {
+      return Outcomes.invalid("asset.last_accessed_at", asset.getLastAccessedAt() + " is negative");
+    }
+    if (asset.containsLabels("")) {
+      return Outcomes.invalid("asset.labels", "a label has an empty key");
+    }
+    return AssetSize.refusal("asset.size_bytes", asset.getSizeBytes(), formatLevel);
+  }
+
+  private Outcome idTaken(
+      RegisterAsset command, Asset holder, Optional<Reservation> liveReservation, EntryTime time) {
+    Asset wanted = command.getAsset();
+    boolean uploaded = !command.getReservationId().isEmpty();
+    if (holder.getStatus() == AssetStatus.ASSET_STATUS_DELETING) {
+      return sameBlob(holder, wanted, uploaded)
+          ? locationBeingDeleted(wanted)
+          : Outcomes.rejected(
+              Rule.RULE_ASSET_NOT_AVAILABLE,
+              "asset.id",
+              "the asset \"" + holder.getId() + "\" is being deleted");
+    }
+    Asset compared = LabelRows.comparable(sql, wanted, holder, time.formatLevel());
+    if (!content(holder, uploaded).equals(content(compared, uploaded))) {
+      return Outcomes.rejected(
+          Rule.RULE_ASSET_EXISTS,
+          "asset.id",
+          "the id \"" + holder.getId() + "\" is taken by an asset with other content");
+    }
+    Outcome tooMany = signatures.refusal(command, time);
+    if (tooMany != null) {
+      return tooMany;
+    }
+    return registered(used(healed(holder, wanted, liveReservation, time), time), true);
+  }
+
+  /** Registering an existing asset counts as use. */
+  private Asset used(Asset asset, EntryTime time) {
+    if (!time.has(Feature.ASSET_USE) || asset.getStatus() != AssetStatus.ASSET_STATUS_AVAILABLE) {
+      return asset;
+    }
+    AssetUse.note(sql, asset.getId(), time);
+    return asset.toBuilder()
+        .setLastAccessedAt(Math.max(asset.getLastAccessedAt(), time.wallSeconds()))
+        .build();
+  }
+
+  /** The missing blob may reappear, and a backup may need it. */
+  private void keepLeft(Asset asset, EntryTime time) {
+    int backend = asset.getBackendValue();
+    if (backend != StorageBackend.STORAGE_BACKEND_HTTP_VALUE
+        && !blobs.used(backend, asset.getLocation())) {
+      kept.keepForBackups(backend, asset.getLocation(), time.formatLevel());
+    }
+  }
+
+  /** Gives an asset whose blob was missing the bytes that were just stored. */
+  private Asset healed(
+      Asset holder, Asset wanted, Optional<Reservation> liveReservation, EntryTime time) {
+    boolean stored = liveReservation.filter(reservation -> reservation.isFor(wanted)).isPresent();
+    if (!stored || sql.update(HEAL, wanted.getLocation(), holder.getId()) == 0) {
+      return holder;
+    }
+    tally.assetMoved(
+        holder.getTypeValue(),
+        holder.getStatusValue(),
+        AssetStatus.ASSET_STATUS_AVAILABLE_VALUE,
+        holder.getSizeBytes());
+    keepLeft(holder, time);
+    return holder.toBuilder()
+        .setStatus(AssetStatus.ASSET_STATUS_AVAILABLE)
+        .setLocation(wanted.getLocation())
+        .build();
+  }
+
+  /** For an upload, the checksums are compared, because the registry chose the location. */
+  private static boolean sameBlob(Asset one, Asset other, boolean uploaded) {
+    return one.getBackendValue() == other.getBackendValue()
+        && (uploaded
+            ? one.getChecksum().equals(other.getChecksum())
+            : one.getLocation().equals(other.getLocation()));
+  }
+
+  private static Outcome registered(Asset asset, boolean existed) {
+    return Outcome.newBuilder()
+        .setAssetRegistered(AssetRegistered.newBuilder().setAsset(asset).setExisted(existed))
+        .build();
+  }
+
+  /**
+   * The part of an asset that must be equal in repeated registrations. It leaves out the creator,
+   * the times, the status, the leases, and the location that the registry chose for an upload.
+   */
+  static Asset content(Asset asset, boolean uploaded) {
+    return asset.toBuilder()
+        .setLocation(uploaded ? "" : asset.getLocation())
+        .clearStatus()
+        .clearCreatedBy()
+        .clearCreatedAt()
+        .clearLastAccessedAt()
+        .clearReferenceCount()
+        .build();
+  }
+
+  private static Outcome locationBeingDeleted(Asset wanted) {
+    return Outcomes.rejected(
+        Rule.RULE_LOCATION_BEING_DELETED,
+        "asset.location",
+        "an asset at \"" + wanted.getLocation() + "\" is being deleted; try again when it is gone");
+  }
+
+  /** The asset with its initial status and times. */
+  private static Asset stamped(Asset wanted, EntryTime time) {
+    Asset.Builder asset = wanted.toBuilder();
+    asset.setStatus(AssetStatus.ASSET_STATUS_AVAILABLE).setReferenceCount(0);
+    if (asset.getCreatedAt() == 0) {
+      asset.setCreatedAt(time.wallSeconds());
+    }
+    if (asset.getLastAccessedAt() == 0) {
+      asset.setLastAccessedAt(time.wallSeconds());
+    }
+    return asset.build();
+  }
+
+  private void insert(Asset asset, EntryTime time) {
+    sql.updateOne(
+        INSERT,
+        asset.getId(),
+        asset.getName(),
+        asset.getTypeValue(),
+        asset.getStatusValue(),
+        asset.getBackendValue(),
+        asset.getLocation(),
+        asset.getSizeBytes(),
+        asset.getChecksum(),
+        asset.getCreatedBy(),
+        asset.getCreatedAt(),
+        asset.getLastAccessedAt(),
+        asset.getBuildId(),
+        asset.getSourceImage());
+    AssetUse.begin(sql, asset.getId(), time);
+    tally.assetAdded(asset.getTypeValue(), asset.getStatusValue(), asset.getSizeBytes());
+    LabelRows.insert(sql, asset);
+  }
+
+  private static AuditedChange.@Nullable Builder event(RegisterAsset command, Outcome outcome) {
+    AssetRegistered registered = outcome.getAssetRegistered();
+    return registered.getExisted() && !registered.getSigned()
+        ? null
+        : Audit.event(registered.getAsset().getId());
+  }
+}

@@ -1,0 +1,198 @@
+package dev.assetmanagerd.registry.command;
+
+import static dev.assetmanagerd.registry.command.CommandType.command;
+
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.log.v1.Build;
+import dev.assetmanagerd.log.v1.Build.State;
+import dev.assetmanagerd.log.v1.BuildRequested;
+import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.RequestBuild;
+import dev.assetmanagerd.registry.audit.Audit;
+import dev.assetmanagerd.registry.model.AssetQuery;
+import dev.assetmanagerd.registry.model.BlobName;
+import dev.assetmanagerd.registry.model.EntryTime;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.AssetRows;
+import dev.assetmanagerd.registry.table.BuildRows;
+import dev.assetmanagerd.registry.table.LabelRows;
+import dev.assetmanagerd.registry.table.Listing;
+import dev.assetmanagerd.registry.table.Statuses;
+import dev.assetmanagerd.registry.table.Tally;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/** Requests builds, and completes them when their asset is registered. */
+final class BuildHandler {
+  /** How long a finished build is remembered. */
+  static final long FINISHED_MILLIS = 7L * 24 * 3600 * 1000;
+
+  static final RegistryFeature<BuildHandler> FEATURE =
+      new RegistryFeature<>(
+          BuildHandler::new,
+          List.of(
+              command(
+                  RequestBuild.class,
+                  Feature.BASE,
+                  Audit.id(RequestBuild::getSuggestedAssetId)
+                      .onSuccess(
+                          (command, outcome) ->
+                              outcome.getBuildRequested().getCreated()
+                                  ? Audit.event(
+                                      outcome.getBuildRequested().getBuild().getSuggestedAssetId())
+                                  : null),
+                  BuildHandler::request)),
+          List.of());
+
+  private final Sql sql;
+  private final BuildRows builds;
+  private final Tally tally;
+
+  BuildHandler(HandlerContext context) {
+    this.sql = context.sql();
+    this.builds = new BuildRows(sql);
+    this.tally = context.tally();
+  }
+
+  /**
+   * Searches for the asset while the command is applied. So of several concurrent requests, one
+   * creates the build, and the others join it.
+   */
+  Outcome request(RequestBuild command, EntryTime time) {
+    Outcome malformed = malformed(command);
+    if (malformed != null) {
+      return malformed;
+    }
+    Optional<Asset> found = findable(command);
+    if (found.isPresent()) {
+      return requested(BuildRequested.newBuilder().setAssetId(found.get().getId()));
+    }
+    Optional<Build> before = builds.find(command.getKey());
+    if (before.isPresent() && isAnswer(before.get(), time)) {
+      return requested(BuildRequested.newBuilder().setBuild(before.get()));
+    }
+    before.ifPresent(build -> builds.delete(build.getKey()));
+    Build wanted = wanted(command, before, time);
+    builds.insert(wanted, command.getType());
+    long finishedUntil = time.clockMillis() - FINISHED_MILLIS;
+    builds.prune(finishedUntil, 2);
+    return requested(BuildRequested.newBuilder().setBuild(wanted).setCreated(true));
+  }
+
+  /** Completes the unfinished builds that this AVAILABLE asset is the result of. */
+  void completeBy(Asset asset, EntryTime time) {
+    for (Build build : builds.thatMade(asset)) {
+      builds.update(completed(build.toBuilder(), asset.getId(), time));
+      tally.buildMoved(Build.State.STATE_COMPLETED);
+    }
+  }
+
+  /** The final state of a build whose asset exists. */
+  static Build completed(Build.Builder build, String assetId, EntryTime time) {
+    return build
+        .setState(State.STATE_COMPLETED)
+        .setAssetId(assetId)
+        .clearError()
+        .clearNotBeforeMillis()
+        .clearFailures()
+        .setSinceMillis(time.clockMillis())
+        .setChangedAt(time.wallSeconds())
+        .build();
+  }
+
+  private static @Nullable Outcome malformed(RequestBuild command) {
+    if (!BlobName.isChecksum(command.getKey())) {
+      return Outcomes.invalid(
+          "key", "\"" + command.getKey() + "\" is not a SHA-256 in lower-case hex");
+    }
+    if (command.getImage().isEmpty()) {
+      return Outcomes.invalid("image", "the build has no image");
+    }
+    if (command.getSuggestedAssetId().isEmpty()) {
+      return Outcomes.invalid("suggested_asset_id", "the build suggests no id for its result");
+    }
+    if (command.getType() != AssetType.ASSET_TYPE_UNSPECIFIED
+        && command.getType() != AssetType.ASSET_TYPE_ROOTFS) {
+      return Outcomes.invalid("type", command.getType() + " is not a type that builds produce");
+    }
+    Map<String, String> selector = command.getSelectorMap();
+    if (!command.getImage().equals(selector.get(BuildRows.IMAGE_LABEL))) {
+      return Outcomes.invalid(
+          "selector", "its " + BuildRows.IMAGE_LABEL + " is not the image of the build");
+    }
+    if (selector.size() > Listing.LABELS_MAX) {
+      return Outcomes.invalid(
+          "selector", selector.size() + " are more labels than a query may have");
+    }
+    if (command.getTimeoutMillis() <= 0) {
+      return Outcomes.invalid("timeout_millis", command.getTimeoutMillis() + " is not 1 or more");
+    }
+    return null;
+  }
+
+  /** The first asset that matches the query of the command. */
+  private Optional<Asset> findable(RequestBuild command) {
+    AssetQuery query =
+        new AssetQuery(
+            command.getType(),
+            AssetStatus.ASSET_STATUS_AVAILABLE,
+            command.getSelectorMap(),
+            null,
+            1);
+    List<Asset> found = new Listing(sql).page(query).assets();
+    return found.stream().findFirst();
+  }
+
+  /**
+   * Whether an existing build answers a new request: it is running; it failed and may not be
+   * retried yet; or it is complete and its asset still exists as it was built. In the last case the
+   * query does not find the asset, and another build would not change that.
+   */
+  private boolean isAnswer(Build build, EntryTime time) {
+    return switch (build.getState()) {
+      case STATE_FAILED -> time.clockMillis() < build.getNotBeforeMillis();
+      case STATE_COMPLETED ->
+          Statuses.isAvailable(sql, build.getAssetId())
+              && (!time.has(Feature.REBUILD_AFTER_RELABEL) || isAsBuilt(build, time));
+      default -> true;
+    };
+  }
+
+  /** False if somebody has changed the labels of the result, or a later asset has its id. */
+  private boolean isAsBuilt(Build build, EntryTime time) {
+    return LabelRows.revision(sql, build.getAssetId(), time.formatLevel()) == 0
+        && AssetRows.find(sql, build.getAssetId()).orElseThrow().getCreatedAt()
+            <= build.getChangedAt();
+  }
+
+  /**
+   * The count of attempts continues, because builderd identifies them by number. Failures are
+   * counted until an attempt succeeds.
+   */
+  private static Build wanted(RequestBuild command, Optional<Build> before, EntryTime time) {
+    return Build.newBuilder()
+        .setKey(command.getKey())
+        .setImage(command.getImage())
+        .putAllBuildLabels(command.getBuildLabelsMap())
+        .putAllSelector(command.getSelectorMap())
+        .setSuggestedAssetId(command.getSuggestedAssetId())
+        .setState(State.STATE_WANTED)
+        .setAttempt(before.map(Build::getAttempt).orElse(0))
+        .setFailures(before.map(Build::getFailures).orElse(0))
+        .setRequestedAt(time.wallSeconds())
+        .setChangedAt(time.wallSeconds())
+        .setDeadlineMillis(time.after(command.getTimeoutMillis()))
+        .setSinceMillis(time.clockMillis())
+        .build();
+  }
+
+  private static Outcome requested(BuildRequested.Builder requested) {
+    return Outcome.newBuilder().setBuildRequested(requested).build();
+  }
+}

@@ -1,0 +1,335 @@
+package dev.assetmanagerd.registry.command;
+
+import static dev.assetmanagerd.registry.command.CommandType.command;
+import static dev.assetmanagerd.registry.table.Table.table;
+
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.channel.v1.Channel;
+import dev.assetmanagerd.channel.v1.Move;
+import dev.assetmanagerd.channel.v1.Note;
+import dev.assetmanagerd.channel.v1.Warming;
+import dev.assetmanagerd.log.v1.AuditedChange;
+import dev.assetmanagerd.log.v1.ChannelChanged;
+import dev.assetmanagerd.log.v1.ChannelDeleted;
+import dev.assetmanagerd.log.v1.DeleteChannel;
+import dev.assetmanagerd.log.v1.EndWarming;
+import dev.assetmanagerd.log.v1.MoveChannel;
+import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.log.v1.RollBackChannel;
+import dev.assetmanagerd.registry.audit.Audit;
+import dev.assetmanagerd.registry.model.EntryTime;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.AssetRows;
+import dev.assetmanagerd.registry.table.ChangeCapture;
+import dev.assetmanagerd.registry.table.ChannelRows;
+import dev.assetmanagerd.registry.table.Statuses;
+import dev.assetmanagerd.registry.table.Table;
+import dev.assetmanagerd.watch.v1.Change;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/** Moves channels, at once or when hosts are warm, and moves them back. */
+public final class ChannelHandler {
+  public static final int CHANNELS_MAX = 1_000;
+  private static final int KEEP_DEFAULT = 3;
+  private static final int KEEP_MAX = 50;
+
+  private static final Outcome DELETED =
+      Outcome.newBuilder().setChannelDeleted(ChannelDeleted.getDefaultInstance()).build();
+
+  /** The BLOB columns hold Protobuf messages. For role, see {@link ChannelRows.Role}. */
+  private static final List<Table> TABLES =
+      List.of(
+          table(
+              Feature.CHANNELS,
+              "channels",
+              "SELECT name, type, channel FROM channels ORDER BY name",
+              "TIB",
+              """
+              CREATE TABLE channels (
+                name TEXT NOT NULL PRIMARY KEY,
+                type INTEGER NOT NULL,
+                channel BLOB NOT NULL
+              ) STRICT
+              """),
+          table(
+              Feature.CHANNELS,
+              "channel_moves",
+              "SELECT name, move FROM channel_moves ORDER BY name, revision",
+              "TB",
+              """
+              CREATE TABLE channel_moves (
+                name TEXT NOT NULL REFERENCES channels (name) ON DELETE CASCADE,
+                revision INTEGER NOT NULL,
+                move BLOB NOT NULL,
+                PRIMARY KEY (name, revision)
+              ) STRICT, WITHOUT ROWID
+              """),
+          table(
+              Feature.CHANNELS,
+              "channel_assets",
+              "SELECT name, role, asset_id FROM channel_assets ORDER BY name, role, asset_id",
+              "TIT",
+              // No reference to assets: an earlier target may be deleted, and undeleted.
+              """
+              CREATE TABLE channel_assets (
+                name TEXT NOT NULL REFERENCES channels (name) ON DELETE CASCADE,
+                role INTEGER NOT NULL CHECK (role BETWEEN 1 AND 3),
+                asset_id TEXT NOT NULL,
+                PRIMARY KEY (name, role, asset_id)
+              ) STRICT, WITHOUT ROWID
+              """,
+              "CREATE INDEX channel_assets_by_asset ON channel_assets (asset_id, role, name)",
+              "CREATE INDEX channels_warming ON channel_assets (name) WHERE role = 2"));
+
+  static final RegistryFeature<ChannelHandler> FEATURE =
+      new RegistryFeature<>(
+          ChannelHandler::new,
+          List.of(
+              command(
+                  MoveChannel.class,
+                  Feature.CHANNELS,
+                  Audit.ids(
+                          (MoveChannel command) ->
+                              Audit.idAnd(
+                                  command.getName(), Audit.idAnd(command.getAssetId(), List.of())))
+                      .onSuccess(ChannelHandler::event),
+                  ChannelHandler::move),
+              command(
+                  RollBackChannel.class,
+                  Feature.CHANNELS,
+                  Audit.id(RollBackChannel::getName).onSuccess(ChannelHandler::event),
+                  ChannelHandler::rollBack),
+              command(
+                  EndWarming.class,
+                  Feature.CHANNELS,
+                  Audit.<EndWarming>noIds().onSuccess(ChannelHandler::event),
+                  ChannelHandler::endWarming),
+              command(
+                  DeleteChannel.class,
+                  Feature.CHANNELS,
+                  Audit.id(DeleteChannel::getName),
+                  ChannelHandler::delete)),
+          TABLES);
+
+  private final Sql sql;
+  private final ChannelRows rows;
+  private final ChangeCapture changes;
+
+  ChannelHandler(HandlerContext context) {
+    this.sql = context.sql();
+    this.rows = new ChannelRows(sql, Feature.CHANNELS.level());
+    this.changes = context.changes();
+  }
+
+  Outcome move(MoveChannel command, EntryTime time) {
+    Outcome malformed = malformed(command);
+    if (malformed != null) {
+      return malformed;
+    }
+    Optional<Channel> before = rows.find(command.getName());
+    Channel.Builder channel =
+        before
+            .map(Channel::toBuilder)
+            .orElseGet(() -> Channel.newBuilder().setName(command.getName()).setKeep(KEEP_DEFAULT));
+    if (command.hasExpectedRevision()
+        && command.getExpectedRevision() != channel.getCurrent().getRevision()) {
+      return changed(channel, command.getExpectedRevision());
+    }
+    if (before.isEmpty() && rows.count() >= CHANNELS_MAX) {
+      return Outcomes.rejected(
+          Rule.RULE_TOO_MANY_CHANNELS,
+          "name",
+          "there are " + CHANNELS_MAX + " channels; delete some first");
+    }
+    Optional<Asset.Builder> target = AssetRows.find(sql, rows.resolve(command.getAssetId()));
+    if (target.isEmpty()) {
+      return rows.notFound("asset_id", command.getAssetId());
+    }
+    Outcome unfit = unfit(command.getName(), target.get());
+    if (unfit != null) {
+      return unfit;
+    }
+    if (command.hasKeep()) {
+      channel.setKeep(command.getKeep());
+    }
+    Note note = command.getNote().toBuilder().setCaller(time.caller()).build();
+    if (command.getWarmMillis() == 0) {
+      point(channel, target.get(), note, time);
+    } else {
+      channel.setWarming(
+          Warming.newBuilder()
+              .setAssetId(target.get().getId())
+              .setHosts(command.getWarmHosts())
+              .setNote(note)
+              .setAskedAt(time.wallSeconds())
+              .setDeadlineMillis(time.after(command.getWarmMillis())));
+    }
+    return saved(channel, target.get(), before);
+  }
+
+  private static @Nullable Outcome malformed(MoveChannel command) {
+    if (!ChannelRows.isName(command.getName())) {
+      return Outcomes.invalid("name", "\"" + command.getName() + "\" has no slash");
+    }
+    if (command.getKeep() < 0 || command.getKeep() > KEEP_MAX) {
+      return Outcomes.invalid(
+          "keep", "is " + command.getKeep() + "; must be from 0 to " + KEEP_MAX);
+    }
+    return command.getWarmMillis() < 0
+        ? Outcomes.invalid("warm_millis", command.getWarmMillis() + " is negative")
+        : null;
+  }
+
+  /** A VM that asks for a root file system must not get a kernel, so a channel keeps its type. */
+  private @Nullable Outcome unfit(String name, Asset.Builder target) {
+    int type = rows.type(name).orElse(target.getTypeValue());
+    return type == target.getTypeValue()
+        ? Statuses.notAvailable(sql, target.getId())
+        : Outcomes.rejected(
+            Rule.RULE_WRONG_TARGET,
+            "asset_id",
+            "the asset \"%s\" is %s, and the channel \"%s\" is for %s"
+                .formatted(target.getId(), target.getType(), name, AssetType.forNumber(type)));
+  }
+
+  private static void point(
+      Channel.Builder channel, Asset.Builder target, Note note, EntryTime time) {
+    channel.clearWarming();
+    if (!target.getId().equals(channel.getCurrent().getAssetId())) {
+      channel.setCurrent(
+          nextMove(channel, target, note, time)
+              .setPreviousRevision(channel.getCurrent().getRevision()));
+    }
+  }
+
+  private static Move.Builder nextMove(
+      Channel.Builder channel, Asset.Builder target, Note note, EntryTime time) {
+    return Move.newBuilder()
+        .setRevision(channel.getCurrent().getRevision() + 1)
+        .setAssetId(target.getId())
+        .setChecksum(target.getChecksum())
+        .setMovedAt(time.wallSeconds())
+        .setNote(note);
+  }
+
+  /**
+   * A second rollback goes further back. It does not return to the asset that the first one left.
+   */
+  Outcome rollBack(RollBackChannel command, EntryTime time) {
+    Optional<Channel> before = rows.find(command.getName());
+    if (before.isEmpty()) {
+      return missing(command.getName());
+    }
+    Channel.Builder channel = before.get().toBuilder();
+    if (command.hasExpectedRevision()
+        && command.getExpectedRevision() != channel.getCurrent().getRevision()) {
+      return changed(channel, command.getExpectedRevision());
+    }
+    Optional<Move> earlier = rows.rollbackTarget(before.get(), command.getToRevision());
+    if (earlier.isEmpty()) {
+      return wrongRevision(
+          "the history of \"%s\" has no %s"
+              .formatted(
+                  command.getName(),
+                  command.getToRevision() == 0
+                      ? "earlier target"
+                      : "revision " + command.getToRevision()));
+    }
+    Move wanted = earlier.get();
+    Optional<Asset.Builder> target =
+        AssetRows.find(sql, wanted.getAssetId())
+            .filter(asset -> asset.getChecksum().equals(wanted.getChecksum()))
+            .filter(asset -> unfit(command.getName(), asset) == null);
+    if (target.isEmpty()) {
+      return wrongRevision(
+          "the asset \"%s\" of revision %d is deleted, replaced or without its bytes; undelete it, or name another revision"
+              .formatted(wanted.getAssetId(), wanted.getRevision()));
+    }
+    Note note = command.getNote().toBuilder().setCaller(time.caller()).build();
+    channel
+        .clearWarming()
+        .setCurrent(
+            nextMove(channel, target.get(), note, time)
+                .setRestoredRevision(wanted.getRevision())
+                .setPreviousRevision(wanted.getPreviousRevision()));
+    return saved(channel, target.get(), before);
+  }
+
+  Outcome endWarming(EndWarming command, EntryTime time) {
+    Optional<Channel> before =
+        rows.find(command.getName())
+            .filter(ChannelRows::isWarming)
+            .filter(channel -> channel.getWarming().getAssetId().equals(command.getAssetId()))
+            .filter(
+                channel -> channel.getWarming().getDeadlineMillis() == command.getDeadlineMillis());
+    if (before.isEmpty()) {
+      return Outcomes.rejected(
+          Rule.RULE_CHANGED, "name", "\"" + command.getName() + "\" does not wait for this move");
+    }
+    Channel.Builder channel = before.get().toBuilder();
+    Asset.Builder target = AssetRows.find(sql, command.getAssetId()).orElseThrow();
+    if (!command.getError().isEmpty()) {
+      channel.getWarmingBuilder().setError(command.getError());
+    } else if (target.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE) {
+      point(channel, target, channel.getWarming().getNote(), time);
+    } else {
+      channel.getWarmingBuilder().setError("the asset has lost its bytes");
+    }
+    return saved(channel, target, before);
+  }
+
+  Outcome delete(DeleteChannel command) {
+    Optional<Channel> channel = rows.find(command.getName());
+    if (channel.isEmpty()) {
+      return missing(command.getName());
+    }
+    rows.delete(command.getName());
+    changes.channel(Change.Action.ACTION_REMOVED, channel.get());
+    return DELETED;
+  }
+
+  private Outcome saved(Channel.Builder changed, Asset.Builder target, Optional<Channel> before) {
+    Channel channel = changed.build();
+    if (!before.equals(Optional.of(channel))) {
+      rows.save(channel, target.getTypeValue());
+      changes.channel(
+          before.isEmpty() ? Change.Action.ACTION_ADDED : Change.Action.ACTION_CHANGED, channel);
+    }
+    return Outcome.newBuilder()
+        .setChannelChanged(ChannelChanged.newBuilder().setChannel(channel))
+        .build();
+  }
+
+  private static Outcome missing(String name) {
+    return Outcomes.rejected(
+        Rule.RULE_CHANNEL_NOT_FOUND, "name", "there is no channel \"" + name + "\"");
+  }
+
+  private static Outcome wrongRevision(String message) {
+    return Outcomes.rejected(Rule.RULE_WRONG_TARGET, "to_revision", message);
+  }
+
+  private static Outcome changed(Channel.Builder channel, long expected) {
+    return Outcomes.rejected(
+        Rule.RULE_CHANGED,
+        "expected_revision",
+        "is %d, but \"%s\" has revision %d"
+            .formatted(expected, channel.getName(), channel.getCurrent().getRevision()));
+  }
+
+  private static AuditedChange.Builder event(Object command, Outcome outcome) {
+    Channel channel = outcome.getChannelChanged().getChannel();
+    return Audit.event(
+        channel.getName(),
+        channel.hasWarming()
+            ? channel.getWarming().getAssetId()
+            : channel.getCurrent().getAssetId());
+  }
+}

@@ -1,0 +1,156 @@
+package dev.assetmanagerd.registry.command;
+
+import static dev.assetmanagerd.registry.command.CommandType.command;
+import static dev.assetmanagerd.registry.table.Table.table;
+
+import dev.assetmanagerd.log.v1.CheckReplicas;
+import dev.assetmanagerd.log.v1.ClusterOperation;
+import dev.assetmanagerd.log.v1.FormatLevelRaised;
+import dev.assetmanagerd.log.v1.KeepAudit;
+import dev.assetmanagerd.log.v1.MemberNoted;
+import dev.assetmanagerd.log.v1.NoteMember;
+import dev.assetmanagerd.log.v1.OperationNoted;
+import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.RaiseFormatLevel;
+import dev.assetmanagerd.log.v1.Rejection;
+import dev.assetmanagerd.log.v1.ReplicasChecked;
+import dev.assetmanagerd.registry.audit.Audit;
+import dev.assetmanagerd.registry.audit.AuditTrail;
+import dev.assetmanagerd.registry.model.EntryTime;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.table.Table;
+import java.util.List;
+
+/** Raises the format level, records the members, and sets the limits of the audit trail. */
+final class ClusterHandler {
+  /** Only the latest events are hashed, because all would take longer than everything else. */
+  private static final int AUDIT_EVENTS_MAX = 10_000;
+
+  private static final Outcome CHECKED =
+      Outcome.newBuilder().setReplicasChecked(ReplicasChecked.getDefaultInstance()).build();
+  private static final Outcome NOTED =
+      Outcome.newBuilder().setOperationNoted(OperationNoted.getDefaultInstance()).build();
+
+  private static final String ADD =
+      "INSERT INTO noted_members (id) VALUES (?) ON CONFLICT (id) DO NOTHING";
+
+  /**
+   * Every change writes to the audit trail, and reads are rare. So it has no index, and events are
+   * stored as encoded {@code AuditedEntries}: the latest in progress.audit_tail, older ones several
+   * in a row of audit_entries. Events have consecutive numbers; last_event and clock_millis belong
+   * to the last one of a row. audit_policy is empty until a leader has written its configuration.
+   */
+  private static final List<Table> TABLES =
+      List.of(
+          table(
+              Feature.CLUSTER_COMMANDS,
+              "format_level",
+              "SELECT user_version FROM pragma_user_version",
+              "I"),
+          table(
+              Feature.MEMBER_NOTES,
+              "noted_members",
+              "SELECT id FROM noted_members ORDER BY id",
+              "T",
+              "CREATE TABLE noted_members (id TEXT NOT NULL PRIMARY KEY) STRICT, WITHOUT ROWID"),
+          table(
+              Feature.AUDIT,
+              "audit_policy",
+              "SELECT retention_millis, max_events FROM audit_policy",
+              "II",
+              """
+              CREATE TABLE audit_policy (
+                id INTEGER PRIMARY KEY CHECK (id = 1),
+                retention_millis INTEGER NOT NULL CHECK (retention_millis >= 0),
+                max_events INTEGER NOT NULL CHECK (max_events > 0)
+              ) STRICT
+              """),
+          table(
+              Feature.AUDIT,
+              "audit_tail",
+              AuditTrail.TAIL,
+              "B",
+              "ALTER TABLE progress ADD COLUMN audit_tail BLOB NOT NULL DEFAULT x''"),
+          table(
+              Feature.AUDIT,
+              "audit_begin",
+              "SELECT last_event, clock_millis FROM audit_entries ORDER BY last_event LIMIT 1",
+              "II"),
+          table(
+              Feature.AUDIT,
+              "audit_entries",
+              "SELECT last_event, clock_millis, entries FROM audit_entries"
+                  + " WHERE last_event > (SELECT max(last_event) FROM audit_entries) - "
+                  + AUDIT_EVENTS_MAX
+                  + " ORDER BY last_event",
+              "IIB",
+              """
+              CREATE TABLE audit_entries (
+                last_event INTEGER PRIMARY KEY,
+                clock_millis INTEGER NOT NULL,
+                entries BLOB NOT NULL
+              ) STRICT
+              """));
+
+  static final RegistryFeature<ClusterHandler> FEATURE =
+      new RegistryFeature<>(
+          ClusterHandler::new,
+          List.of(
+              command(
+                  RaiseFormatLevel.class,
+                  Feature.CLUSTER_COMMANDS,
+                  Audit.noIds(),
+                  ClusterHandler::raise),
+              command(
+                  CheckReplicas.class,
+                  Feature.CLUSTER_COMMANDS,
+                  Audit.noIds(),
+                  (handler, command) -> CHECKED),
+              command(
+                  ClusterOperation.class,
+                  Feature.CLUSTER_COMMANDS,
+                  Audit.<ClusterOperation>noIds()
+                      .onSuccess(
+                          (command, outcome) ->
+                              Audit.event(command.getNodeIdsList())
+                                  .setRefusal(command.getRefusal())),
+                  (handler, command) -> NOTED),
+              command(NoteMember.class, Feature.MEMBER_NOTES, Audit.noIds(), ClusterHandler::note),
+              command(
+                  KeepAudit.class,
+                  Feature.AUDIT,
+                  Audit.noIds(),
+                  (handler, command) -> handler.context.audit().keep(command))),
+          TABLES);
+
+  private final HandlerContext context;
+
+  ClusterHandler(HandlerContext context) {
+    this.context = context;
+  }
+
+  Outcome note(NoteMember command) {
+    if (command.getNodeId().isEmpty()) {
+      return Outcomes.invalid("node_id", "is empty");
+    }
+    boolean added = context.sql().update(ADD, command.getNodeId()) > 0;
+    return Outcome.newBuilder().setMemberNoted(MemberNoted.newBuilder().setAdded(added)).build();
+  }
+
+  Outcome raise(RaiseFormatLevel command, EntryTime time) {
+    int from = time.formatLevel();
+    int level = command.getLevel();
+    if (level < from) {
+      return Outcomes.rejected(
+          Rejection.Rule.RULE_FORMAT_LEVEL,
+          "level",
+          "the registry is at format level %d, which cannot be lowered to %d"
+              .formatted(from, level));
+    }
+    context.raiseLevel().accept(time, level);
+    return Outcome.newBuilder()
+        .setFormatLevelRaised(FormatLevelRaised.newBuilder().setFromLevel(from).setLevel(level))
+        .build();
+  }
+}

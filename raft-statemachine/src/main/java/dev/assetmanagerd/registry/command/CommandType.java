@@ -1,0 +1,60 @@
+package dev.assetmanagerd.registry.command;
+
+import static com.google.common.collect.MoreCollectors.onlyElement;
+
+import com.google.protobuf.Descriptors.FieldDescriptor;
+import dev.assetmanagerd.log.v1.AuditedChange;
+import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.registry.audit.Audit;
+import dev.assetmanagerd.registry.model.EntryTime;
+import dev.assetmanagerd.registry.model.Feature;
+import java.util.function.BiFunction;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One kind of command: its level, its event in the audit trail, and how it is applied.
+ *
+ * @param <H> its handler
+ * @param <C> its message in {@code log.proto}
+ */
+public record CommandType<H, C>(
+    FieldDescriptor field, Class<C> message, Feature since, Audit<C> audit, Apply<H, C> apply) {
+
+  /** First checks everything, then writes: a rejection must leave nothing to undo. */
+  interface Apply<H, C> {
+    Outcome to(H handler, C command, EntryTime time);
+  }
+
+  static <H, C> CommandType<H, C> command(
+      Class<C> message, Feature since, Audit<C> audit, Apply<H, C> apply) {
+    FieldDescriptor field =
+        Command.getDescriptor().getRealOneofs().get(0).getFields().stream()
+            .filter(kind -> kind.getMessageType().getName().equals(message.getSimpleName()))
+            .collect(onlyElement());
+    return new CommandType<>(field, message, since, audit, apply);
+  }
+
+  /** For a handler that needs no time. */
+  static <H, C> CommandType<H, C> command(
+      Class<C> message, Feature since, Audit<C> audit, BiFunction<H, C, Outcome> apply) {
+    return command(
+        message, since, audit, (handler, command, time) -> apply.apply(handler, command));
+  }
+
+  Outcome apply(H handler, Command command, EntryTime time) {
+    return apply.to(handler, message.cast(command.getField(field)), time);
+  }
+
+  /** The event of a caller's command; null if it has none. */
+  public @Nullable AuditedChange eventOf(Command command, Outcome outcome) {
+    AuditedChange.Builder event = audit.eventOf(message.cast(command.getField(field)), outcome);
+    return event == null
+        ? null
+        : event
+            .setOrigin(command.getOrigin())
+            .setAction(field.getNumber())
+            .setRequestId(command.getRequestId())
+            .build();
+  }
+}

@@ -1,0 +1,254 @@
+package dev.assetmanagerd.registry.command;
+
+import static dev.assetmanagerd.registry.command.CommandType.command;
+
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.log.v1.AssetsPurged;
+import dev.assetmanagerd.log.v1.AuditedChange;
+import dev.assetmanagerd.log.v1.DeletionMarked;
+import dev.assetmanagerd.log.v1.DeletionMarked.Refusal;
+import dev.assetmanagerd.log.v1.DeletionMarked.Why;
+import dev.assetmanagerd.log.v1.MarkDeleting;
+import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.PurgeAssets;
+import dev.assetmanagerd.registry.audit.Audit;
+import dev.assetmanagerd.registry.model.EntryTime;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.Idle;
+import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.model.RegistryException;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.AssetRows;
+import dev.assetmanagerd.registry.table.AssetUse;
+import dev.assetmanagerd.registry.table.BlobRows;
+import dev.assetmanagerd.registry.table.ChangeCapture;
+import dev.assetmanagerd.registry.table.ChannelRows;
+import dev.assetmanagerd.registry.table.KeptBlobs;
+import dev.assetmanagerd.registry.table.QuotaBook;
+import dev.assetmanagerd.registry.table.Tally;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/** The two steps of deleting. */
+final class DeletionHandler {
+  private static final String EXPIRED_OF_ASSET =
+      "SELECT count(*) FROM leases AS l LEFT JOIN sessions AS s ON s.id = l.session_id"
+          + " WHERE l.asset_id = ? AND coalesce(l.expires_at, s.expires_at) <= ?";
+  private static final String END_LEASES = "DELETE FROM leases WHERE asset_id = ?";
+  private static final String MARK =
+      "UPDATE assets SET status = 3, lease_count = 0 WHERE id = ? AND status IN (2, 4)";
+  private static final String BLOB_OF_DELETING =
+      "SELECT backend, location, type, size_bytes FROM assets WHERE id = ? AND status = 3";
+  private static final String PURGE = "DELETE FROM assets WHERE id = ? AND status = 3";
+
+  static final RegistryFeature<DeletionHandler> FEATURE =
+      new RegistryFeature<>(
+          DeletionHandler::new,
+          List.of(
+              command(
+                  MarkDeleting.class,
+                  Feature.BASE,
+                  Audit.ids(MarkDeleting::getAssetIdsList)
+                      .onSuccess((command, outcome) -> event(outcome.getDeletionMarked())),
+                  DeletionHandler::mark),
+              command(PurgeAssets.class, Feature.BASE, Audit.noIds(), DeletionHandler::purge)),
+          List.of());
+
+  private final Sql sql;
+  private final BlobRows blobs;
+  private final KeptBlobs kept;
+  private final QuotaBook quotas;
+  private final Tally tally;
+  private final UndeleteHandler undeletes;
+  private final ChangeCapture changes;
+
+  DeletionHandler(HandlerContext context) {
+    this.sql = context.sql();
+    this.undeletes = new UndeleteHandler(context);
+    this.changes = context.changes();
+    this.blobs = new BlobRows(sql);
+    this.kept = new KeptBlobs(sql);
+    this.quotas = new QuotaBook(sql);
+    this.tally = context.tally();
+  }
+
+  /**
+   * Decides for each asset by itself. A lease that has expired on the cluster clock does not hold:
+   * it is ended together with the marking, whether or not somebody has ended it before.
+   *
+   * <p>The blob is condemned with the last asset that needs it, unless an upload of the same bytes
+   * has reserved it; should that come to nothing, the sweep finds the blob. Where a backup may
+   * refer to it, it is kept for that instead. What is at an HTTP address is nobody's to delete
+   * here: of it, the record alone goes.
+   */
+  Outcome mark(MarkDeleting command, EntryTime time) {
+    if (command.getUndeleteMillis() < 0) {
+      return Outcomes.invalid("undelete_millis", command.getUndeleteMillis() + " is negative");
+    }
+    if (command.getMinIdleSeconds() < 0) {
+      return Outcomes.invalid("min_idle_seconds", command.getMinIdleSeconds() + " is negative");
+    }
+    DeletionMarked.Builder marked =
+        DeletionMarked.newBuilder().setKept(command.getUndeleteMillis() > 0);
+    for (String id : command.getAssetIdsList()) {
+      mark(id, command, time.caller(), time, marked);
+    }
+    return Outcome.newBuilder().setDeletionMarked(marked).build();
+  }
+
+  /** The labels go with their assets. A condemned blob is gone with the last record of it. */
+  Outcome purge(PurgeAssets command, EntryTime time) {
+    AssetsPurged.Builder purged = AssetsPurged.newBuilder();
+    for (String id : command.getAssetIdsList()) {
+      Optional<Blob> blob =
+          sql.first(
+              BLOB_OF_DELETING,
+              row -> new Blob(row.small(1), row.text(2), row.small(3), row.integer(4)),
+              id);
+      if (blob.isPresent()) {
+        sql.updateOne(PURGE, id);
+        tally.assetRemoved(
+            blob.get().type(), AssetStatus.ASSET_STATUS_DELETING_VALUE, blob.get().sizeBytes());
+        blobs.gone(blob.get().backend(), blob.get().location(), time.clockMillis());
+        purged.addAssetIds(id);
+      }
+    }
+    return Outcome.newBuilder().setAssetsPurged(purged).build();
+  }
+
+  private void mark(
+      String id,
+      MarkDeleting command,
+      String caller,
+      EntryTime time,
+      DeletionMarked.Builder marked) {
+    Optional<Asset.Builder> found = AssetRows.find(sql, id);
+    if (found.isEmpty()) {
+      purgeDeleted(id, command, time, marked);
+      marked.addRefused(refusal(id, Why.WHY_NOT_FOUND));
+      return;
+    }
+    Asset.Builder asset = found.get();
+    if (asset.getStatus() == AssetStatus.ASSET_STATUS_DELETING) {
+      purgeDeleted(id, command, time, marked);
+      marked.addRefused(refusal(id, Why.WHY_DELETING));
+      return;
+    }
+    Optional<String> channel = channelOf(id, command, time);
+    if (channel.isPresent()) {
+      marked.addRefused(refusal(id, Why.WHY_IN_CHANNEL).setChannel(channel.get()));
+      return;
+    }
+    int holding = holding(asset, time);
+    if (holding > 0 && !command.getEndLeases()) {
+      marked.addRefused(refusal(id, Why.WHY_LEASED).setLeaseCount(holding));
+      return;
+    }
+    if (tooYoung(asset, command, time)) {
+      marked.addRefused(refusal(id, Why.WHY_TOO_YOUNG));
+      return;
+    }
+    purgeDeleted(id, command, time, marked);
+    endLeases(asset);
+    tally.leasesReleased(holding);
+    tally.leasesExpired(asset.getReferenceCount() - holding);
+    sql.updateOne(MARK, id);
+    tally.assetMoved(
+        asset.getTypeValue(),
+        asset.getStatusValue(),
+        AssetStatus.ASSET_STATUS_DELETING_VALUE,
+        asset.getSizeBytes());
+    quotas.gone(asset, time);
+    boolean freed =
+        marked.getKept()
+            ? setAside(asset.build(), command, caller, time)
+            : kept.condemnUnlessNeeded(asset.getBackendValue(), asset.getLocation(), time);
+    if (freed) {
+      marked.setBytesFreed(Math.addExact(marked.getBytesFreed(), asset.getSizeBytes()));
+    }
+    marked.addMarked(asset.setStatus(AssetStatus.ASSET_STATUS_DELETING).setReferenceCount(0));
+  }
+
+  private void purgeDeleted(
+      String id, MarkDeleting command, EntryTime time, DeletionMarked.Builder marked) {
+    if (command.getPurgeDeleted() && undeletes.purgeAllOf(id, time)) {
+      marked.setPurged(true);
+    }
+  }
+
+  /**
+   * Purges a marked asset at once, and keeps it for undeleting. Returns whether its blob goes when
+   * that time is over.
+   */
+  private boolean setAside(Asset asset, MarkDeleting command, String caller, EntryTime time) {
+    undeletes.keep(asset, command, caller, time);
+    changes.purging(asset.getId());
+    sql.updateOne(PURGE, asset.getId());
+    tally.assetRemoved(
+        asset.getTypeValue(), AssetStatus.ASSET_STATUS_DELETING_VALUE, asset.getSizeBytes());
+    return kept.goesWithDeleted(asset.getBackendValue(), asset.getLocation(), time);
+  }
+
+  /** An operator may delete an earlier target, such as a broken image. A collection may not. */
+  private Optional<String> channelOf(String id, MarkDeleting command, EntryTime time) {
+    return new ChannelRows(sql, time.formatLevel())
+        .holders(id).stream()
+            .filter(
+                holder ->
+                    holder.role() != ChannelRows.Role.EARLIER
+                        || command.getReason() == MarkDeleting.Reason.REASON_GARBAGE)
+            .map(ChannelRows.Holder::channel)
+            .findFirst();
+  }
+
+  private int holding(Asset.Builder asset, EntryTime time) {
+    if (asset.getReferenceCount() == 0) {
+      return 0;
+    }
+    long expired = sql.integer(EXPIRED_OF_ASSET, asset.getId(), time.clockMillis());
+    return Math.toIntExact(asset.getReferenceCount() - expired);
+  }
+
+  private boolean tooYoung(Asset.Builder asset, MarkDeleting command, EntryTime time) {
+    if (command.getMinIdleSeconds() == 0) {
+      return false;
+    }
+    Idle idle = Idle.at(time.wallSeconds(), command.getMinIdleSeconds());
+    if (!time.has(Feature.ASSET_USE)) {
+      return asset.getLastAccessedAt() >= idle.lastAccessedBefore();
+    }
+    // A lease that has expired counts as use until a command ends it.
+    return asset.getReferenceCount() > 0
+        || !AssetUse.isIdle(sql, asset.getId(), idle, time.clockMillis());
+  }
+
+  private void endLeases(Asset.Builder asset) {
+    int ended = asset.getReferenceCount() == 0 ? 0 : sql.update(END_LEASES, asset.getId());
+    if (ended != asset.getReferenceCount()) {
+      throw new RegistryException(
+          "asset %s counted %d leases but had %d"
+              .formatted(asset.getId(), asset.getReferenceCount(), ended));
+    }
+  }
+
+  private static Refusal.Builder refusal(String id, Why why) {
+    return Refusal.newBuilder().setAssetId(id).setWhy(why);
+  }
+
+  private record Blob(int backend, String location, int type, long sizeBytes) {}
+
+  /** If some assets were marked, the refused ones are left out: the caller did not name them. */
+  private static AuditedChange.@Nullable Builder event(DeletionMarked outcome) {
+    if (outcome.getMarkedCount() > 0 || outcome.getRefusedCount() == 0) {
+      return Audit.eventIfAny(outcome.getMarkedList().stream().map(Asset::getId).toList());
+    }
+    AuditedChange.Builder event =
+        Audit.event(
+            outcome.getRefusedList().stream().map(refused -> refused.getAssetId()).toList());
+    return outcome.getPurged()
+        ? event
+        : event.setRefusal(outcome.getRefused(0).getWhy().name().substring("WHY_".length()));
+  }
+}

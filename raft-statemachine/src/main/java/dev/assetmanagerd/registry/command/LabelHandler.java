@@ -1,0 +1,141 @@
+package dev.assetmanagerd.registry.command;
+
+import static dev.assetmanagerd.registry.command.CommandType.command;
+import static dev.assetmanagerd.registry.table.Table.table;
+
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.label.v1.Edit;
+import dev.assetmanagerd.log.v1.ChangeLabels;
+import dev.assetmanagerd.log.v1.LabelsChanged;
+import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.registry.audit.Audit;
+import dev.assetmanagerd.registry.model.EntryTime;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.AssetRows;
+import dev.assetmanagerd.registry.table.ChangeCapture;
+import dev.assetmanagerd.registry.table.LabelRows;
+import dev.assetmanagerd.registry.table.Listing;
+import dev.assetmanagerd.registry.table.QuotaBook;
+import dev.assetmanagerd.registry.table.QuotaBook.Relabelled;
+import dev.assetmanagerd.registry.table.Table;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/** Changes the labels of several assets at once. */
+public final class LabelHandler {
+
+  /** An asset without a row has revision 0. */
+  private static final List<Table> TABLES =
+      List.of(
+          table(
+              Feature.LABEL_CHANGES,
+              "label_revisions",
+              "SELECT asset_id, revision FROM label_revisions ORDER BY asset_id",
+              "TI",
+              """
+              CREATE TABLE label_revisions (
+                asset_id TEXT NOT NULL PRIMARY KEY REFERENCES assets (id) ON DELETE CASCADE,
+                revision INTEGER NOT NULL CHECK (revision > 0)
+              ) STRICT, WITHOUT ROWID
+              """));
+
+  static final RegistryFeature<LabelHandler> FEATURE =
+      new RegistryFeature<>(
+          LabelHandler::new,
+          List.of(
+              command(
+                  ChangeLabels.class,
+                  Feature.LABEL_CHANGES,
+                  Audit.ids(
+                      command -> command.getEditsList().stream().map(Edit::getAssetId).toList()),
+                  LabelHandler::change)),
+          TABLES);
+
+  private final Sql sql;
+  private final QuotaBook quotas;
+  private final ChangeCapture changes;
+
+  LabelHandler(HandlerContext context) {
+    this.sql = context.sql();
+    this.quotas = new QuotaBook(sql);
+    this.changes = context.changes();
+  }
+
+  /** The asset with its labels edited. Expectations are not checked. */
+  public static Asset edited(Asset asset, Edit edit) {
+    Asset.Builder after = asset.toBuilder();
+    edit.getRemoveList().forEach(after::removeLabels);
+    return after.putAllLabels(edit.getSetMap()).build();
+  }
+
+  Outcome change(ChangeLabels command, EntryTime time) {
+    List<Edit> edits = command.getEditsList();
+    if (edits.isEmpty() || edits.stream().map(Edit::getAssetId).distinct().count() < edits.size()) {
+      return Outcomes.invalid("edits", "must name at least one asset, and none twice");
+    }
+    List<Relabelled> assets = new ArrayList<>();
+    for (Edit edit : edits) {
+      String field = "edits[" + assets.size() + "].";
+      Optional<Asset> before = AssetRows.findUnlessDeleting(sql, edit.getAssetId());
+      if (before.isEmpty()) {
+        return Outcomes.assetNotFound(field + "asset_id", edit.getAssetId());
+      }
+      Relabelled asset = new Relabelled(before.get(), edited(before.get(), edit));
+      Outcome refusal = refusal(field, edit, asset, time);
+      if (refusal != null) {
+        return refusal;
+      }
+      assets.add(asset);
+    }
+    Outcome exceeded = quotas.relabel(assets, time);
+    if (exceeded != null) {
+      return exceeded;
+    }
+    LabelsChanged.Builder changed = LabelsChanged.newBuilder();
+    for (Relabelled asset : assets) {
+      long revision = LabelRows.revision(sql, asset.before().getId(), time.formatLevel());
+      if (!asset.after().equals(asset.before())) {
+        LabelRows.replace(sql, asset.after(), ++revision);
+        changes.relabelled(asset.before());
+      }
+      changed.addRevisions(revision);
+    }
+    return Outcome.newBuilder().setLabelsChanged(changed).build();
+  }
+
+  private @Nullable Outcome refusal(String field, Edit edit, Relabelled asset, EntryTime time) {
+    if (edit.containsSet("")) {
+      return Outcomes.invalid(field + "set", "a label has an empty key");
+    }
+    long revision = LabelRows.revision(sql, edit.getAssetId(), time.formatLevel());
+    if (edit.hasExpectedRevision() && edit.getExpectedRevision() != revision) {
+      return Outcomes.rejected(
+          Rule.RULE_CHANGED,
+          field + "expected_revision",
+          "is %d, but the labels of \"%s\" have revision %d"
+              .formatted(edit.getExpectedRevision(), edit.getAssetId(), revision));
+    }
+    for (Map.Entry<String, String> label : new TreeMap<>(edit.getExpectedLabelsMap()).entrySet()) {
+      if (!asset.before().getLabelsMap().entrySet().contains(label)) {
+        return Outcomes.rejected(
+            Rule.RULE_CHANGED,
+            field + "expected_labels",
+            "the asset \"%s\" does not have the label %s=%s"
+                .formatted(edit.getAssetId(), label.getKey(), label.getValue()));
+      }
+    }
+    return asset.after().getLabelsCount() <= Listing.LABELS_MAX
+        ? null
+        : Outcomes.invalid(
+            field + "set",
+            "the asset would have %d labels; at most %d are allowed"
+                .formatted(asset.after().getLabelsCount(), Listing.LABELS_MAX));
+  }
+}

@@ -1,0 +1,33 @@
+package dev.assetmanagerd.registry.command;
+
+import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.registry.model.EntryTime;
+import dev.assetmanagerd.registry.table.Table;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Function;
+
+/**
+ * The commands and tables of one feature. Its handler declares it, and {@link RegistryFeatures}
+ * lists it. See docs/development/adding-a-command.md.
+ */
+public record RegistryFeature<H>(
+    Function<HandlerContext, H> handler, List<CommandType<H, ?>> commands, List<Table> tables) {
+
+  /** Applies a command with a handler that exists already. */
+  public interface Bound {
+    Outcome apply(Command command, EntryTime time);
+  }
+
+  /** Creates the handler for one registry. Returns its commands by their field numbers. */
+  public Map<Integer, Bound> bind(HandlerContext context) {
+    H created = handler.apply(context);
+    Map<Integer, Bound> bound = new HashMap<>();
+    for (CommandType<H, ?> type : commands) {
+      bound.put(type.field().getNumber(), (command, time) -> type.apply(created, command, time));
+    }
+    return bound;
+  }
+}

@@ -1,0 +1,55 @@
+package dev.assetmanagerd.registry.command;
+
+import static java.util.stream.Collectors.toUnmodifiableMap;
+
+import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.registry.table.BaseSchema;
+import dev.assetmanagerd.registry.table.Table;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** The list of all features of the registry. */
+public final class RegistryFeatures {
+  public static final List<RegistryFeature<?>> ALL =
+      List.of(
+          AssetHandler.FEATURE,
+          LeaseHandler.FEATURE,
+          ReleaseHandler.FEATURE,
+          SessionHandler.FEATURE,
+          DeletionHandler.FEATURE,
+          BlobHandler.FEATURE,
+          BuildHandler.FEATURE,
+          BuildStepHandler.FEATURE,
+          UploadHandler.FEATURE,
+          ClusterHandler.FEATURE,
+          ImportHandler.FEATURE,
+          BackupHandler.FEATURE,
+          QuotaHandler.FEATURE,
+          ChannelHandler.FEATURE,
+          LabelHandler.FEATURE,
+          SignatureHandler.FEATURE,
+          UndeleteHandler.FEATURE);
+
+  /** All tables, in the order of the state hash. */
+  public static final List<Table> TABLES =
+      Stream.concat(
+              BaseSchema.HASHED.stream(),
+              ALL.stream().flatMap(feature -> feature.tables().stream()))
+          .sorted(Comparator.comparing(Table::since))
+          .toList();
+
+  private static final Map<Integer, CommandType<?, ?>> COMMANDS =
+      ALL.stream()
+          .flatMap(feature -> feature.commands().stream())
+          .collect(toUnmodifiableMap(type -> type.field().getNumber(), type -> type));
+
+  private RegistryFeatures() {}
+
+  /** Returns null if this program does not know the kind of the command. */
+  public static @Nullable CommandType<?, ?> typeOf(Command command) {
+    return COMMANDS.get(command.getKindCase().getNumber());
+  }
+}

@@ -1,0 +1,213 @@
+package dev.assetmanagerd.registry.command;
+
+import static dev.assetmanagerd.registry.command.CommandType.command;
+
+import dev.assetmanagerd.log.v1.AuditedChange;
+import dev.assetmanagerd.log.v1.ExpireLeases;
+import dev.assetmanagerd.log.v1.LeaseReleased;
+import dev.assetmanagerd.log.v1.LeasesExpired;
+import dev.assetmanagerd.log.v1.LeasesReleased;
+import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.log.v1.ReleaseAsset;
+import dev.assetmanagerd.log.v1.ReleaseLeases;
+import dev.assetmanagerd.registry.audit.Audit;
+import dev.assetmanagerd.registry.model.EntryTime;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.sql.Row;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.ChangeCapture;
+import dev.assetmanagerd.registry.table.LeaseBook;
+import java.util.Comparator;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Ends leases that were released or have expired. */
+final class ReleaseHandler {
+  private static final String ASSET_OF_LEASE = "SELECT asset_id FROM leases WHERE id = ?";
+  private static final String OF_HOLDER =
+      "SELECT id, asset_id FROM leases WHERE acquired_by = ? ORDER BY id LIMIT ?";
+  private static final String OF_HOLDER_IN_SESSION =
+      "SELECT id, asset_id FROM leases WHERE acquired_by = ? AND session_id = ?"
+          + " ORDER BY id LIMIT ?";
+  private static final String DUE_LEASES =
+      "SELECT expires_at, id, asset_id FROM leases WHERE expires_at <= ?"
+          + " ORDER BY expires_at, id LIMIT ?";
+  private static final String DUE_SESSIONS =
+      "SELECT expires_at, id FROM sessions WHERE expires_at <= ?"
+          + " ORDER BY expires_at, id LIMIT ?";
+
+  static final RegistryFeature<ReleaseHandler> FEATURE =
+      new RegistryFeature<>(
+          ReleaseHandler::new,
+          List.of(
+              command(
+                  ReleaseAsset.class,
+                  Feature.BASE,
+                  Audit.id(ReleaseAsset::getLeaseId).onSuccess(ReleaseHandler::event),
+                  ReleaseHandler::releaseOne),
+              command(
+                  ReleaseLeases.class,
+                  Feature.BASE,
+                  Audit.ids(ReleaseLeases::getLeaseIdsList)
+                      .onSuccess(
+                          (command, outcome) ->
+                              Audit.eventIfAny(outcome.getLeasesReleased().getLeaseIdsList())),
+                  ReleaseHandler::release),
+              command(ExpireLeases.class, Feature.BASE, Audit.noIds(), ReleaseHandler::expire)),
+          List.of());
+
+  private final Sql sql;
+  private final LeaseBook book;
+  private final ChangeCapture changes;
+
+  ReleaseHandler(HandlerContext context) {
+    this.sql = context.sql();
+    this.book = new LeaseBook(context.sql(), context.tally());
+    this.changes = context.changes();
+  }
+
+  /** Releasing a lease again succeeds for a while, even if its asset was deleted. */
+  Outcome releaseOne(ReleaseAsset command, EntryTime time) {
+    String id = command.getLeaseId();
+    Optional<String> assetId = sql.first(ASSET_OF_LEASE, row -> row.text(1), id);
+    if (assetId.isPresent()) {
+      book.release(id, assetId.get(), time);
+    } else {
+      assetId = book.released(id, time.clockMillis());
+    }
+    if (assetId.isEmpty()) {
+      return Outcomes.rejected(
+          Rule.RULE_LEASE_NOT_FOUND, "lease_id", "no lease has the id \"" + id + "\"");
+    }
+    LeaseReleased.Builder released = LeaseReleased.newBuilder();
+    changes.currentAsset(assetId.get()).ifPresent(released::setAsset);
+    return Outcome.newBuilder().setLeaseReleased(released).build();
+  }
+
+  Outcome release(ReleaseLeases command, EntryTime time) {
+    Outcome malformed = malformed(command);
+    if (malformed != null) {
+      return malformed;
+    }
+    LeasesReleased.Builder released = LeasesReleased.newBuilder();
+    if (command.getAcquiredBy().isEmpty()) {
+      for (String id : new LinkedHashSet<>(command.getLeaseIdsList())) {
+        sql.first(ASSET_OF_LEASE, row -> row.text(1), id)
+            .ifPresent(
+                assetId -> {
+                  book.release(id, assetId, time);
+                  released.addLeaseIds(id);
+                });
+      }
+    } else {
+      List<Held> held = held(command);
+      held.stream()
+          .limit(command.getLimit())
+          .forEach(
+              lease -> {
+                book.release(lease.id(), lease.assetId(), time);
+                released.addLeaseIds(lease.id());
+              });
+      released.setMore(held.size() > command.getLimit());
+    }
+    return Outcome.newBuilder().setLeasesReleased(released).build();
+  }
+
+  /** One more than the limit, to find out whether there are more. */
+  private List<Held> held(ReleaseLeases command) {
+    long limit = command.getLimit() + 1L;
+    return command.getSessionId().isEmpty()
+        ? sql.list(OF_HOLDER, Held::fromRow, command.getAcquiredBy(), limit)
+        : sql.list(
+            OF_HOLDER_IN_SESSION,
+            Held::fromRow,
+            command.getAcquiredBy(),
+            command.getSessionId(),
+            limit);
+  }
+
+  private static @Nullable Outcome malformed(ReleaseLeases command) {
+    boolean byHolder = !command.getAcquiredBy().isEmpty();
+    if (byHolder == (command.getLeaseIdsCount() > 0)) {
+      return Outcomes.invalid("lease_ids", "name either leases or their holder, not both");
+    }
+    if (byHolder && command.getLimit() < 1) {
+      return Outcomes.invalid("limit", command.getLimit() + " is not 1 or more");
+    }
+    if (!byHolder && !command.getSessionId().isEmpty()) {
+      return Outcomes.invalid("session_id", "a session can only be combined with a holder");
+    }
+    return null;
+  }
+
+  /**
+   * Ends expired leases and sessions, the oldest first; leases come before sessions of the same
+   * time.
+   */
+  Outcome expire(ExpireLeases command, EntryTime time) {
+    int limit = command.getLimit();
+    if (limit <= 0) {
+      return Outcomes.invalid("limit", limit + " is not 1 or more");
+    }
+    int count = 0;
+    int used = 0;
+    boolean more = false;
+    for (Due due : due(time, limit + 1L)) {
+      if (used >= limit) {
+        more = true;
+        break;
+      }
+      int ended = end(due, time);
+      count += ended;
+      // An expired session is ended even if it has no leases.
+      used += Math.max(1, ended);
+    }
+    return Outcome.newBuilder()
+        .setLeasesExpired(LeasesExpired.newBuilder().setCount(count).setMore(more))
+        .build();
+  }
+
+  private List<Due> due(EntryTime time, long limit) {
+    long clock = time.clockMillis();
+    List<Due> leases =
+        sql.list(
+            DUE_LEASES, row -> new Due(row.integer(1), row.text(2), row.text(3)), clock, limit);
+    List<Due> sessions =
+        sql.list(DUE_SESSIONS, row -> new Due(row.integer(1), row.text(2), null), clock, limit);
+    // A stable sort, so that leases stay before sessions of the same time.
+    return Stream.concat(leases.stream(), sessions.stream())
+        .sorted(Comparator.comparingLong(Due::expiresAt))
+        .toList();
+  }
+
+  private int end(Due due, EntryTime time) {
+    if (due.assetId() == null) {
+      return book.expireSession(due.id(), time);
+    }
+    book.expire(due.id(), due.assetId(), time);
+    return 1;
+  }
+
+  private record Held(String id, String assetId) {
+    static Held fromRow(Row row) {
+      return new Held(row.text(1), row.text(2));
+    }
+  }
+
+  /**
+   * @param assetId null for a session
+   */
+  private record Due(long expiresAt, String id, @Nullable String assetId) {}
+
+  private static AuditedChange.Builder event(ReleaseAsset command, Outcome outcome) {
+    LeaseReleased released = outcome.getLeaseReleased();
+    return released.hasAsset()
+        ? Audit.event(command.getLeaseId(), released.getAsset().getId())
+        : Audit.event(command.getLeaseId());
+  }
+}

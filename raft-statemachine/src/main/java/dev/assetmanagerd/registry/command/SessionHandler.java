@@ -1,0 +1,238 @@
+package dev.assetmanagerd.registry.command;
+
+import static dev.assetmanagerd.registry.command.CommandType.command;
+
+import dev.assetmanagerd.lease.v1.Lease;
+import dev.assetmanagerd.log.v1.AttachLeases;
+import dev.assetmanagerd.log.v1.AuditedChange;
+import dev.assetmanagerd.log.v1.CloseSession;
+import dev.assetmanagerd.log.v1.KeepSession;
+import dev.assetmanagerd.log.v1.LeasesAttached;
+import dev.assetmanagerd.log.v1.OpenSession;
+import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.log.v1.SessionClosed;
+import dev.assetmanagerd.log.v1.SessionKept;
+import dev.assetmanagerd.registry.audit.Audit;
+import dev.assetmanagerd.registry.model.EntryTime;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.LeaseBook;
+import dev.assetmanagerd.registry.table.LeaseRow;
+import dev.assetmanagerd.registry.table.SessionRow;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Maintains the sessions of hosts. Renewing a session changes one row, regardless of its number of
+ * leases. An expired session is treated as missing, even if no command has ended it.
+ */
+public final class SessionHandler {
+  /** Limits the cost of ending a session, which happens in one command. */
+  public static final int LEASES_MAX = 16_384;
+
+  private static final String INSERT =
+      "INSERT INTO sessions (id, host, opened_at, ttl_millis, grace_millis, expires_at)"
+          + " VALUES (?, ?, ?, ?, ?, ?)";
+  private static final String KEEP =
+      "UPDATE sessions SET ttl_millis = ?, grace_millis = ?, expires_at = ? WHERE id = ?";
+  private static final String ATTACH =
+      "UPDATE leases SET session_id = ?, ttl_millis = 0, expires_at = NULL WHERE id = ?";
+
+  static final RegistryFeature<SessionHandler> FEATURE =
+      new RegistryFeature<>(
+          SessionHandler::new,
+          List.of(
+              command(
+                  OpenSession.class,
+                  Feature.BASE,
+                  Audit.id(OpenSession::getSessionId),
+                  SessionHandler::open),
+              command(KeepSession.class, Feature.BASE, Audit.never(), SessionHandler::renew),
+              command(
+                  AttachLeases.class,
+                  Feature.BASE,
+                  Audit.ids(
+                          (AttachLeases command) ->
+                              Audit.idAnd(command.getSessionId(), command.getLeaseIdsList()))
+                      .onSuccess(SessionHandler::event),
+                  SessionHandler::attach),
+              command(
+                  CloseSession.class,
+                  Feature.BASE,
+                  Audit.id(CloseSession::getSessionId),
+                  SessionHandler::close)),
+          List.of());
+
+  private final Sql sql;
+  private final LeaseBook book;
+
+  SessionHandler(HandlerContext context) {
+    this.sql = context.sql();
+    this.book = new LeaseBook(context.sql(), context.tally());
+  }
+
+  Outcome open(OpenSession command, EntryTime time) {
+    Outcome malformed = malformed(command, time);
+    if (malformed != null) {
+      return malformed;
+    }
+    String id = command.getSessionId();
+    Optional<SessionRow> found = SessionRow.find(sql, id);
+    if (found.isPresent() && found.get().live(time.clockMillis())) {
+      return found.get().host().equals(command.getHost())
+          ? keep(found.get(), command.getTtlMillis(), command.getGraceMillis(), time)
+          : Outcomes.rejected(
+              Rule.RULE_SESSION_EXISTS,
+              "session_id",
+              "the session \"" + id + "\" belongs to \"" + found.get().host() + "\"");
+    }
+    // Leases that expired with the old session stay ended. The new session with the same id has
+    // none.
+    found.ifPresent(expired -> book.expireSession(expired.id(), time));
+    SessionRow session =
+        new SessionRow(
+            id,
+            command.getHost(),
+            time.wallSeconds(),
+            command.getTtlMillis(),
+            command.getGraceMillis(),
+            time.clockMillis() + command.getTtlMillis() + command.getGraceMillis(),
+            0);
+    sql.updateOne(
+        INSERT,
+        id,
+        session.host(),
+        session.openedAt(),
+        session.ttlMillis(),
+        session.graceMillis(),
+        session.expiresAt());
+    return kept(session, time);
+  }
+
+  Outcome renew(KeepSession command, EntryTime time) {
+    Optional<SessionRow> found =
+        SessionRow.findLive(sql, command.getSessionId(), time.clockMillis());
+    return found.isEmpty()
+        ? notFound(command.getSessionId())
+        : keep(found.get(), found.get().ttlMillis(), found.get().graceMillis(), time);
+  }
+
+  private Outcome keep(SessionRow session, long ttlMillis, long graceMillis, EntryTime time) {
+    long clock = time.clockMillis();
+    // Times that were valid when the session was opened may now exceed the clock's maximum.
+    long expiresAt = clock + Math.min(ttlMillis + graceMillis, Long.MAX_VALUE - clock);
+    sql.updateOne(KEEP, ttlMillis, graceMillis, expiresAt, session.id());
+    return kept(
+        new SessionRow(
+            session.id(),
+            session.host(),
+            session.openedAt(),
+            ttlMillis,
+            graceMillis,
+            expiresAt,
+            session.leaseCount()),
+        time);
+  }
+
+  /** Attaches the existing leases, or none if the session would have too many. */
+  Outcome attach(AttachLeases command, EntryTime time) {
+    Optional<SessionRow> found =
+        SessionRow.findLive(sql, command.getSessionId(), time.clockMillis());
+    if (found.isEmpty()) {
+      return notFound(command.getSessionId());
+    }
+    SessionRow session = found.get();
+    LeasesAttached.Builder attached = LeasesAttached.newBuilder();
+    List<String> moved = new ArrayList<>();
+    for (String id : new LinkedHashSet<>(command.getLeaseIdsList())) {
+      Optional<LeaseRow> lease = LeaseRow.findLive(sql, id, time.clockMillis());
+      if (lease.isEmpty()) {
+        attached.addNotFoundIds(id);
+        continue;
+      }
+      attached.addAttached(lease.get().attached(session).toMessage(time.clockMillis()));
+      if (!session.id().equals(lease.get().sessionId())) {
+        moved.add(id);
+      }
+    }
+    Outcome refused = full(session, moved.size());
+    if (refused != null) {
+      return refused;
+    }
+    moved.forEach(id -> sql.updateOne(ATTACH, session.id(), id));
+    return Outcome.newBuilder().setLeasesAttached(attached).build();
+  }
+
+  Outcome close(CloseSession command, EntryTime time) {
+    String id = command.getSessionId();
+    if (SessionRow.find(sql, id).isEmpty()) {
+      return notFound(id);
+    }
+    int ended = book.releaseSession(id, time);
+    return Outcome.newBuilder()
+        .setSessionClosed(SessionClosed.newBuilder().setLeasesEnded(ended))
+        .build();
+  }
+
+  static Outcome notFound(String sessionId) {
+    return Outcomes.rejected(
+        Rule.RULE_SESSION_NOT_FOUND,
+        "session_id",
+        "no session has the id \"" + sessionId + "\"; it may have expired");
+  }
+
+  /**
+   * The rejection if a session would have too many leases; otherwise null.
+   *
+   * @param added number of new leases
+   */
+  static @Nullable Outcome full(SessionRow session, int added) {
+    if (session.leaseCount() + (long) added <= LEASES_MAX) {
+      return null;
+    }
+    return Outcomes.rejected(
+        Rule.RULE_SESSION_FULL,
+        "session_id",
+        "the session \"%s\" has %d leases; with %d more it would have more than %d"
+            .formatted(session.id(), session.leaseCount(), added, LEASES_MAX));
+  }
+
+  private static Outcome kept(SessionRow session, EntryTime time) {
+    return Outcome.newBuilder()
+        .setSessionKept(SessionKept.newBuilder().setSession(session.toMessage(time.clockMillis())))
+        .build();
+  }
+
+  private static @Nullable Outcome malformed(OpenSession command, EntryTime time) {
+    if (command.getSessionId().isEmpty()) {
+      return Outcomes.invalid("session_id", "the session has no id");
+    }
+    if (command.getHost().isEmpty()) {
+      return Outcomes.invalid("host", "the session has no host");
+    }
+    long ttl = command.getTtlMillis();
+    if (ttl < 1) {
+      return Outcomes.invalid("ttl_millis", ttl + " is not 1 or more");
+    }
+    long grace = command.getGraceMillis();
+    if (grace < 0) {
+      return Outcomes.invalid("grace_millis", grace + " is negative");
+    }
+    long left = Long.MAX_VALUE - time.clockMillis();
+    if (ttl > left || grace > left - ttl) {
+      return Outcomes.invalid("ttl_millis", ttl + " is too large");
+    }
+    return null;
+  }
+
+  private static AuditedChange.@Nullable Builder event(AttachLeases command, Outcome outcome) {
+    List<String> ids =
+        outcome.getLeasesAttached().getAttachedList().stream().map(Lease::getId).toList();
+    return ids.isEmpty() ? null : Audit.event(command.getSessionId()).addAllIds(ids);
+  }
+}

@@ -1,0 +1,180 @@
+package dev.assetmanagerd.registry.command;
+
+import static dev.assetmanagerd.registry.command.CommandType.command;
+import static dev.assetmanagerd.registry.table.Table.table;
+
+import com.google.common.hash.Hashing;
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import com.google.protobuf.ByteString;
+import dev.assetmanagerd.log.v1.AddSignature;
+import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.RegisterAsset;
+import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.log.v1.RemoveSignatures;
+import dev.assetmanagerd.log.v1.SignatureAdded;
+import dev.assetmanagerd.log.v1.SignaturesRemoved;
+import dev.assetmanagerd.registry.audit.Audit;
+import dev.assetmanagerd.registry.model.EntryTime;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.AssetRows;
+import dev.assetmanagerd.registry.table.Table;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** Keeps the signatures of assets, without interpreting them. */
+public final class SignatureHandler {
+  /** How many signatures an asset may have. */
+  public static final int SIGNATURES_MAX = 16;
+
+  private static final int ID_CHARS = 16;
+
+  private static final String OF_ASSET =
+      "SELECT signature FROM asset_signatures WHERE asset_id = ? ORDER BY number";
+  private static final String INSERT =
+      "INSERT INTO asset_signatures (asset_id, number, signature) VALUES (?, ?, ?)";
+
+  private static final String DELETE = "DELETE FROM asset_signatures WHERE asset_id = ?";
+  private static final Outcome REMOVED =
+      Outcome.newBuilder().setSignaturesRemoved(SignaturesRemoved.getDefaultInstance()).build();
+  private static final Outcome ADDED =
+      Outcome.newBuilder().setSignatureAdded(SignatureAdded.getDefaultInstance()).build();
+
+  private static final List<Table> TABLES =
+      List.of(
+          table(
+              Feature.SIGNATURES,
+              "asset_signatures",
+              "SELECT asset_id, signature FROM asset_signatures ORDER BY asset_id, number",
+              "TB",
+              """
+              CREATE TABLE asset_signatures (
+                asset_id TEXT NOT NULL REFERENCES assets (id) ON DELETE CASCADE,
+                number INTEGER NOT NULL,
+                signature BLOB NOT NULL,
+                PRIMARY KEY (asset_id, number)
+              ) STRICT
+              """));
+
+  static final RegistryFeature<SignatureHandler> FEATURE =
+      new RegistryFeature<>(
+          SignatureHandler::new,
+          List.of(
+              command(
+                  AddSignature.class,
+                  Feature.SIGNATURES,
+                  Audit.id(AddSignature::getAssetId),
+                  SignatureHandler::addOne),
+              command(
+                  RemoveSignatures.class,
+                  Feature.SIGNATURE_LISTS,
+                  Audit.ids(
+                      command -> Audit.idAnd(command.getAssetId(), command.getSignatureIdsList())),
+                  SignatureHandler::remove)),
+          TABLES);
+
+  private final Sql sql;
+
+  SignatureHandler(HandlerContext context) {
+    this.sql = context.sql();
+  }
+
+  /** The id by which a signature is removed. */
+  public static String id(ByteString signature) {
+    return Hashing.sha256().hashBytes(signature.toByteArray()).toString().substring(0, ID_CHARS);
+  }
+
+  Outcome addOne(AddSignature command) {
+    String id = command.getAssetId();
+    if (command.getSignature().isEmpty()) {
+      return Outcomes.invalid("signature", "must not be empty");
+    }
+    if (AssetRows.findUnlessDeleting(sql, id).isEmpty()) {
+      return Outcomes.assetNotFound("asset_id", id);
+    }
+    return add(id, command.getSignature()) ? ADDED : tooMany(id);
+  }
+
+  private static Outcome tooMany(String assetId) {
+    return Outcomes.rejected(
+        Rule.RULE_TOO_MANY_SIGNATURES,
+        "signature",
+        "the asset \"%s\" would have more than %d signatures; an operator can remove some with `asset remove-signature`"
+            .formatted(assetId, SIGNATURES_MAX));
+  }
+
+  /** The reason to reject a registration whose signatures do not fit; null if they do. */
+  @Nullable Outcome refusal(RegisterAsset command, EntryTime time) {
+    Set<ByteString> all = carriedBy(command);
+    if (all.isEmpty() || !time.has(Feature.SIGNATURE_LISTS)) {
+      return null;
+    }
+    all.addAll(of(sql, command.getAsset().getId()));
+    return all.size() > SIGNATURES_MAX ? tooMany(command.getAsset().getId()) : null;
+  }
+
+  /** Adds the signatures of a registration. Returns whether one of them is new to the asset. */
+  boolean addAll(RegisterAsset command) {
+    Set<ByteString> carried = carriedBy(command);
+    if (carried.isEmpty()) {
+      return false;
+    }
+    String assetId = command.getAsset().getId();
+    of(sql, assetId).forEach(carried::remove);
+    carried.forEach(signature -> add(assetId, signature));
+    return !carried.isEmpty();
+  }
+
+  private static Set<ByteString> carriedBy(RegisterAsset command) {
+    Set<ByteString> carried = new LinkedHashSet<>(List.of(command.getSignature()));
+    carried.addAll(command.getMoreSignaturesList());
+    carried.remove(ByteString.EMPTY);
+    return carried;
+  }
+
+  Outcome remove(RemoveSignatures command) {
+    String assetId = command.getAssetId();
+    if (command.getSignatureIdsCount() == 0) {
+      return Outcomes.invalid("signature_ids", "must not be empty");
+    }
+    if (AssetRows.findUnlessDeleting(sql, assetId).isEmpty()) {
+      return Outcomes.assetNotFound("asset_id", assetId);
+    }
+    List<ByteString> present = of(sql, assetId);
+    List<String> ids = present.stream().map(SignatureHandler::id).toList();
+    if (!ids.containsAll(command.getSignatureIdsList())
+        || !ids.containsAll(command.getRequiredIdsList())) {
+      return Outcomes.rejected(
+          Rule.RULE_CHANGED,
+          "signature_ids",
+          "the signatures of the asset \"" + assetId + "\" have changed; list them again");
+    }
+    // The rest is numbered again, because a new signature gets the count as its number.
+    sql.update(DELETE, assetId);
+    present.stream()
+        .filter(signature -> !command.getSignatureIdsList().contains(id(signature)))
+        .forEach(signature -> add(assetId, signature));
+    return REMOVED;
+  }
+
+  /** Returns whether the asset has the signature now. */
+  @CanIgnoreReturnValue
+  boolean add(String assetId, ByteString signature) {
+    List<ByteString> present = of(sql, assetId);
+    if (present.contains(signature)) {
+      return true;
+    }
+    if (present.size() >= SIGNATURES_MAX) {
+      return false;
+    }
+    sql.updateOne(INSERT, assetId, present.size(), signature.toByteArray());
+    return true;
+  }
+
+  public static List<ByteString> of(Sql sql, String assetId) {
+    return sql.list(OF_ASSET, row -> ByteString.copyFrom(row.bytes(1)), assetId);
+  }
+}

@@ -1,0 +1,187 @@
+package dev.assetmanagerd.registry.command;
+
+import static dev.assetmanagerd.registry.command.CommandType.command;
+import static dev.assetmanagerd.registry.table.Table.table;
+
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.log.v1.AssetUndeleted;
+import dev.assetmanagerd.log.v1.DeletedPurged;
+import dev.assetmanagerd.log.v1.DeletedRecord;
+import dev.assetmanagerd.log.v1.MarkDeleting;
+import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.PurgeDeleted;
+import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.log.v1.UndeleteAsset;
+import dev.assetmanagerd.registry.audit.Audit;
+import dev.assetmanagerd.registry.model.EntryTime;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.AssetRows;
+import dev.assetmanagerd.registry.table.DeletedRows;
+import dev.assetmanagerd.registry.table.KeptBlobs;
+import dev.assetmanagerd.registry.table.LabelRows;
+import dev.assetmanagerd.registry.table.QuotaBook;
+import dev.assetmanagerd.registry.table.Table;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/** Keeps deleted assets for a time, brings them back, and purges them. */
+final class UndeleteHandler {
+
+  /**
+   * record holds a {@link DeletedRecord}; the other columns and the labels are copies for queries.
+   */
+  private static final List<Table> TABLES =
+      List.of(
+          table(
+              Feature.UNDELETE,
+              "deleted_assets",
+              "SELECT number, expires_at, record FROM deleted_assets ORDER BY number",
+              "IIB",
+              """
+              CREATE TABLE deleted_assets (
+                number INTEGER PRIMARY KEY,
+                id TEXT NOT NULL,
+                backend INTEGER NOT NULL,
+                location TEXT NOT NULL,
+                checksum TEXT NOT NULL,
+                size_bytes INTEGER NOT NULL,
+                owner TEXT NOT NULL,
+                expires_at INTEGER NOT NULL,
+                record BLOB NOT NULL
+              ) STRICT
+              """,
+              "CREATE INDEX deleted_assets_by_id ON deleted_assets (id, number)",
+              "CREATE INDEX deleted_assets_by_location ON deleted_assets (location, backend, checksum)",
+              "CREATE INDEX deleted_assets_by_owner ON deleted_assets (owner, size_bytes)",
+              "CREATE INDEX deleted_assets_by_expiry ON deleted_assets (expires_at, number, size_bytes)",
+              """
+              CREATE TABLE deleted_labels (
+                number INTEGER NOT NULL REFERENCES deleted_assets (number) ON DELETE CASCADE,
+                key TEXT NOT NULL,
+                value TEXT NOT NULL,
+                PRIMARY KEY (number, key)
+              ) STRICT, WITHOUT ROWID
+              """,
+              "CREATE INDEX deleted_labels_by_label ON deleted_labels (key, value, number)"));
+
+  static final RegistryFeature<UndeleteHandler> FEATURE =
+      new RegistryFeature<>(
+          UndeleteHandler::new,
+          List.of(
+              command(
+                  UndeleteAsset.class,
+                  Feature.UNDELETE,
+                  Audit.id(UndeleteAsset::getAssetId),
+                  UndeleteHandler::undelete),
+              command(
+                  PurgeDeleted.class,
+                  Feature.UNDELETE,
+                  Audit.id(PurgeDeleted::getAssetId)
+                      .onSuccess(
+                          (command, outcome) ->
+                              Audit.eventIfAny(outcome.getDeletedPurged().getAssetIdsList())),
+                  UndeleteHandler::purge)),
+          TABLES);
+
+  private final Sql sql;
+  private final AssetHandler assets;
+  private final QuotaBook quotas;
+  private final KeptBlobs kept;
+  private final SignatureHandler signatures;
+
+  UndeleteHandler(HandlerContext context) {
+    this.sql = context.sql();
+    this.assets = new AssetHandler(context);
+    this.quotas = new QuotaBook(sql);
+    this.kept = new KeptBlobs(sql);
+    this.signatures = new SignatureHandler(context);
+  }
+
+  /** Records all that is needed to bring back an asset that is about to be purged. */
+  void keep(Asset asset, MarkDeleting command, String caller, EntryTime time) {
+    DeletedRecord record =
+        DeletedRecord.newBuilder()
+            .setAsset(asset.toBuilder().clearReferenceCount())
+            .setOwner(quotas.owner(asset.getId()))
+            .setLabelRevision(LabelRows.revision(sql, asset.getId(), time.formatLevel()))
+            .addAllSignatures(SignatureHandler.of(sql, asset.getId()))
+            .setDeletedAt(time.wallSeconds())
+            .setDeletedBy(caller)
+            .setCollected(command.getReason() == MarkDeleting.Reason.REASON_GARBAGE)
+            .build();
+    new DeletedRows(sql, time).add(record, time.after(command.getUndeleteMillis()));
+  }
+
+  /** Counts as use, or the next collection would take the asset again. */
+  Outcome undelete(UndeleteAsset command, EntryTime time) {
+    String id = command.getAssetId();
+    DeletedRows rows = new DeletedRows(sql, time);
+    Optional<DeletedRows.Deletion> deletion = rows.deletion(id, command.getNumber());
+    if (deletion.isEmpty()) {
+      return Outcomes.rejected(
+          Rule.RULE_ASSET_NOT_FOUND,
+          "asset_id",
+          "no deleted asset that can still be undeleted has the id \"%s\"%s"
+              .formatted(
+                  id, command.getNumber() == 0 ? "" : " and the number " + command.getNumber()));
+    }
+    DeletedRecord record = deletion.get().record();
+    Asset asset =
+        record.getAsset().toBuilder()
+            .setLastAccessedAt(Math.max(record.getAsset().getLastAccessedAt(), time.wallSeconds()))
+            .build();
+    Outcome refusal = refusal(asset, record.getOwner(), time);
+    if (refusal != null) {
+      return refusal;
+    }
+    rows.remove(deletion.get());
+    assets.restore(asset, record.getOwner(), time);
+    LabelRows.setRevision(sql, id, record.getLabelRevision());
+    record.getSignaturesList().forEach(signature -> signatures.add(id, signature));
+    return Outcome.newBuilder()
+        .setAssetUndeleted(AssetUndeleted.newBuilder().setAsset(asset))
+        .build();
+  }
+
+  private @Nullable Outcome refusal(Asset asset, String owner, EntryTime time) {
+    if (AssetRows.find(sql, asset.getId()).isPresent()) {
+      return Outcomes.rejected(
+          Rule.RULE_ASSET_EXISTS,
+          "asset_id",
+          "another asset has the id \"" + asset.getId() + "\" now");
+    }
+    return quotas.refusal(asset, owner, "", time);
+  }
+
+  Outcome purge(PurgeDeleted command, EntryTime time) {
+    int limit = command.getLimit();
+    if (limit < 1) {
+      return Outcomes.invalid("limit", limit + " is not 1 or more");
+    }
+    DeletedRows rows = new DeletedRows(sql, time);
+    List<DeletedRows.Deletion> found = rows.toPurge(command, limit + 1L);
+    DeletedPurged.Builder purged = DeletedPurged.newBuilder().setMore(found.size() > limit);
+    for (DeletedRows.Deletion deletion : found.subList(0, Math.min(limit, found.size()))) {
+      purge(rows, deletion, time);
+      purged.addAssetIds(deletion.record().getAsset().getId());
+    }
+    return Outcome.newBuilder().setDeletedPurged(purged).build();
+  }
+
+  /** Purges all deletions of an id. Returns whether one of them could have been undeleted. */
+  boolean purgeAllOf(String id, EntryTime time) {
+    DeletedRows rows = new DeletedRows(sql, time);
+    boolean any = rows.deletion(id, 0).isPresent();
+    rows.ofId(id, Long.MAX_VALUE).forEach(deletion -> purge(rows, deletion, time));
+    return any;
+  }
+
+  private void purge(DeletedRows rows, DeletedRows.Deletion deletion, EntryTime time) {
+    Asset asset = deletion.record().getAsset();
+    rows.remove(deletion);
+    kept.condemnUnlessNeeded(asset.getBackendValue(), asset.getLocation(), time);
+  }
+}

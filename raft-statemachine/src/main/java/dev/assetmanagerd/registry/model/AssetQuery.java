@@ -1,0 +1,34 @@
+package dev.assetmanagerd.registry.model;
+
+import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.api.v1.AssetType;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Selects assets to list. Results are sorted by {@code created_at}, then by id, both descending.
+ *
+ * @param type {@code ASSET_TYPE_UNSPECIFIED} for any
+ * @param status {@code ASSET_STATUS_UNSPECIFIED} for any but DELETING
+ * @param labels an asset must have all of them; may be empty
+ * @param after the last asset of the page before; null for the first page
+ * @param limit maximum number of assets, at least 1
+ */
+public record AssetQuery(
+    AssetType type,
+    AssetStatus status,
+    Map<String, String> labels,
+    @Nullable AssetCursor after,
+    int limit) {
+  public AssetQuery {
+    labels = Map.copyOf(labels);
+    if (limit < 1) {
+      throw new IllegalArgumentException("limit must be 1 or more: " + limit);
+    }
+  }
+
+  /** Returns a copy with another status. */
+  public AssetQuery withStatus(AssetStatus other) {
+    return new AssetQuery(type, other, labels, after, limit);
+  }
+}

@@ -1,0 +1,24 @@
+package dev.assetmanagerd.registry.model;
+
+import dev.assetmanagerd.audit.v1.Event;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A page of the audit trail.
+ *
+ * @param events may be fewer than the limit, or none, because the search for one page is bounded
+ * @param next start of the next page, for {@link AuditQuery#before}; null on the last page
+ */
+public record AuditPage(List<Entry> events, @Nullable Long next) {
+  /**
+   * An event.
+   *
+   * @param number increases with every event
+   */
+  public record Entry(long number, Event event) {}
+
+  public AuditPage {
+    events = List.copyOf(events);
+  }
+}

@@ -1,0 +1,44 @@
+package dev.assetmanagerd.registry.model;
+
+import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * A location made of the checksum of its bytes: {@code ab/abcd…}. If a blob was deleted and the
+ * same bytes come again, they get {@code ab/abcd….2}, {@code .3} and so on.
+ *
+ * @param checksum lower-case hexadecimal SHA-256
+ * @param number 1 for the name without a number
+ */
+public record BlobName(String checksum, long number) {
+  /** The highest number in a location. */
+  public static final long MAX_NUMBER = 999_999_999;
+
+  private static final Pattern CHECKSUM = Pattern.compile("[0-9a-f]{64}");
+  private static final Pattern LOCATION =
+      Pattern.compile("([0-9a-f]{2})/(\\1[0-9a-f]{62})(?:\\.([1-9][0-9]{0,8}))?");
+
+  /** Whether a text is a SHA-256 in lower-case hexadecimal. */
+  public static boolean isChecksum(String text) {
+    return CHECKSUM.matcher(text).matches();
+  }
+
+  /** Empty if the location is not made of a checksum. */
+  public static Optional<BlobName> parse(String location) {
+    Matcher matcher = LOCATION.matcher(location);
+    if (!matcher.matches()) {
+      return Optional.empty();
+    }
+    String number = matcher.group(3);
+    if ("1".equals(number)) {
+      return Optional.empty();
+    }
+    return Optional.of(new BlobName(matcher.group(2), number == null ? 1 : Long.parseLong(number)));
+  }
+
+  public String location() {
+    String plain = checksum.substring(0, 2) + "/" + checksum;
+    return number == 1 ? plain : plain + "." + number;
+  }
+}

@@ -1,0 +1,53 @@
+package dev.assetmanagerd.registry.model;
+
+/**
+ * What each format level brings. A new command, table or rule gets a constant here.
+ *
+ * <p>Add constants at the end only: the state hash takes the tables in this order.
+ */
+public enum Feature {
+  /** Assets, leases, sessions, blobs, builds and uploads. */
+  BASE(2),
+
+  /** Raising the level, comparing replicas, and events of changes to the cluster. */
+  CLUSTER_COMMANDS(3),
+  IMPORTS(3),
+  BACKUPS(3),
+  MEMBER_NOTES(3),
+  /** Idle times are measured on the cluster clock. */
+  ASSET_USE(3),
+  /** The audit trail, and the origin of commands. */
+  AUDIT(3),
+  QUOTAS(3),
+  /** Limits on the size of an asset, and on the labels in one outcome. */
+  SIZE_LIMITS(3),
+  /** The outcome of a deletion that found nothing is not remembered. */
+  REPEATABLE_DELETIONS(3),
+  LARGER_PRUNING_BATCHES(3),
+
+  CHANNELS(4),
+  LABEL_CHANGES(4),
+  SIGNATURES(4),
+  UNDELETE(4),
+
+  /** Signatures can be removed, and an upload can have several. */
+  SIGNATURE_LISTS(5),
+  /** A build's result that has lost its labels is built again. */
+  REBUILD_AFTER_RELABEL(5);
+
+  private final int level;
+
+  Feature(int level) {
+    this.level = level;
+  }
+
+  /** The first format level that has this feature. */
+  public int level() {
+    return level;
+  }
+
+  /** Whether a registry at this level has the feature. */
+  public boolean isIn(int formatLevel) {
+    return formatLevel >= level;
+  }
+}

@@ -1,0 +1,20 @@
+package dev.assetmanagerd.registry.model;
+
+/**
+ * A minimum time without use.
+ *
+ * @param seconds not negative. At least half of them must have passed on the cluster clock, because
+ *     the wall clock may be wrong
+ * @param lastAccessedBefore limit on the wall clock in Unix seconds, exclusive
+ */
+public record Idle(long seconds, long lastAccessedBefore) {
+  /**
+   * The condition at a given moment. An asset that was last used exactly {@code seconds} before is
+   * idle.
+   *
+   * @param wallSeconds the moment, Unix seconds
+   */
+  public static Idle at(long wallSeconds, long seconds) {
+    return new Idle(seconds, wallSeconds - seconds + 1);
+  }
+}

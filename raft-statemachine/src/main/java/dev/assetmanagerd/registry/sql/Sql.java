@@ -1,0 +1,250 @@
+package dev.assetmanagerd.registry.sql;
+
+import com.google.errorprone.annotations.CheckReturnValue;
+import dev.assetmanagerd.registry.model.RegistryException;
+import java.nio.file.Path;
+import java.sql.Connection;
+import java.sql.PreparedStatement;
+import java.sql.ResultSet;
+import java.sql.SQLException;
+import java.sql.Statement;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import org.sqlite.SQLiteConfig;
+import org.sqlite.SQLiteConnection;
+import org.sqlite.SQLiteOpenMode;
+
+/**
+ * An SQLite connection with a cache of prepared statements.
+ *
+ * <p>Transactions begin and end with explicit statements and not with JDBC's auto-commit mode. Not
+ * thread-safe. All failures are {@link RegistryException}s.
+ */
+public final class Sql implements AutoCloseable {
+  /**
+   * Listings have a different statement for each combination of filters. When the cache is full,
+   * the statement that was not used for the longest time is closed.
+   */
+  private static final int STATEMENTS_MAX = 128;
+
+  /** SQLite compiles a statement again at each use if its limit is a bare parameter. */
+  private static final Pattern BOUND_LIMIT = Pattern.compile("LIMIT \\?\\d*");
+
+  private final Connection connection;
+  private final Map<String, PreparedStatement> statements = new LinkedHashMap<>(64, 0.75f, true);
+
+  private Sql(Connection connection) {
+    this.connection = connection;
+  }
+
+  /**
+   * Opens a file.
+   *
+   * @param create whether to create the file if it does not exist
+   */
+  public static Sql open(Path file, boolean create) {
+    SQLiteConfig config = new SQLiteConfig();
+    config.setGetGeneratedKeys(false); // it would cost a query after each update
+    config.resetOpenMode(SQLiteOpenMode.CREATE);
+    if (create) {
+      config.setOpenMode(SQLiteOpenMode.CREATE);
+    }
+    try {
+      var connection =
+          (SQLiteConnection) config.createConnection("jdbc:sqlite:" + file.toAbsolutePath());
+      // Otherwise the driver tries a BEGIN and a COMMIT of its own after each statement. SQLite
+      // itself still commits statements outside of transactions.
+      connection.getConnectionConfig().setAutoCommit(false);
+      return new Sql(connection);
+    } catch (SQLException e) {
+      throw new RegistryException("cannot open " + file, e);
+    }
+  }
+
+  /** Executes SQL without a result that is used only once, for example DDL. */
+  public void execute(String sql) {
+    try (Statement statement = connection.createStatement()) {
+      statement.execute(sql);
+    } catch (SQLException e) {
+      throw failed(sql, e);
+    }
+  }
+
+  /** Runs a statement that changes rows, and returns their number. */
+  public int update(String sql, @Nullable Object... arguments) {
+    try {
+      return prepare(sql, arguments).executeUpdate();
+    } catch (SQLException e) {
+      throw failed(sql, e);
+    }
+  }
+
+  /**
+   * Rolls back the open transaction. After some failures, such as a full disk, SQLite has done so
+   * already.
+   */
+  public void rollback() {
+    try {
+      update("ROLLBACK");
+    } catch (RegistryException e) {
+      if (!String.valueOf(e.getCause()).contains("no transaction is active")) {
+        throw e;
+      }
+    }
+  }
+
+  /** Runs a statement that must change exactly one row. Any other number is a bug or damage. */
+  public void updateOne(String sql, @Nullable Object... arguments) {
+    int changed = update(sql, arguments);
+    if (changed != 1) {
+      throw new RegistryException(changed + " rows changed instead of 1: " + sql);
+    }
+  }
+
+  /** Passes each row to {@code consumer} as it is read. No rows are collected. */
+  public void each(String sql, Consumer<Row> consumer, @Nullable Object... arguments) {
+    try (ResultSet results = prepare(sql, arguments).executeQuery()) {
+      Row row = new Row(results);
+      while (results.next()) {
+        consumer.accept(row);
+      }
+    } catch (SQLException e) {
+      throw failed(sql, e);
+    }
+  }
+
+  /** All rows. The SQL must limit their number. */
+  @CheckReturnValue
+  public <T> List<T> list(String sql, Function<Row, T> mapper, @Nullable Object... arguments) {
+    List<T> rows = new ArrayList<>();
+    each(sql, row -> rows.add(mapper.apply(row)), arguments);
+    return rows;
+  }
+
+  /** The first row, if there is one. */
+  @CheckReturnValue
+  public <T> Optional<T> first(String sql, Function<Row, T> mapper, @Nullable Object... arguments) {
+    try (ResultSet results = prepare(sql, arguments).executeQuery()) {
+      return results.next() ? Optional.of(mapper.apply(new Row(results))) : Optional.empty();
+    } catch (SQLException e) {
+      throw failed(sql, e);
+    }
+  }
+
+  /** The integer in the first column of the only row. */
+  @CheckReturnValue
+  public long integer(String sql, @Nullable Object... arguments) {
+    return first(sql, row -> row.integer(1), arguments)
+        .orElseThrow(() -> new RegistryException("no row: " + sql));
+  }
+
+  /** The text in the first column of the only row. */
+  @CheckReturnValue
+  public String text(String sql) {
+    return first(sql, row -> row.text(1))
+        .orElseThrow(() -> new RegistryException("no row: " + sql));
+  }
+
+  /**
+   * Defines an SQL function of this connection, which gets its arguments as text. Null arrives as
+   * empty text.
+   */
+  public void function(String name, Consumer<List<String>> body) {
+    try {
+      org.sqlite.Function.create(
+          connection,
+          name,
+          new org.sqlite.Function() {
+            @Override
+            protected void xFunc() throws SQLException {
+              String[] arguments = new String[args()];
+              for (int i = 0; i < arguments.length; i++) {
+                arguments[i] = Objects.requireNonNullElse(value_text(i), "");
+              }
+              body.accept(Arrays.asList(arguments));
+            }
+          });
+    } catch (SQLException e) {
+      throw failed(name, e);
+    }
+  }
+
+  /** The cached statements; the last one used is at the end. */
+  public List<String> prepared() {
+    return List.copyOf(statements.keySet());
+  }
+
+  private PreparedStatement prepare(String sql, @Nullable Object[] arguments) throws SQLException {
+    PreparedStatement statement = statements.get(sql);
+    if (statement == null) {
+      statement = connection.prepareStatement(BOUND_LIMIT.matcher(sql).replaceAll("$0 + 0"));
+      statements.put(sql, statement);
+      if (statements.size() > STATEMENTS_MAX) {
+        String oldest = statements.keySet().iterator().next();
+        PreparedStatement dropped = statements.remove(oldest);
+        if (dropped != null) {
+          dropped.close();
+        }
+      }
+    }
+    for (int i = 0; i < arguments.length; i++) {
+      bind(statement, i + 1, arguments[i]);
+    }
+    return statement;
+  }
+
+  private static void bind(PreparedStatement statement, int position, @Nullable Object argument)
+      throws SQLException {
+    if (argument instanceof String text) {
+      statement.setString(position, text);
+    } else if (argument instanceof Long number) {
+      statement.setLong(position, number);
+    } else if (argument instanceof Integer number) {
+      statement.setInt(position, number);
+    } else if (argument instanceof byte[] bytes) {
+      statement.setBytes(position, bytes);
+    } else if (argument == null) {
+      statement.setObject(position, null);
+    } else {
+      throw new IllegalArgumentException("cannot bind a " + argument.getClass());
+    }
+  }
+
+  /**
+   * Removes a failed statement from the cache, because the driver has closed it. Otherwise the same
+   * query would fail for ever after a single error.
+   */
+  private RegistryException failed(String sql, SQLException cause) {
+    PreparedStatement statement = statements.remove(sql);
+    if (statement != null) {
+      try {
+        statement.close();
+      } catch (SQLException e) {
+        cause.addSuppressed(e);
+      }
+    }
+    return new RegistryException("the registry database failed at: " + sql, cause);
+  }
+
+  @Override
+  public void close() {
+    try {
+      for (PreparedStatement statement : statements.values()) {
+        statement.close();
+      }
+      statements.clear();
+      connection.close();
+    } catch (SQLException e) {
+      throw new RegistryException("cannot close the registry database", e);
+    }
+  }
+}

@@ -1,0 +1,248 @@
+package dev.assetmanagerd.registry.table;
+
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.log.v1.Build;
+import dev.assetmanagerd.registry.model.RegistryException;
+import dev.assetmanagerd.registry.sql.Row;
+import dev.assetmanagerd.registry.sql.Sql;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** Converts rows of {@code builds} and {@code build_labels} to messages of the log. */
+public final class BuildRows {
+  /** The label with the image that a root file system was made from. */
+  public static final String IMAGE_LABEL = "docker_image";
+
+  /** The label with builderd's id of the build. */
+  static final String BUILD_ID_LABEL = "build_id";
+
+  private static final String COLUMNS =
+      "key, image, suggested_asset_id, state, attempt, build_id, asset_id, error, percent,"
+          + " current_step, requested_at, changed_at, deadline_millis, not_before_millis,"
+          + " since_millis, failures";
+  private static final String SELECT = "SELECT " + COLUMNS + " FROM builds WHERE ";
+  private static final String BY_KEY = SELECT + "key = ?";
+  private static final String PAGE = SELECT + "key > ? ORDER BY key LIMIT ?";
+  private static final String UNFINISHED = SELECT + "state < 4 ORDER BY since_millis, key LIMIT ?";
+  private static final String LABELS =
+      "SELECT role, key, value FROM build_labels WHERE build_key = ? ORDER BY role, key";
+  private static final String INSERT =
+      "INSERT INTO builds ("
+          + COLUMNS
+          + ", type) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
+  private static final String INSERT_LABEL =
+      "INSERT INTO build_labels (build_key, role, key, value) VALUES (?, ?, ?, ?)";
+  private static final String UPDATE =
+      """
+      UPDATE builds SET state = ?, attempt = ?, build_id = ?, asset_id = ?, error = ?, percent = ?,
+        current_step = ?, changed_at = ?, not_before_millis = ?, since_millis = ?, failures = ?
+        WHERE key = ?
+      """;
+  private static final String DELETE = "DELETE FROM builds WHERE key = ?";
+  private static final String PRUNE =
+      """
+      DELETE FROM builds WHERE key IN (
+        SELECT key FROM builds WHERE state >= 4 AND since_millis <= ?
+          ORDER BY since_millis, key LIMIT ?)
+      """;
+
+  private static final String ANY_UNFINISHED =
+      "SELECT 1 FROM builds INDEXED BY builds_unfinished WHERE state < 4 LIMIT 1";
+  private static final String BY_SUGGESTION =
+      "SELECT key FROM builds WHERE state < 4 AND suggested_asset_id = ? ORDER BY key";
+  private static final String BY_BUILD_ID =
+      "SELECT key FROM builds WHERE state < 4 AND build_id = ? ORDER BY key";
+  private static final String BY_IMAGE =
+      "SELECT key FROM builds WHERE state < 4 AND image = ? AND type IN (0, ?) ORDER BY key";
+
+  private static final String OF_RESULT =
+      """
+      SELECT key FROM builds
+        WHERE (?1 <> '' AND build_id = ?1)
+          OR (suggested_asset_id = ?2 AND (state < 4 OR (state = 5 AND image = ?3)))
+          OR (asset_id = ?2 AND state = 4 AND EXISTS (SELECT 1 FROM assets WHERE id = ?2))
+        ORDER BY state >= 4, build_id = ?1 DESC, since_millis DESC, key LIMIT 1
+      """;
+
+  private static final int BUILD_LABEL = 1;
+  private static final int SELECTOR = 2;
+
+  private final Sql sql;
+
+  public BuildRows(Sql sql) {
+    this.sql = sql;
+  }
+
+  /**
+   * The build with this key, if it is unfinished or ended within the last seven days of cluster
+   * time.
+   */
+  public Optional<Build> find(String key) {
+    return sql.first(BY_KEY, BuildRows::fromRow, key).map(this::withLabels);
+  }
+
+  /**
+   * A page of builds, sorted by key.
+   *
+   * @param after the last key of the page before; null for the first page
+   */
+  public List<Build> page(@Nullable String after, int limit) {
+    return sql.list(PAGE, BuildRows::fromRow, after == null ? "" : after, limit).stream()
+        .map(this::withLabels)
+        .toList();
+  }
+
+  /** Unfinished builds. The build that has been in its state for the longest time comes first. */
+  public List<Build> unfinished(int limit) {
+    return sql.list(UNFINISHED, BuildRows::fromRow, limit).stream().map(this::withLabels).toList();
+  }
+
+  public void insert(Build build, AssetType type) {
+    sql.updateOne(
+        INSERT,
+        build.getKey(),
+        build.getImage(),
+        build.getSuggestedAssetId(),
+        build.getStateValue(),
+        build.getAttempt(),
+        build.getBuildId(),
+        build.getAssetId(),
+        build.getError(),
+        build.getPercent(),
+        build.getCurrentStep(),
+        build.getRequestedAt(),
+        build.getChangedAt(),
+        build.getDeadlineMillis(),
+        build.getNotBeforeMillis(),
+        build.getSinceMillis(),
+        build.getFailures(),
+        type.getNumber());
+    insertLabels(build.getKey(), BUILD_LABEL, build.getBuildLabelsMap());
+    insertLabels(build.getKey(), SELECTOR, build.getSelectorMap());
+  }
+
+  /** Writes the columns that a step can change. */
+  public void update(Build build) {
+    sql.updateOne(
+        UPDATE,
+        build.getStateValue(),
+        build.getAttempt(),
+        build.getBuildId(),
+        build.getAssetId(),
+        build.getError(),
+        build.getPercent(),
+        build.getCurrentStep(),
+        build.getChangedAt(),
+        build.getNotBeforeMillis(),
+        build.getSinceMillis(),
+        build.getFailures(),
+        build.getKey());
+  }
+
+  /** Deletes a build and its labels. */
+  public void delete(String key) {
+    sql.updateOne(DELETE, key);
+  }
+
+  /** Deletes the oldest builds that finished before a time. */
+  public void prune(long finishedUntilMillis, int limit) {
+    sql.update(PRUNE, finishedUntilMillis, limit);
+  }
+
+  /**
+   * Unfinished builds that an asset is the result of, sorted by key. The asset has the suggested
+   * id, or a label with builderd's id of the build, or the build's image and the labels that the
+   * result is searched by.
+   */
+  public List<Build> thatMade(Asset asset) {
+    if (sql.first(ANY_UNFINISHED, row -> true).isEmpty()) {
+      return List.of();
+    }
+    Set<String> keys = new LinkedHashSet<>();
+    keys.addAll(keys(BY_SUGGESTION, asset.getId()));
+    for (String buildId : List.of(asset.getBuildId(), label(asset, BUILD_ID_LABEL))) {
+      if (!buildId.isEmpty()) {
+        keys.addAll(keys(BY_BUILD_ID, buildId));
+      }
+    }
+    List<Build> made = new ArrayList<>();
+    keys.forEach(key -> made.add(existing(key)));
+    for (String key : keys(BY_IMAGE, label(asset, IMAGE_LABEL), asset.getTypeValue())) {
+      Build build = existing(key);
+      if (!keys.contains(key)
+          && asset.getLabelsMap().entrySet().containsAll(build.getSelectorMap().entrySet())) {
+        made.add(build);
+      }
+    }
+    return made;
+  }
+
+  /**
+   * The build of any state that a future asset is the result of. It is found by builderd's id of
+   * the build, or by the asset's id: the suggested one, or that of the existing result. Reads all
+   * builds.
+   */
+  public Optional<Build> ofResult(Asset asset) {
+    String buildId =
+        asset.getBuildId().isEmpty() ? label(asset, BUILD_ID_LABEL) : asset.getBuildId();
+    return keys(OF_RESULT, buildId, asset.getId(), label(asset, IMAGE_LABEL)).stream()
+        .findFirst()
+        .map(this::existing);
+  }
+
+  private List<String> keys(String query, Object... arguments) {
+    return sql.list(query, row -> row.text(1), arguments);
+  }
+
+  private static String label(Asset asset, String key) {
+    return asset.getLabelsOrDefault(key, "");
+  }
+
+  private Build existing(String key) {
+    return find(key).orElseThrow(() -> new RegistryException("the build " + key + " is lost"));
+  }
+
+  private void insertLabels(String buildKey, int role, Map<String, String> labels) {
+    labels.forEach((key, value) -> sql.updateOne(INSERT_LABEL, buildKey, role, key, value));
+  }
+
+  private Build withLabels(Build.Builder build) {
+    sql.each(
+        LABELS,
+        row -> {
+          if (row.small(1) == BUILD_LABEL) {
+            build.putBuildLabels(row.text(2), row.text(3));
+          } else {
+            build.putSelector(row.text(2), row.text(3));
+          }
+        },
+        build.getKey());
+    return build.build();
+  }
+
+  private static Build.Builder fromRow(Row row) {
+    return Build.newBuilder()
+        .setKey(row.text(1))
+        .setImage(row.text(2))
+        .setSuggestedAssetId(row.text(3))
+        .setStateValue(row.small(4))
+        .setAttempt(row.small(5))
+        .setBuildId(row.text(6))
+        .setAssetId(row.text(7))
+        .setError(row.text(8))
+        .setPercent(row.small(9))
+        .setCurrentStep(row.text(10))
+        .setRequestedAt(row.integer(11))
+        .setChangedAt(row.integer(12))
+        .setDeadlineMillis(row.integer(13))
+        .setNotBeforeMillis(row.integer(14))
+        .setSinceMillis(row.integer(15))
+        .setFailures(row.small(16));
+  }
+}

@@ -1,0 +1,191 @@
+package dev.assetmanagerd.registry.table;
+
+import com.google.common.collect.Maps;
+import dev.assetmanagerd.channel.v1.Channel;
+import dev.assetmanagerd.channel.v1.ChannelOrBuilder;
+import dev.assetmanagerd.channel.v1.Move;
+import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.sql.Row;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.sql.StoredMessages;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/** Reads and writes channels. Below their format level, it finds none. */
+public final class ChannelRows {
+  /** How many moves of a channel are remembered. */
+  public static final int HISTORY_MAX = 100;
+
+  private static final String FIND = "SELECT channel FROM channels WHERE name = ?";
+  private static final String TYPE = "SELECT type FROM channels WHERE name = ?";
+  private static final String ALL = "SELECT channel FROM channels ORDER BY name";
+  private static final String WARMING =
+      "SELECT channel FROM channel_assets INDEXED BY channels_warming CROSS JOIN channels USING (name)"
+          + " WHERE role = 2 ORDER BY name";
+  private static final String TARGET =
+      "SELECT asset_id FROM channel_assets WHERE name = ? AND role = 1";
+  private static final String HOLDERS =
+      "SELECT name, role FROM channel_assets WHERE asset_id = ? ORDER BY role, name";
+  private static final String HISTORY =
+      "SELECT move FROM channel_moves WHERE name = ? ORDER BY revision DESC";
+  private static final String SAVE =
+      "INSERT INTO channels (name, type, channel) VALUES (?, ?, ?)"
+          + " ON CONFLICT (name) DO UPDATE SET channel = excluded.channel";
+  private static final String ADD_MOVE =
+      "INSERT OR IGNORE INTO channel_moves (name, revision, move) VALUES (?, ?, ?)";
+  private static final String FORGET_MOVES =
+      "DELETE FROM channel_moves WHERE name = ? AND revision <= ?";
+  private static final String RELEASE = "DELETE FROM channel_assets WHERE name = ?";
+  private static final String HOLD =
+      "INSERT INTO channel_assets (name, role, asset_id) VALUES (?, ?, ?)";
+
+  /** Why a channel keeps an asset. */
+  public enum Role {
+    TARGET(1),
+    /** The channel moves to it when the hosts are warm. */
+    NEXT(2),
+    EARLIER(3);
+
+    private final int number;
+
+    Role(int number) {
+      this.number = number;
+    }
+
+    private static Role of(int number) {
+      return values()[number - 1];
+    }
+  }
+
+  /** A channel that keeps an asset. */
+  public record Holder(String channel, Role role) {}
+
+  private final Sql sql;
+  private final boolean exist;
+
+  public ChannelRows(Sql sql, int formatLevel) {
+    this.sql = sql;
+    this.exist = Feature.CHANNELS.isIn(formatLevel);
+  }
+
+  /** Whether a text names a channel. No id has a slash. */
+  public static boolean isName(String reference) {
+    return reference.indexOf('/') >= 0;
+  }
+
+  /** The id that an id or a channel stands for. A channel without a target stands for itself. */
+  public String resolve(String reference) {
+    return exist && isName(reference)
+        ? sql.first(TARGET, row -> row.text(1), reference).orElse(reference)
+        : reference;
+  }
+
+  /** The rejection of an id or a channel that stands for no asset. */
+  public Outcome notFound(String field, String reference) {
+    return exist && isName(reference)
+        ? Outcomes.rejected(
+            Rule.RULE_CHANNEL_NOT_FOUND,
+            field,
+            "there is no channel \"" + reference + "\", or it has no target yet")
+        : Outcomes.assetNotFound(field, reference);
+  }
+
+  public Optional<Channel> find(String name) {
+    return exist ? sql.first(FIND, ChannelRows::channel, name) : Optional.empty();
+  }
+
+  /** All channels, by name. Their number is limited. */
+  public List<Channel> all() {
+    return exist ? sql.list(ALL, ChannelRows::channel) : List.of();
+  }
+
+  /** The channels that wait for warm hosts, by name. */
+  public List<Channel> warming() {
+    return exist ? sql.list(WARMING, ChannelRows::channel) : List.of();
+  }
+
+  public long count() {
+    return exist ? sql.integer("SELECT count(*) FROM channels") : 0;
+  }
+
+  /** The moves of a channel, the latest first. */
+  public List<Move> history(String name) {
+    return exist
+        ? sql.list(HISTORY, row -> StoredMessages.decoded(Move.parser(), row.bytes(1)), name)
+        : List.of();
+  }
+
+  /**
+   * The move that a rollback returns to.
+   *
+   * @param toRevision 0 for the one before the present move
+   */
+  public Optional<Move> rollbackTarget(Channel channel, long toRevision) {
+    long wanted = toRevision == 0 ? channel.getCurrent().getPreviousRevision() : toRevision;
+    return history(channel.getName()).stream()
+        .filter(move -> move.getRevision() == wanted)
+        .findFirst();
+  }
+
+  /** The channels that keep an asset, in the order of their roles. */
+  public List<Holder> holders(String assetId) {
+    return exist
+        ? sql.list(HOLDERS, row -> new Holder(row.text(1), Role.of(row.small(2))), assetId)
+        : List.of();
+  }
+
+  /** The type of a channel's assets. */
+  public Optional<Integer> type(String name) {
+    return sql.first(TYPE, row -> row.small(1), name);
+  }
+
+  /** Writes a channel, adds its present move to the history, and records which assets it keeps. */
+  public void save(Channel channel, int type) {
+    String name = channel.getName();
+    Move current = channel.getCurrent();
+    sql.updateOne(SAVE, name, type, StoredMessages.encoded(channel));
+    sql.update(RELEASE, name);
+    if (isWarming(channel)) {
+      sql.updateOne(HOLD, name, Role.NEXT.number, channel.getWarming().getAssetId());
+    }
+    if (!channel.hasCurrent()) {
+      return;
+    }
+    sql.update(ADD_MOVE, name, current.getRevision(), StoredMessages.encoded(current));
+    sql.update(FORGET_MOVES, name, current.getRevision() - HISTORY_MAX);
+    sql.updateOne(HOLD, name, Role.TARGET.number, current.getAssetId());
+    waysBack(history(name))
+        .map(Move::getAssetId)
+        .distinct()
+        .skip(1)
+        .limit(channel.getKeep())
+        .forEach(id -> sql.updateOne(HOLD, name, Role.EARLIER.number, id));
+  }
+
+  /** The present move, the moves that rollbacks return to, and then the whole history. */
+  private static Stream<Move> waysBack(List<Move> history) {
+    Map<Long, Move> byRevision = Maps.uniqueIndex(history, Move::getRevision);
+    return Stream.concat(
+        Stream.iterate(
+            history.get(0), Objects::nonNull, move -> byRevision.get(move.getPreviousRevision())),
+        history.stream());
+  }
+
+  public void delete(String name) {
+    sql.updateOne("DELETE FROM channels WHERE name = ?", name);
+  }
+
+  public static boolean isWarming(ChannelOrBuilder channel) {
+    return channel.hasWarming() && channel.getWarming().getError().isEmpty();
+  }
+
+  private static Channel channel(Row row) {
+    return StoredMessages.decoded(Channel.parser(), row.bytes(1));
+  }
+}

@@ -1,0 +1,202 @@
+package dev.assetmanagerd.registry.table;
+
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.garbage.v1.DeletedAsset;
+import dev.assetmanagerd.log.v1.DeletedRecord;
+import dev.assetmanagerd.log.v1.PurgeDeleted;
+import dev.assetmanagerd.quota.v1.Quota;
+import dev.assetmanagerd.registry.model.EntryTime;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.sql.Row;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.sql.StoredMessages;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Records the assets that can be undeleted. Below their format level, it finds none.
+ *
+ * <p>They are not in {@code assets}, so their ids are free, and no query of assets has to leave
+ * them out.
+ */
+public final class DeletedRows {
+  private static final String SELECT = "SELECT number, expires_at, record FROM deleted_assets";
+  private static final String FIND =
+      SELECT
+          + " WHERE id = ?1 AND ?2 IN (0, number) AND expires_at > ?3 ORDER BY number DESC LIMIT 1";
+  private static final String PAGE =
+      SELECT + " NOT INDEXED WHERE number < ? AND expires_at > ? ORDER BY number DESC LIMIT ?";
+  private static final String OF_ID = SELECT + " WHERE id = ? ORDER BY number LIMIT ?";
+  private static final String ENDING =
+      SELECT + " WHERE expires_at <= ? ORDER BY expires_at, number LIMIT ?";
+  private static final String HOLDS =
+      "SELECT 1 FROM deleted_assets WHERE location = ? AND backend IN (?, ?) LIMIT 1";
+  private static final String FIRST_END =
+      "SELECT expires_at FROM deleted_assets ORDER BY expires_at LIMIT 1";
+  private static final String NEXT_NUMBER =
+      "SELECT coalesce(max(number), 0) + 1 FROM deleted_assets";
+  private static final String INSERT =
+      "INSERT INTO deleted_assets (number, id, backend, location, checksum, size_bytes, owner, expires_at,"
+          + " record) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)";
+  private static final String INSERT_LABEL =
+      "INSERT INTO deleted_labels (number, key, value) VALUES (?, ?, ?)";
+  private static final String DELETE = "DELETE FROM deleted_assets WHERE number = ?";
+  private static final String DELETE_REPLACED =
+      "DELETE FROM deleted_assets WHERE location = ? AND backend = ? AND checksum NOT IN (?, '')";
+  private static final String SUM = "SELECT total(size_bytes), count(*) FROM deleted_assets";
+  private static final String OF_CALLER = SUM + " WHERE owner = ?";
+  private static final String OF_CALLERS =
+      SUM + " WHERE owner >= ?1 AND owner < ?1 || char(1114111) AND owner <> ''";
+  private static final String OF_LABEL =
+      SUM + " JOIN deleted_labels USING (number) WHERE key = ? AND value = ?";
+
+  /** One deletion of an asset. */
+  public record Deletion(long number, long expiresAt, DeletedRecord record) {}
+
+  /** The size and number of deleted assets. A shared blob counts for each of its assets. */
+  public record Total(long bytes, long assets) {}
+
+  private final Sql sql;
+  private final boolean exist;
+  private final long clockMillis;
+
+  public DeletedRows(Sql sql, int formatLevel, long clockMillis) {
+    this.sql = sql;
+    this.exist = Feature.UNDELETE.isIn(formatLevel);
+    this.clockMillis = clockMillis;
+  }
+
+  public DeletedRows(Sql sql, EntryTime time) {
+    this(sql, time.formatLevel(), time.clockMillis());
+  }
+
+  /**
+   * An asset that can be undeleted.
+   *
+   * @param number 0 for the latest deletion of the id
+   */
+  public Optional<DeletedAsset> find(String id, long number) {
+    return deletion(id, number).map(this::message);
+  }
+
+  public Optional<Deletion> deletion(String id, long number) {
+    return exist
+        ? sql.first(FIND, DeletedRows::fromRow, id, number, clockMillis)
+        : Optional.empty();
+  }
+
+  /** Assets that can be undeleted, with numbers below the given one, the latest first. */
+  public List<DeletedAsset> page(long belowNumber, int limit) {
+    return exist
+        ? sql.list(PAGE, row -> message(fromRow(row)), belowNumber, clockMillis, limit)
+        : List.of();
+  }
+
+  /** Reads an index of all deleted assets. */
+  public Total total() {
+    return exist ? sum(SUM) : new Total(0, 0);
+  }
+
+  /** Whether some deleted assets can no longer be undeleted, and wait to be purged. */
+  public boolean anyExpired() {
+    return firstEnd().filter(end -> end <= clockMillis).isPresent();
+  }
+
+  /** When the first deleted asset expires. */
+  public Optional<Long> firstEnd() {
+    return exist ? sql.first(FIRST_END, row -> row.integer(1)) : Optional.empty();
+  }
+
+  /**
+   * Whether a deleted asset needs the blob. Includes the {@linkplain BlobRows#sibling sibling}
+   * backend.
+   */
+  public boolean holds(int backend, String location) {
+    return exist
+        && sql.first(HOLDS, row -> true, location, backend, BlobRows.sibling(backend)).isPresent();
+  }
+
+  /** The quota, with the deleted assets that it would count. */
+  public Quota addedTo(Quota quota) {
+    if (!exist) {
+      return quota;
+    }
+    QuotaRow.Key key = QuotaRow.Key.of(quota.getSubject());
+    Total total =
+        switch (key.kind()) {
+          case QuotaRow.CALLER -> sum(OF_CALLER, key.name());
+          case QuotaRow.CALLERS -> sum(OF_CALLERS, key.name());
+          default -> sum(OF_LABEL, key.name(), key.value());
+        };
+    return quota.toBuilder()
+        .setDeletedBytes(total.bytes())
+        .setDeletedAssets(total.assets())
+        .build();
+  }
+
+  private Total sum(String query, Object... arguments) {
+    return sql.first(query, row -> new Total(row.integer(1), row.integer(2)), arguments)
+        .orElseThrow();
+  }
+
+  /** The deletions that a command asks for, up to a limit. */
+  public List<Deletion> toPurge(PurgeDeleted command, long limit) {
+    return command.getAssetId().isEmpty()
+        ? sql.list(
+            ENDING, DeletedRows::fromRow, command.getAll() ? Long.MAX_VALUE : clockMillis, limit)
+        : ofId(command.getAssetId(), limit);
+  }
+
+  public List<Deletion> ofId(String id, long limit) {
+    return sql.list(OF_ID, DeletedRows::fromRow, id, limit);
+  }
+
+  public void add(DeletedRecord record, long expiresAt) {
+    Asset asset = record.getAsset();
+    long number = sql.integer(NEXT_NUMBER);
+    sql.updateOne(
+        INSERT,
+        number,
+        asset.getId(),
+        asset.getBackendValue(),
+        asset.getLocation(),
+        asset.getChecksum(),
+        asset.getSizeBytes(),
+        record.getOwner(),
+        expiresAt,
+        StoredMessages.encoded(record));
+    asset.getLabelsMap().forEach((key, value) -> sql.updateOne(INSERT_LABEL, number, key, value));
+  }
+
+  public void remove(Deletion deletion) {
+    sql.updateOne(DELETE, deletion.number());
+  }
+
+  /** Forgets the deleted assets whose file now has the other bytes of a new asset. */
+  public void removeReplacedBy(Asset asset) {
+    if (exist && !asset.getChecksum().isEmpty()) {
+      sql.update(
+          DELETE_REPLACED, asset.getLocation(), asset.getBackendValue(), asset.getChecksum());
+    }
+  }
+
+  private DeletedAsset message(Deletion deletion) {
+    DeletedRecord record = deletion.record();
+    return DeletedAsset.newBuilder()
+        .setAsset(record.getAsset().toBuilder().setStatus(AssetStatus.ASSET_STATUS_DELETING))
+        .setNumber(deletion.number())
+        .setDeletedAt(record.getDeletedAt())
+        .setDeletedBy(record.getDeletedBy())
+        .setCollected(record.getCollected())
+        .setExpiresInSeconds((deletion.expiresAt() - clockMillis) / 1000)
+        .build();
+  }
+
+  private static Deletion fromRow(Row row) {
+    return new Deletion(
+        row.integer(1),
+        row.integer(2),
+        StoredMessages.decoded(DeletedRecord.parser(), row.bytes(3)));
+  }
+}

@@ -1,0 +1,28 @@
+package dev.assetmanagerd.registry.table;
+
+import dev.assetmanagerd.registry.sql.Sql;
+
+/** The record of imported items. */
+public final class ImportRows {
+  public static final int ASSET = 1;
+  public static final int LEASE = 2;
+
+  private static final String REMEMBERED = "SELECT 1 FROM imported WHERE kind = ? AND id = ?";
+  private static final String REMEMBER =
+      "INSERT INTO imported (kind, id) VALUES (?, ?) ON CONFLICT (kind, id) DO NOTHING";
+
+  private final Sql sql;
+
+  public ImportRows(Sql sql) {
+    this.sql = sql;
+  }
+
+  /** Whether an earlier import created this item or found it in the registry. */
+  public boolean remembered(int kind, String id) {
+    return sql.first(REMEMBERED, row -> true, kind, id).isPresent();
+  }
+
+  public void remember(int kind, String id) {
+    sql.update(REMEMBER, kind, id);
+  }
+}

@@ -1,0 +1,138 @@
+package dev.assetmanagerd.registry.table;
+
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.registry.model.EntryTime;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.sql.Sql;
+import java.util.List;
+
+/**
+ * Records blobs that are kept only for backups.
+ *
+ * <p>When the last asset of a blob is deleted, the blob is kept instead of condemned. An asset may
+ * use it again; the blob's record stays.
+ */
+public final class KeptBlobs {
+  /** Backups in progress count as well. */
+  private static final String LAST_BACKUP =
+      "SELECT number FROM backups WHERE state IN (1, 2) ORDER BY number DESC LIMIT 1";
+
+  private static final String FIRST_BACKUP =
+      "SELECT number FROM backups WHERE state IN (1, 2) ORDER BY number LIMIT 1";
+  private static final String KEEP =
+      """
+      INSERT INTO kept_blobs (location, backend, last_backup) VALUES (?, ?, ?)
+        ON CONFLICT (location, backend) DO UPDATE SET last_backup = excluded.last_backup
+      """;
+  private static final String KEPT =
+      "SELECT 1 FROM kept_blobs WHERE location = ? AND backend IN (?, ?) LIMIT 1";
+  private static final String UNNEEDED =
+      "SELECT location, backend FROM kept_blobs WHERE last_backup < ?"
+          + " ORDER BY last_backup, location, backend LIMIT ?";
+  private static final String RELEASE = "DELETE FROM kept_blobs WHERE location = ? AND backend = ?";
+
+  private final Sql sql;
+  private final BlobRows blobs;
+
+  public KeptBlobs(Sql sql) {
+    this.sql = sql;
+    this.blobs = new BlobRows(sql);
+  }
+
+  /**
+   * The result of releasing kept blobs.
+   *
+   * @param released how many blobs are no longer kept
+   * @param condemned how many of these are to be deleted
+   * @param more whether more blobs can be released
+   */
+  public record Released(int released, int condemned, boolean more) {}
+
+  private record Kept(String location, int backend) {}
+
+  /** Keeps a blob without an asset, if there is a backup. Returns false if there is none. */
+  @CanIgnoreReturnValue
+  public boolean keepForBackups(int backend, String location, int formatLevel) {
+    if (!Feature.BACKUPS.isIn(formatLevel)) {
+      return false;
+    }
+    long last = sql.first(LAST_BACKUP, row -> row.integer(1)).orElse(0L);
+    if (last > 0) {
+      sql.updateOne(KEEP, location, backend, last);
+    }
+    return last > 0;
+  }
+
+  /**
+   * Whether the blob is kept for a backup or a deleted asset, or the same location in the
+   * {@linkplain BlobRows#sibling sibling} backend.
+   */
+  public boolean isKept(int backend, String location, int formatLevel) {
+    return Feature.BACKUPS.isIn(formatLevel)
+        && (sql.first(KEPT, row -> true, location, backend, BlobRows.sibling(backend)).isPresent()
+            || new DeletedRows(sql, formatLevel, 0).holds(backend, location));
+  }
+
+  /**
+   * Decides on a blob that has just lost an asset. Returns whether it is condemned. Bytes on the
+   * web are never deleted.
+   */
+  @CanIgnoreReturnValue
+  public boolean condemnUnlessNeeded(int backend, String location, EntryTime time) {
+    if (isOfOthers(backend, location) || new DeletedRows(sql, time).holds(backend, location)) {
+      return false;
+    }
+    // Whoever has reserved it may come to nothing, and then it must not be swept up.
+    boolean needed =
+        keepForBackups(backend, location, time.formatLevel())
+            || blobs.reserved(backend, location, time.clockMillis());
+    if (!needed) {
+      blobs.condemn(backend, location);
+    }
+    return !needed;
+  }
+
+  /** Whether only deleted assets keep a blob from being condemned. */
+  public boolean goesWithDeleted(int backend, String location, EntryTime time) {
+    return !isOfOthers(backend, location)
+        && !anyBackup(time.formatLevel())
+        && !blobs.reserved(backend, location, time.clockMillis());
+  }
+
+  /** Whether there is a backup, for which every blob that loses its last asset is kept. */
+  boolean anyBackup(int formatLevel) {
+    return Feature.BACKUPS.isIn(formatLevel) && sql.first(LAST_BACKUP, row -> true).isPresent();
+  }
+
+  private boolean isOfOthers(int backend, String location) {
+    return backend == StorageBackend.STORAGE_BACKEND_HTTP_VALUE || blobs.used(backend, location);
+  }
+
+  /**
+   * Releases blobs that no backup can need any more. Condemns them unless an asset or an upload
+   * uses them.
+   */
+  public Released release(int limit, EntryTime time) {
+    long first = sql.first(FIRST_BACKUP, row -> row.integer(1)).orElse(Long.MAX_VALUE);
+    List<Kept> unneeded =
+        sql.list(UNNEEDED, row -> new Kept(row.text(1), row.small(2)), first, limit + 1);
+    boolean more = unneeded.size() > limit;
+    List<Kept> some = more ? unneeded.subList(0, limit) : unneeded;
+    int condemned = 0;
+    for (Kept blob : some) {
+      sql.updateOne(RELEASE, blob.location(), blob.backend());
+      if (isFree(blob, time)) {
+        blobs.condemn(blob.backend(), blob.location());
+        condemned++;
+      }
+    }
+    return new Released(some.size(), condemned, more);
+  }
+
+  private boolean isFree(Kept blob, EntryTime time) {
+    return !blobs.needed(blob.backend(), blob.location(), time.clockMillis())
+        && !blobs.condemned(blob.backend(), blob.location())
+        && !isKept(blob.backend(), blob.location(), time.formatLevel());
+  }
+}

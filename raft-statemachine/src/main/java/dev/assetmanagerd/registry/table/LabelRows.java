@@ -1,0 +1,55 @@
+package dev.assetmanagerd.registry.table;
+
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.sql.Sql;
+
+/** Writes the labels of assets, and counts their changes. */
+public final class LabelRows {
+  private static final String INSERT =
+      "INSERT INTO asset_labels (asset_id, key, value, created_at, type) VALUES (?, ?, ?, ?, ?)";
+  private static final String DELETE = "DELETE FROM asset_labels WHERE asset_id = ?";
+  private static final String REVISION = "SELECT revision FROM label_revisions WHERE asset_id = ?";
+  private static final String SET_REVISION =
+      "INSERT OR REPLACE INTO label_revisions (asset_id, revision) VALUES (?, ?)";
+
+  private LabelRows() {}
+
+  public static void insert(Sql sql, Asset asset) {
+    asset
+        .getLabelsMap()
+        .forEach(
+            (key, value) ->
+                sql.updateOne(
+                    INSERT, asset.getId(), key, value, asset.getCreatedAt(), asset.getTypeValue()));
+  }
+
+  /** Deletes and inserts, because the triggers that count labels do not see updates. */
+  public static void replace(Sql sql, Asset asset, long revision) {
+    sql.update(DELETE, asset.getId());
+    insert(sql, asset);
+    setRevision(sql, asset.getId(), revision);
+  }
+
+  public static void setRevision(Sql sql, String assetId, long revision) {
+    if (revision > 0) {
+      sql.updateOne(SET_REVISION, assetId, revision);
+    }
+  }
+
+  public static long revision(Sql sql, String assetId, int formatLevel) {
+    return !Feature.LABEL_CHANGES.isIn(formatLevel)
+        ? 0
+        : sql.first(REVISION, row -> row.integer(1), assetId).orElse(0L);
+  }
+
+  /**
+   * Gives {@code wanted} the labels of {@code holder} if those were changed, so that a script that
+   * registers or imports its assets at each run still works.
+   */
+  public static Asset comparable(Sql sql, Asset wanted, Asset holder, int formatLevel) {
+    return revision(sql, holder.getId(), formatLevel) == 0
+        ? wanted
+        : wanted.toBuilder().clearLabels().putAllLabels(holder.getLabelsMap()).build();
+  }
+}

@@ -1,0 +1,33 @@
+package dev.assetmanagerd.registry.table;
+
+import dev.assetmanagerd.registry.model.ClockState;
+import dev.assetmanagerd.registry.model.LogPosition;
+import dev.assetmanagerd.registry.model.RegistryException;
+import dev.assetmanagerd.registry.sql.Sql;
+
+/**
+ * The position of a database.
+ *
+ * @param applied the last log entry that it contains
+ * @param clock the cluster clock at that entry
+ */
+public record Progress(LogPosition applied, ClockState clock) {
+  private static final String SELECT =
+      "SELECT applied_term, applied_index, cluster_time_millis, clock_term, clock_reading"
+          + " FROM progress WHERE id = 1";
+
+  public static Progress read(Sql sql) {
+    return sql.first(
+            SELECT,
+            row ->
+                new Progress(
+                    new LogPosition(row.integer(1), row.integer(2)),
+                    new ClockState(row.integer(3), row.integer(4), row.integer(5))))
+        .orElseThrow(() -> new RegistryException("the registry database has lost its position"));
+  }
+
+  /** The cluster clock in milliseconds. */
+  public long clusterTimeMillis() {
+    return clock.millis();
+  }
+}

@@ -1,0 +1,95 @@
+package dev.assetmanagerd.registry.table;
+
+import com.google.protobuf.ByteString;
+import dev.assetmanagerd.log.v1.DeletionMarked;
+import dev.assetmanagerd.log.v1.IdempotencyKey;
+import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.registry.model.EntryTime;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.sql.StoredMessages;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Remembers the outcomes of commands with an idempotency key for an hour of cluster time.
+ * Rejections are not remembered, because a rejected command has changed nothing and may be
+ * repeated.
+ */
+public final class Replies {
+  static final long KEPT_MILLIS = 3_600_000;
+
+  private static final int FINGERPRINT_BYTES = 32;
+  private static final String FIND =
+      "SELECT fingerprint, outcome FROM replies WHERE key = ? AND recorded_at > ?";
+  private static final String RECORD =
+      "INSERT INTO replies (key, fingerprint, outcome, recorded_at) VALUES (?, ?, ?, ?)"
+          + " ON CONFLICT (key) DO UPDATE SET fingerprint = excluded.fingerprint,"
+          + " outcome = excluded.outcome, recorded_at = excluded.recorded_at";
+
+  private final Sql sql;
+
+  public Replies(Sql sql) {
+    this.sql = sql;
+  }
+
+  /** The outcome of a command that must not be applied because of its key; null to apply it. */
+  public @Nullable Outcome replayOrReject(IdempotencyKey key, long clockMillis) {
+    if (key.getKey().isEmpty()) {
+      return Outcomes.invalid("idempotency.key", "the idempotency key is empty");
+    }
+    if (key.getFingerprint().size() != FINGERPRINT_BYTES) {
+      return Outcomes.invalid(
+          "idempotency.fingerprint",
+          key.getFingerprint().size() + " bytes are not the length of a fingerprint");
+    }
+    Optional<Reply> found =
+        sql.first(
+            FIND,
+            row -> new Reply(ByteString.copyFrom(row.bytes(1)), ByteString.copyFrom(row.bytes(2))),
+            key.getKey(),
+            clockMillis - KEPT_MILLIS);
+    if (found.isEmpty()) {
+      return null;
+    }
+    if (!found.get().fingerprint().equals(key.getFingerprint())) {
+      return Outcomes.rejected(
+          Rule.RULE_KEY_REUSED,
+          "idempotency.key",
+          "the idempotency key \"" + key.getKey() + "\" was used for another request");
+    }
+    return StoredMessages.decoded(Outcome.parser(), found.get().outcome().toByteArray()).toBuilder()
+        .setReplayed(true)
+        .build();
+  }
+
+  /** Remembers the outcome of a command, except rejections and deletions that found nothing. */
+  public void record(IdempotencyKey key, Outcome outcome, EntryTime time) {
+    if (!outcome.hasRejection()
+        && !(time.has(Feature.REPEATABLE_DELETIONS) && foundNothing(outcome))) {
+      sql.updateOne(
+          RECORD,
+          key.getKey(),
+          key.getFingerprint().toByteArray(),
+          StoredMessages.encoded(outcome),
+          time.clockMillis());
+    }
+  }
+
+  /**
+   * Whether a command found none of the assets that it should delete. This outcome is not
+   * remembered: if the assets are registered later, repeating the call must delete them.
+   */
+  private static boolean foundNothing(Outcome outcome) {
+    DeletionMarked marked = outcome.getDeletionMarked();
+    return marked.getMarkedCount() == 0
+        && !marked.getPurged()
+        && marked.getRefusedCount() > 0
+        && marked.getRefusedList().stream()
+            .allMatch(refusal -> refusal.getWhy() == DeletionMarked.Why.WHY_NOT_FOUND);
+  }
+
+  private record Reply(ByteString fingerprint, ByteString outcome) {}
+}

@@ -1,0 +1,25 @@
+package dev.assetmanagerd.registry.table;
+
+import dev.assetmanagerd.registry.model.Feature;
+import java.util.List;
+
+/**
+ * A table or an added column, with the part of it on which replicas must agree.
+ *
+ * @param name its name in the state hash
+ * @param hashQuery selects the rows for the state hash, in key order
+ * @param hashColumns one letter for each selected column: T text, t text or null, I integer, i
+ *     integer or null, B bytes
+ * @param create the statements that create it. They run in the transaction that raises the level,
+ *     with foreign keys enforced, and may depend on nothing but the tables
+ */
+public record Table(
+    Feature since, String name, String hashQuery, String hashColumns, List<String> create) {
+  /** In a statement, the cluster clock at the command that raises the level. */
+  public static final String CLOCK = "{clock}";
+
+  public static Table table(
+      Feature since, String name, String hashQuery, String hashColumns, String... create) {
+    return new Table(since, name, hashQuery, hashColumns, List.of(create));
+  }
+}
