@@ -226,7 +226,7 @@ class PreparingTest {
 
   @Test
   void firstDiskWithoutAnOwnerCausesAWarning() {
-    Logger logger = (Logger) LoggerFactory.getLogger(Preparation.class);
+    Logger logger = (Logger) LoggerFactory.getLogger(AssetPlacer.class);
     ListAppender<ILoggingEvent> lines = new ListAppender<>();
     lines.start();
     logger.addAppender(lines);
