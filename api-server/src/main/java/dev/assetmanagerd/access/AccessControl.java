@@ -13,6 +13,7 @@ import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.time.Duration;
 import java.util.Collections;
+import java.util.List;
 import java.util.Optional;
 import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
@@ -23,7 +24,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>If a node passes on a client's call, the client is the caller. The node names it in a header,
  * which counts only in calls from nodes, and the node that received the call first has logged it.
- * Without TLS, callers without a token are anonymous and may do everything. Thread-safe.
+ * If an agent passes on a call, both the client and the agent need a role for it. Without TLS,
+ * callers without a token are anonymous and may do everything. Thread-safe.
  */
 public final class AccessControl implements ServerInterceptor {
   /** A refused caller can try again at once, and would fill the log. */
@@ -71,10 +73,14 @@ public final class AccessControl implements ServerInterceptor {
     }
     Caller direct = known.orElseGet(Caller::anonymous);
     boolean passedOn = session != null && named.isPresent() && direct.roles().contains(Role.NODE);
-    Caller caller = passedOn ? named.get() : direct;
+    boolean byAgent =
+        session != null && named.isPresent() && !passedOn && direct.roles().contains(Role.HOST);
+    Caller caller = passedOn ? named.get() : byAgent ? named.get().via(direct) : direct;
     MethodRule rule = MethodRule.of(call.getMethodDescriptor());
-    if (Collections.disjoint(rule.roles(), caller.roles())) {
-      return refuse(call, headers, caller.name(), lacking(method, rule, caller));
+    for (Caller checked : byAgent ? List.of(direct, caller) : List.of(caller)) {
+      if (Collections.disjoint(rule.roles(), checked.roles())) {
+        return refuse(call, headers, caller.name(), lacking(method, rule, checked));
+      }
     }
     Context context = caller.attachTo(Context.current());
     if (known.isEmpty() || passedOn || !rule.changes()) {

@@ -19,7 +19,7 @@ public record AccessPolicy(List<Entry> entries) {
   public static final String DEFAULT =
       "/service/metald=consumer,/service/builderd=producer,/operator/*=operator,"
           + "/service/assetmanagerd-cli=operator,/service/*-cli=reader,/client/*=reader,"
-          + "anonymous=consumer+producer";
+          + "anonymous=consumer+producer,/service/assetmanagerd-agent=host";
 
   /** Names of callers, and their roles. */
   record Entry(NamePattern names, Set<Role> roles) {
@@ -76,7 +76,7 @@ public record AccessPolicy(List<Entry> entries) {
               .orElseThrow(
                   () ->
                       new IllegalArgumentException(
-                          "\"%s\" is not a role; the roles are reader, consumer, producer and operator"
+                          "\"%s\" is not a role; the roles are reader, consumer, producer, operator and host"
                               .formatted(name))));
     }
     return roles;

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.access;
 
+import com.google.common.base.Ascii;
 import io.grpc.Context;
 import io.grpc.Metadata;
 import java.util.Set;
@@ -17,6 +18,8 @@ public record Caller(String name, Set<Role> roles) {
 
   /** Prefix of the names of callers with a token. */
   static final String TOKEN = "token:";
+
+  private static final int MAX_NAMED_CHARS = 256;
 
   private static final Context.Key<Caller> KEY = Context.key("assetmanagerd-caller");
 
@@ -50,6 +53,11 @@ public record Caller(String name, Set<Role> roles) {
     if (caller != null && !caller.equals(anonymous())) {
       headers.put(CallerHeader.KEY, CallerHeader.format(caller));
     }
+  }
+
+  /** This caller as an agent has named it. Only the agent's own name is proved, so it is added. */
+  Caller via(Caller agent) {
+    return new Caller(Ascii.truncate(name, MAX_NAMED_CHARS, "…") + " via " + agent.name, roles);
   }
 
   /** Returns a context with this caller. */

@@ -13,8 +13,9 @@ import java.util.Set;
  * @param roles the caller needs one of these; empty if the method lacks the option
  * @param changes whether calls go to the audit log
  * @param leaderOnly whether other nodes forward calls to the leader
+ * @param repeatable whether a call of unknown outcome may be repeated with the same idempotency key
  */
-public record MethodRule(Set<Role> roles, boolean changes, boolean leaderOnly) {
+public record MethodRule(Set<Role> roles, boolean changes, boolean leaderOnly, boolean repeatable) {
   /** For health and reflection, whose files are not ours. */
   private static final Access OF_GRPC = Access.newBuilder().addRoles(Access.Role.ANY).build();
 
@@ -30,6 +31,7 @@ public record MethodRule(Set<Role> roles, boolean changes, boolean leaderOnly) {
       roles.addAll(
           role == Access.Role.ANY ? EnumSet.allOf(Role.class) : Set.of(Role.valueOf(role.name())));
     }
-    return new MethodRule(roles, access.getChanges(), access.getLeaderOnly());
+    return new MethodRule(
+        roles, access.getChanges(), access.getLeaderOnly(), !access.getUnsafeToRepeat());
   }
 }

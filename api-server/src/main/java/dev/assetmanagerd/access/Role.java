@@ -11,5 +11,7 @@ public enum Role {
   /** Manages the cluster and may delete assets. */
   OPERATOR,
   /** Another node of the cluster. */
-  NODE
+  NODE,
+  /** The agent of a VM host. It reads, and takes leases for its callers. */
+  HOST
 }

@@ -16,6 +16,7 @@ import dev.assetmanagerd.storage.cache.WantedBlob;
 import dev.assetmanagerd.storage.cache.WrongBytesException;
 import dev.assetmanagerd.storage.http.HttpSourceException;
 import io.grpc.Context;
+import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -27,8 +28,10 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Provides the bytes of assets as files on this host: directly from a local store, through the
@@ -39,6 +42,10 @@ public final class AssetFiles {
 
   private final Map<StorageBackend, BlobReader> readers;
   private final LocalCopies copies;
+
+  /** The sources of an agent, which has no store. Null on a node. */
+  private final @Nullable Function<Asset, List<BlobSource>> remote;
+
   private final VerifiedFiles verified = new VerifiedFiles();
 
   /** The checksums of the blobs that calls are waiting for. */
@@ -51,6 +58,14 @@ public final class AssetFiles {
   public AssetFiles(StorageBackend configured, BlobReader store, LocalCopies copies) {
     this.readers = copies.readers(configured, store);
     this.copies = copies;
+    this.remote = null;
+  }
+
+  /** For an agent, which keeps the bytes of all backends in its cache. */
+  public AssetFiles(LocalBlobs cache, Function<Asset, List<BlobSource>> remote) {
+    this.readers = Map.of();
+    this.copies = new LocalCopies(Optional.of(cache), Map.of(), digest -> List.of());
+    this.remote = remote;
   }
 
   /**
@@ -75,11 +90,20 @@ public final class AssetFiles {
    */
   public LocalBlob hold(Asset asset, Duration timeout, UnaryOperator<List<BlobSource>> sources)
       throws IOException {
-    BlobReader store = reader(asset);
     Optional<LocalBlobs> cache = cacheFor(asset);
     return cache.isPresent()
-        ? fromCache(cache.get(), store, asset, timeout, sources)
-        : fromStore(store, asset);
+        ? fromCache(cache.get(), asset, timeout, sources.apply(sourcesOf(asset)))
+        : fromStore(reader(asset), asset);
+  }
+
+  private List<BlobSource> sourcesOf(Asset asset) {
+    if (remote != null) {
+      return remote.apply(asset);
+    }
+    List<BlobSource> sources =
+        new ArrayList<>(copies.peers().apply(new Sha256(asset.getChecksum())));
+    sources.add(new StoreSource(backendName(asset), reader(asset), asset.getLocation()));
+    return sources;
   }
 
   /** Whether a call is waiting for the asset's bytes. */
@@ -220,24 +244,19 @@ public final class AssetFiles {
   }
 
   private Optional<LocalBlobs> cacheFor(Asset asset) {
-    return asset.getBackend() == StorageBackend.STORAGE_BACKEND_LOCAL
+    return asset.getBackend() == StorageBackend.STORAGE_BACKEND_LOCAL && remote == null
         ? Optional.empty()
         : copies.cache();
   }
 
   private LocalBlob fromCache(
-      LocalBlobs cache,
-      BlobReader store,
-      Asset asset,
-      Duration timeout,
-      UnaryOperator<List<BlobSource>> change)
+      LocalBlobs cache, Asset asset, Duration timeout, List<BlobSource> sources)
       throws IOException {
     Sha256 digest = new Sha256(asset.getChecksum());
-    List<BlobSource> sources = new ArrayList<>(copies.peers().apply(digest));
-    sources.add(new StoreSource(backendName(asset), store, asset.getLocation()));
+
     try {
       return cache.hold(
-          new WantedBlob(digest, asset.getSizeBytes(), change.apply(sources)),
+          new WantedBlob(digest, asset.getSizeBytes(), sources),
           timeout,
           Context.current()::isCancelled);
     } catch (NoSuchFileException e) {
@@ -250,13 +269,16 @@ public final class AssetFiles {
   }
 
   /** Failures of web sources need more explanation than failures of our own store. */
-  private static IOException explained(Asset asset, IOException failure) {
+  private IOException explained(Asset asset, IOException failure) {
     String about = "asset " + asset.getId() + ": ";
     for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
       if (cause instanceof HttpSourceException source) {
         throw source.kind() == HttpSourceException.Kind.CHANGED
             ? ApiErrors.dataLoss(about + source.getMessage())
             : ApiErrors.ofSource(about, source);
+      }
+      if (cause instanceof StatusRuntimeException ofNode && remote != null) {
+        throw ofNode;
       }
       if (cause instanceof InvalidLocationException refused) {
         throw ApiErrors.failedPrecondition(

@@ -3,7 +3,6 @@ package dev.assetmanagerd.asset;
 import com.google.common.util.concurrent.MoreExecutors;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
-import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.BuildInfo;
 import dev.assetmanagerd.api.v1.QueryAssetsRequest;
 import dev.assetmanagerd.api.v1.QueryAssetsResponse;
@@ -105,12 +104,8 @@ public final class AssetQueries {
   private static QueryAssetsResponse ofChannel(
       RegistryView view, String channel, AssetQuery query) {
     Asset target = AssetReads.found(view, "channel", channel);
-    boolean passes =
-        (query.type() == AssetType.ASSET_TYPE_UNSPECIFIED || query.type() == target.getType())
-            && (query.status() == AssetStatus.ASSET_STATUS_UNSPECIFIED
-                || query.status() == target.getStatus())
-            && target.getLabelsMap().entrySet().containsAll(query.labels().entrySet());
-    return response(new AssetPage(passes ? List.of(target) : List.of(), null), query, null);
+    return response(
+        new AssetPage(query.matches(target) ? List.of(target) : List.of(), null), query, null);
   }
 
   /** Lists the matching assets. If there are none, checks whether the wanted build may start. */

@@ -102,7 +102,7 @@ public final class AssetRequests {
         request.getPageToken());
   }
 
-  static AssetQuery query(QueryAssetsRequest request) {
+  public static AssetQuery query(QueryAssetsRequest request) {
     BuildOptions build = request.getBuildOptions();
     Fields.seconds("build_options.build_timeout_seconds", build.getBuildTimeoutSeconds());
     Fields.labels("build_options.build_labels", build.getBuildLabelsMap());

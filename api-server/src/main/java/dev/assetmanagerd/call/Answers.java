@@ -7,6 +7,7 @@ import io.grpc.StatusRuntimeException;
 import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -148,6 +149,16 @@ public final class Answers {
     if (end != null) {
       throw end.asRuntimeException();
     }
+  }
+
+  /**
+   * Returns what sends the current call's headers at once, if its client is made with connect-go.
+   * Such a client waits longer for the rest.
+   */
+  public static Optional<Runnable> earlyHeadersForGo() {
+    return Optional.ofNullable(AnswerTimer.CLIENT.get())
+        .filter(AnswerTimer.Client::isGo)
+        .map(AnswerTimer.Client::sendHeaders);
   }
 
   /** Whether the caller of the current call still waits for the answer. */

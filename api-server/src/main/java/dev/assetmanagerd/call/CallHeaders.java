@@ -45,13 +45,13 @@ public record CallHeaders(
   static final Metadata.Key<String> CHECKSUM = header("assetmanager-checksum");
 
   /** Chosen by the client, and the same in all attempts at one change. */
-  static final Metadata.Key<String> IDEMPOTENCY_KEY = header("idempotency-key");
+  public static final Metadata.Key<String> IDEMPOTENCY_KEY = header("idempotency-key");
 
   /** Id of the session that new leases belong to. */
-  static final Metadata.Key<String> SESSION = header("assetmanager-session");
+  public static final Metadata.Key<String> SESSION = header("assetmanager-session");
 
   /** How long to keep the leases of PrepareAssets, such as {@code 24h}. */
-  static final Metadata.Key<String> LEASE_TTL = header("assetmanager-lease-ttl");
+  public static final Metadata.Key<String> LEASE_TTL = header("assetmanager-lease-ttl");
 
   /** {@code true}: assets are garbage however lately they were used. */
   static final Metadata.Key<String> ANY_AGE = header("assetmanager-any-age");
@@ -61,6 +61,12 @@ public record CallHeaders(
 
   /** In responses: the leases that were kept, {@code asset1=lease1, asset2=lease2}. */
   public static final Metadata.Key<String> LEASES = header("assetmanager-leases");
+
+  /** In responses of an agent without the cluster: seconds since it last heard from it. */
+  public static final Metadata.Key<String> OFFLINE = header("assetmanager-offline");
+
+  /** In requests of an agent: the CLUSTER_ID that the node must have. */
+  public static final Metadata.Key<String> CLUSTER = header("assetmanager-cluster");
 
   public static final String SESSION_NAME = "header Assetmanager-Session";
   public static final String LEASE_TTL_NAME = "header Assetmanager-Lease-Ttl";
@@ -155,11 +161,11 @@ public record CallHeaders(
   private static Freshness freshness(@Nullable String value, boolean withIndex) {
     if (value == null) {
       // If the caller names the index that the read must include, the leader need not be asked.
-      return withIndex ? new Freshness.Local() : new Freshness.Linearizable();
+      return withIndex ? new Freshness.Local() : new Freshness.Linearizable(false);
     }
     String text = value.trim();
     if (text.equals("linearizable")) {
-      return new Freshness.Linearizable();
+      return new Freshness.Linearizable(true);
     }
     Matcher stale = STALE.matcher(text);
     Optional<Duration> maxAge = stale.matches() ? duration(stale.group(1)) : Optional.empty();

@@ -3,6 +3,7 @@ package dev.assetmanagerd.call;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.Message;
 import dev.assetmanagerd.access.Caller;
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Origin;
 import io.grpc.Context;
@@ -26,7 +27,7 @@ public final class CallScope {
   /** The freshness that a caller requires of a read. */
   sealed interface Freshness {
     /** Includes every write that was acknowledged before the call. */
-    record Linearizable() implements Freshness {}
+    record Linearizable(boolean asked) implements Freshness {}
 
     /** This node's state, if it is not older than {@code maxAge}. */
     record Stale(Duration maxAge) implements Freshness {}
@@ -45,6 +46,7 @@ public final class CallScope {
   private final AtomicLong writeIndex = new AtomicLong(NO_INDEX);
   private volatile @Nullable OnceKey onceKey;
   private volatile boolean replayed;
+  private volatile @Nullable Duration offlineAge;
   private volatile Map<String, String> keptLeases = Map.of();
 
   @GuardedBy("this")
@@ -96,6 +98,26 @@ public final class CallScope {
 
   Freshness freshness() {
     return headers.freshness();
+  }
+
+  /** How old the knowledge may be from which an agent answers without the cluster. */
+  public Duration maxOfflineAge() {
+    if (headers.minIndex().isPresent()) {
+      return Duration.ZERO;
+    }
+    if (headers.freshness() instanceof Freshness.Stale stale) {
+      return stale.maxAge();
+    }
+    return headers.freshness().equals(new Freshness.Linearizable(true))
+        ? Duration.ZERO
+        : Await.FOREVER;
+  }
+
+  /** Marks the answer as given without the cluster. Returns false if it was marked already. */
+  public boolean answersOffline(Duration age) {
+    boolean first = offlineAge == null;
+    offlineAge = age;
+    return first;
   }
 
   /** The log index that reads must include. */
@@ -252,6 +274,10 @@ public final class CallScope {
   /** Sets the response headers. */
   void addTo(Metadata response) {
     writeIndex().ifPresent(index -> response.put(CallHeaders.INDEX, Long.toString(index)));
+    Duration age = offlineAge;
+    if (age != null) {
+      response.put(CallHeaders.OFFLINE, Long.toString(age.toSeconds()));
+    }
     if (replayed) {
       response.put(CallHeaders.REPLAYED, "true");
     }

@@ -71,7 +71,9 @@ public final class ChannelService implements ChannelServiceGrpc.AsyncService {
     if (request.hasWarm()) {
       var unused = fleet.selector("warm.hosts", request.getWarm().getHosts());
       long seconds = Fields.seconds("warm.timeout_seconds", request.getWarm().getTimeoutSeconds());
+      int percent = request.getWarm().getPercent();
       move.setWarmHosts(request.getWarm().getHosts())
+          .setWarmPercent(percent == 100 ? 0 : percent)
           .setWarmMillis(
               seconds == 0 ? DEFAULT_WARM_TIMEOUT.toMillis() : TimeUnit.SECONDS.toMillis(seconds));
     }

@@ -136,12 +136,14 @@ public final class ChannelWarming implements LeaderJob {
     Warming warming = move.channel().getWarming();
     List<Host> cold =
         hosts.stream().filter(host -> host.getState() != Host.State.STATE_PRESENT).toList();
+    int percent = warming.getPercent() == 0 ? 100 : warming.getPercent();
+    boolean warm = (hosts.size() - cold.size()) * 100L >= (long) hosts.size() * percent;
     Try begun = tries.get(move.channel());
     if (hosts.isEmpty()) {
       end(move, "no host matches \"" + warming.getHosts() + "\"", term);
-    } else if (begun != null && cold.isEmpty()) {
+    } else if (begun != null && warm) {
       end(move, "", term);
-    } else if (!cold.isEmpty() && move.clockMillis() >= warming.getDeadlineMillis()) {
+    } else if (!warm && move.clockMillis() >= warming.getDeadlineMillis()) {
       end(
           move,
           "the time ran out: "

@@ -36,6 +36,20 @@ public final class ConfigText {
       page.append("| variable | type | default | meaning |\n|---|---|---|---|\n");
       OptionGroup.optionsOf(List.of(group)).forEach(option -> page.append(row(option)));
     }
+    page.append("\n## Agents\n\nAn [agent](operations/agents.md) has these options, those under ")
+        .append(
+            AgentConfig.SHARED_GROUPS.stream()
+                .map(group -> '"' + group.title() + '"')
+                .collect(Collectors.joining(", ")))
+        .append(", and ")
+        .append(
+            AgentConfig.SHARED_OPTIONS.stream()
+                .map(option -> code(option.variable().substring(Option.PREFIX.length())))
+                .collect(Collectors.joining(", ")))
+        .append(
+            ".\nIts `CACHE_DIR` is `cache` in `AGENT_DIR` by default, its `SHUTDOWN_TIMEOUT` is 5s, and its `OTEL_PROMETHEUS_PORT` is 9468.\n\n")
+        .append("| variable | type | default | meaning |\n|---|---|---|---|\n");
+    OptionGroup.optionsOf(List.of(AgentOptions.ALL)).forEach(option -> page.append(row(option)));
     return page.toString();
   }
 
@@ -45,9 +59,11 @@ public final class ConfigText {
    * @throws ConfigurationException with all problems at once
    */
   public static String print(Map<String, String> environment) throws ConfigurationException {
-    Values values = NodeConfig.read(environment).values();
+    boolean agent = AgentConfig.isIn(environment);
+    Values values =
+        (agent ? AgentConfig.read(environment).common() : NodeConfig.read(environment)).values();
     StringBuilder text = new StringBuilder();
-    for (Option<?> option : OptionGroup.optionsOf(NodeConfig.GROUPS)) {
+    for (Option<?> option : OptionGroup.optionsOf(agent ? AgentConfig.GROUPS : NodeConfig.GROUPS)) {
       text.append(option.variable()).append('=').append(shown(values, option));
       String origin = values.origin(option).orElse("default");
       text.append(origin.equals(option.variable()) ? "" : "  # " + origin).append('\n');

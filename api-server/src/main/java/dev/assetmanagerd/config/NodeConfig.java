@@ -317,6 +317,10 @@ public record NodeConfig(
     LeaseOptions.check(values);
     Overlaps.checkDirectories(values);
     values.requireValid();
+    return of(values);
+  }
+
+  static NodeConfig of(Values values) {
     return new NodeConfig(
         ServerOptions.api(values),
         values.get(ServerOptions.SHUTDOWN_DELAY),
@@ -369,5 +373,10 @@ public record NodeConfig(
         .filter(member -> member.id().equals(cluster.nodeId()))
         .findFirst()
         .orElseThrow();
+  }
+
+  /** Whether this is the common part of an {@link AgentConfig}. */
+  public boolean isOfAgent() {
+    return values.find(AgentOptions.AGENT_NODES).isPresent();
   }
 }

@@ -40,6 +40,13 @@ public final class OptionGroup {
     };
   }
 
+  /** A selection of options that other groups declare. */
+  static OptionGroup of(List<Option<?>> options) {
+    OptionGroup group = new OptionGroup("");
+    group.options.addAll(options);
+    return group;
+  }
+
   String title() {
     return title;
   }

@@ -78,9 +78,20 @@ final class UnknownVariable {
     if (instead != null) {
       return variable + " was an option of the single-node daemon; here, " + instead;
     }
+    if (isOf(AgentOptions.ALL, variable)) {
+      return variable + " is an option of agents; start one with `assetmanagerd agent`";
+    }
+    if (NodeConfig.GROUPS.stream().anyMatch(group -> isOf(group, variable))) {
+      return variable + " is an option of nodes, not of agents";
+    }
     return variable
         + " is not an option"
         + closest(variable, options).map(name -> "; did you mean " + name + "?").orElse("");
+  }
+
+  private static boolean isOf(OptionGroup group, String variable) {
+    return OptionGroup.optionsOf(List.of(group)).stream()
+        .anyMatch(option -> option.variables().contains(variable));
   }
 
   private static Optional<String> closest(String variable, List<Option<?>> options) {

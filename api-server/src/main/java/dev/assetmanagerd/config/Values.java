@@ -65,6 +65,11 @@ public final class Values {
     }
   }
 
+  /** Replaces the default of an option. */
+  <T> void byDefault(Option<T> option, T value) {
+    values.putIfAbsent(option.variable(), value);
+  }
+
   /** The value of an option that has a default. */
   public <T> T get(Option<T> option) {
     return find(option).orElseThrow(() -> new IllegalStateException(option + " has no value"));

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.host;
 
 import dev.assetmanagerd.cli.base.ExitCodes;
+import dev.assetmanagerd.config.AgentConfig;
 import dev.assetmanagerd.config.ConfigText;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.NodeConfig;
@@ -60,7 +61,10 @@ final class ConfigCommand implements Runnable {
     try {
       Map<String, String> environment = variables.read();
       ConfigText.withoutEffect(environment).forEach(ignored -> err.println("warning: " + ignored));
-      NodeConfig config = NodeConfig.read(environment);
+      NodeConfig config =
+          AgentConfig.isIn(environment)
+              ? AgentConfig.read(environment).common()
+              : NodeConfig.read(environment);
       if (config.security().mode() == TlsMode.DISABLED) {
         NodeSecurity.checkPlainText(config);
       }

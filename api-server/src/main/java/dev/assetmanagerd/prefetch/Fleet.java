@@ -1,6 +1,7 @@
 package dev.assetmanagerd.prefetch;
 
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Deadlines;
@@ -9,18 +10,26 @@ import dev.assetmanagerd.cluster.peer.NodeLinks;
 import dev.assetmanagerd.node.v1.BeginPrefetchRequest;
 import dev.assetmanagerd.node.v1.GetHoldingRequest;
 import dev.assetmanagerd.node.v1.HostServiceGrpc;
+import dev.assetmanagerd.node.v1.ListAgentsResponse.Entry;
 import dev.assetmanagerd.prefetch.v1.Host;
+import dev.assetmanagerd.prefetch.v1.ListHostsResponse;
 import io.grpc.MethodDescriptor;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -30,7 +39,8 @@ import java.util.stream.Stream;
  * <p>Hosts that lack the bytes form a chain. The first reads from a node that has them, or from the
  * store. Each other one reads from the one before it while the bytes arrive there. So the store
  * sends them once, no host sends them twice, and the whole takes little longer than one download. A
- * host only reads from hosts that began before it, so none waits for itself.
+ * host only reads from hosts that began before it, so none waits for itself. Each node is the root
+ * of a {@link Swarm} of the agents that report to it.
  *
  * <p>Thread-safe. Futures complete on network threads, and never fail because of a host.
  */
@@ -42,19 +52,21 @@ public final class Fleet {
 
   private final Prefetcher self;
   private final NodeLinks links;
+  private final FleetAgents agents;
   private final Executor executor;
 
   /**
    * @param self this host
    * @param executor asks this host, whose disk may hang; may refuse tasks
    */
-  public Fleet(Prefetcher self, NodeLinks links, Executor executor) {
+  public Fleet(Prefetcher self, AgentDirectory directory, NodeLinks links, Executor executor) {
     this.self = self;
     this.links = links;
+    this.agents = new FleetAgents(self.nodeId(), directory, links);
     this.executor = executor;
   }
 
-  /** Checks a selector of a request. */
+  /** Checks a selector of a request. Blocks if it names agents. */
   public HostSelector selector(String field, String text) {
     HostSelector selector;
     try {
@@ -63,12 +75,25 @@ public final class Fleet {
       throw ApiErrors.invalid(field, text, String.valueOf(e.getMessage()));
     }
     List<String> members = members();
-    for (String id : selector.nodeIds()) {
-      if (!members.contains(id)) {
-        throw ApiErrors.invalid(field, id, "is none of the members " + String.join(", ", members));
-      }
+    Set<String> unknown = new TreeSet<>(selector.nodeIds());
+    members.forEach(unknown::remove);
+    if (!unknown.isEmpty()) {
+      ListHostsResponse named = listAgents(new HostSelector(Set.copyOf(unknown), Map.of()));
+      named.getAgentsList().forEach(agent -> unknown.remove(agent.getId()));
+    }
+    if (!unknown.isEmpty()) {
+      throw ApiErrors.invalid(
+          field,
+          unknown.iterator().next(),
+          "is no agent that `host list` shows, and none of the members "
+              + String.join(", ", members));
     }
     return selector;
+  }
+
+  /** The chosen agents, also those that have stopped reporting. Blocks. */
+  public ListHostsResponse listAgents(HostSelector selector) {
+    return agents.list(selector).join();
   }
 
   private List<String> members() {
@@ -83,7 +108,32 @@ public final class Fleet {
   /** Like {@link #locate}, without blocking. */
   public CompletableFuture<List<Host>> locateAsync(Asset asset, HostSelector selector) {
     return holdings(asset, members().stream().filter(selector::mayChoose).toList(), selector)
-        .thenApply(hosts -> hosts.stream().filter(selector::chooses).toList());
+        .thenCombine(
+            agents.holdings(asset, selector, false),
+            (nodes, ofAgents) -> merged(nodes, ofAgents, selector));
+  }
+
+  /**
+   * The chosen nodes and agents. An agent that is named but not connected counts as unreachable.
+   */
+  private List<Host> merged(List<Host> nodes, List<Entry> ofAgents, HostSelector selector) {
+    Map<String, Host> hosts = new TreeMap<>();
+    ofAgents.forEach(entry -> hosts.put(entry.getAgent().getId(), entry.getHolding()));
+    nodes.stream().filter(selector::chooses).forEach(node -> hosts.put(node.getNodeId(), node));
+    for (String id : selector.nodeIds()) {
+      if (selector.labels().isEmpty()) {
+        hosts.putIfAbsent(id, unreachable(id, "its agent is not connected"));
+      }
+    }
+    return List.copyOf(hosts.values());
+  }
+
+  private static Host unreachable(String id, String why) {
+    return Host.newBuilder()
+        .setNodeId(id)
+        .setState(Host.State.STATE_UNREACHABLE)
+        .setError(why)
+        .build();
   }
 
   private CompletableFuture<List<Host>> holdings(
@@ -111,18 +161,47 @@ public final class Fleet {
 
   /** Like {@link #prefetch}, without blocking. */
   public CompletableFuture<List<Host>> prefetchAsync(Asset asset, HostSelector selector) {
-    return holdings(asset, members(), selector)
-        .thenCompose(all -> beginInTurn(all, asset, selector));
+    CompletableFuture<List<Host>> nodes = holdings(asset, members(), selector);
+    return agents
+        .holdings(asset, selector, false)
+        .thenCompose(
+            chosen -> {
+              Set<String> relays = relays(asset, chosen);
+              return nodes.thenCompose(
+                  all ->
+                      beginInTurn(
+                          all,
+                          asset,
+                          host -> selector.chooses(host) || relays.contains(host.getNodeId())));
+            })
+        .thenCompose(
+            begun ->
+                agents
+                    .holdings(asset, selector, true)
+                    .thenApply(ordered -> merged(begun, ordered, selector)));
+  }
+
+  /**
+   * The nodes that must join the chain for their agents, so that the store sends the bytes once.
+   */
+  private static Set<String> relays(Asset asset, List<Entry> agents) {
+    return agents.stream()
+        .filter(
+            entry ->
+                asset.getBackend() != StorageBackend.STORAGE_BACKEND_LOCAL
+                    && entry.getHolding().getState() != Host.State.STATE_PRESENT)
+        .map(entry -> entry.getAgent().getNodeId())
+        .collect(Collectors.toSet());
   }
 
   private CompletableFuture<List<Host>> beginInTurn(
-      List<Host> all, Asset asset, HostSelector selector) {
+      List<Host> all, Asset asset, Predicate<Host> wanted) {
     Deque<Host> chain = new ArrayDeque<>();
     all.stream().filter(host -> isFetching(host, asset)).forEach(chain::push);
     List<Host> chosen = new ArrayList<>();
     CompletableFuture<Void> begun = CompletableFuture.completedFuture(null);
     for (Host host : all) {
-      if (selector.chooses(host)) {
+      if (wanted.test(host)) {
         begun = begun.thenCompose(before -> begin(host, asset, chain)).thenAccept(chosen::add);
       }
     }
@@ -181,14 +260,11 @@ public final class Fleet {
                 .orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS)
             : links.call(nodeId, method, request, Deadlines.after(timeout));
     return answer.exceptionally(
-        failure -> {
-          Throwable cause = Await.cause(failure);
-          return Host.newBuilder()
-              .setNodeId(nodeId)
-              .setState(Host.State.STATE_UNREACHABLE)
-              .setError(Objects.requireNonNullElse(cause.getMessage(), "no answer in time"))
-              .build();
-        });
+        failure ->
+            unreachable(
+                nodeId,
+                Objects.requireNonNullElse(
+                    Await.cause(failure).getMessage(), "no answer in time")));
   }
 
   private static Host called(Callable<Host> here) {

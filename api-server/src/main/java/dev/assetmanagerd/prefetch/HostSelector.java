@@ -8,6 +8,8 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Chooses hosts, written as {@code n1,n2} or {@code zone=a,rack=7}.
@@ -30,7 +32,7 @@ public record HostSelector(Set<String> nodeIds, Map<String, String> labels) {
       List<String> words = Splitter.on('=').trimResults().splitToList(entry);
       if (words.size() > 2 || !words.stream().allMatch(WORD.asMatchPredicate())) {
         throw new IllegalArgumentException(
-            "must be ids of nodes or labels with commas between them, such as \"n1,n2\" or \"zone=a\"");
+            "must be ids of hosts or labels with commas between them, such as \"n1,n2\" or \"zone=a\"");
       }
       if (words.size() == 1) {
         nodeIds.add(words.get(0));
@@ -39,6 +41,17 @@ public record HostSelector(Set<String> nodeIds, Map<String, String> labels) {
       }
     }
     return new HostSelector(nodeIds, labels);
+  }
+
+  /** Whether a host with this id and these labels is chosen. */
+  public boolean chooses(String id, Map<String, String> hostLabels) {
+    return mayChoose(id) && hostLabels.entrySet().containsAll(labels.entrySet());
+  }
+
+  /** The form that {@link #parse} reads. */
+  String text() {
+    return Stream.concat(nodeIds.stream(), labels.entrySet().stream().map(Object::toString))
+        .collect(Collectors.joining(","));
   }
 
   /** Whether a host is chosen if it has the labels. */

@@ -17,7 +17,7 @@ import java.util.concurrent.ExecutorService;
  * @param prefetcher fetches to this host
  * @param fleet asks all hosts
  */
-public record PrefetchFeature(Prefetcher prefetcher, Fleet fleet) {
+public record PrefetchFeature(Prefetcher prefetcher, Fleet fleet, AgentDirectory agents) {
   private static final int CLIENT_CALLS = 64;
 
   /** Enough for the clients' calls of several nodes. */
@@ -38,11 +38,18 @@ public record PrefetchFeature(Prefetcher prefetcher, Fleet fleet) {
     PeerBlobs peers = new PeerBlobs(links, System::nanoTime);
     Prefetcher prefetcher =
         node.closeAtStop(
-            new Prefetcher(node.nodeId(), files, ahead, peers, options, node.meters()));
-    Fleet fleet = new Fleet(prefetcher, links, disk);
-    var service = new PrefetchService(node.registry(), fleet, prefetcher, access, clients, disk);
+            new Prefetcher(node.nodeId(), files, ahead, peers::arrivingAt, options, node.meters()));
+    AgentDirectory agents = node.closeAtStop(new AgentDirectory(node.nodeId(), System::nanoTime));
+    node.meters()
+        .gauge(
+            "assetmanager_agents_connected",
+            "Agents that report to this node",
+            agents::countConnected);
+    Fleet fleet = new Fleet(prefetcher, agents, links, disk);
+    var service =
+        new PrefetchService(node.registry(), fleet, prefetcher, agents, access, clients, disk);
     node.serve(PrefetchServiceGrpc.bindService(service));
     node.servePlain(HostServiceGrpc.bindService(service));
-    return new PrefetchFeature(prefetcher, fleet);
+    return new PrefetchFeature(prefetcher, fleet, agents);
   }
 }

@@ -12,7 +12,11 @@ import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.node.v1.BeginPrefetchRequest;
 import dev.assetmanagerd.node.v1.GetHoldingRequest;
 import dev.assetmanagerd.node.v1.HostServiceGrpc;
+import dev.assetmanagerd.node.v1.ListAgentsRequest;
+import dev.assetmanagerd.node.v1.ListAgentsResponse;
 import dev.assetmanagerd.prefetch.v1.Host;
+import dev.assetmanagerd.prefetch.v1.ListHostsRequest;
+import dev.assetmanagerd.prefetch.v1.ListHostsResponse;
 import dev.assetmanagerd.prefetch.v1.LocateAssetRequest;
 import dev.assetmanagerd.prefetch.v1.LocateAssetResponse;
 import dev.assetmanagerd.prefetch.v1.PrefetchAssetRequest;
@@ -31,6 +35,7 @@ public final class PrefetchService
   private final RegistryAccess registry;
   private final Fleet fleet;
   private final Prefetcher self;
+  private final AgentDirectory agents;
   private final AccessTracker access;
   private final Executor clients;
   private final Executor disk;
@@ -43,6 +48,7 @@ public final class PrefetchService
       RegistryAccess registry,
       Fleet fleet,
       Prefetcher self,
+      AgentDirectory agents,
       AccessTracker access,
       Executor clients,
       Executor disk) {
@@ -51,6 +57,7 @@ public final class PrefetchService
     this.registry = registry;
     this.fleet = fleet;
     this.self = self;
+    this.agents = agents;
     this.access = access;
   }
 
@@ -93,6 +100,20 @@ public final class PrefetchService
         .setAsset(asset)
         .addAllHosts(fleet.locate(asset, selector))
         .build();
+  }
+
+  @Override
+  public void listHosts(ListHostsRequest request, StreamObserver<ListHostsResponse> response) {
+    Answers.answerOn(
+        clients,
+        "hosts",
+        response,
+        () -> fleet.listAgents(fleet.selector("hosts", request.getHosts())));
+  }
+
+  @Override
+  public void listAgents(ListAgentsRequest request, StreamObserver<ListAgentsResponse> response) {
+    Answers.answerBlocking(response, () -> agents.list(request));
   }
 
   private Asset asset(String given) {

@@ -6,7 +6,6 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.asset.AssetFiles;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.cluster.blob.PeerBlobs;
 import dev.assetmanagerd.prefetch.v1.Host;
 import dev.assetmanagerd.prepare.CopiesAhead;
 import dev.assetmanagerd.storage.blob.Sha256;
@@ -23,6 +22,7 @@ import java.util.OptionalLong;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -42,6 +42,11 @@ public final class Prefetcher implements AutoCloseable {
   /** How often a fetch that waits for the rate checks whether a call needs it. */
   private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
 
+  /** Reads from another node while the bytes arrive there. */
+  public interface Upstream {
+    BlobSource arrivingAt(String nodeId, Sha256 digest, BooleanSupplier patient);
+  }
+
   /** A running or queued prefetch. */
   private static final class Job {
     /** What it adds to the cache. */
@@ -57,7 +62,7 @@ public final class Prefetcher implements AutoCloseable {
   private final String nodeId;
   private final AssetFiles files;
   private final CopiesAhead copies;
-  private final PeerBlobs peers;
+  private final Upstream peers;
   private final PrefetchOptions options;
   private final RateLimiter rate;
   private final ExecutorService thread = Threads.pool("asset-prefetch-%d", 1);
@@ -78,7 +83,7 @@ public final class Prefetcher implements AutoCloseable {
       String nodeId,
       AssetFiles files,
       CopiesAhead copies,
-      PeerBlobs peers,
+      Upstream peers,
       PrefetchOptions options,
       Meters meters) {
     this.nodeId = nodeId;
@@ -112,7 +117,7 @@ public final class Prefetcher implements AutoCloseable {
   }
 
   /** What this host has of an asset. */
-  Host holding(Asset asset) throws IOException {
+  public Host holding(Asset asset) throws IOException {
     // In this order, a fetch that ends meanwhile is not missed.
     Job job = jobs.get(asset.getChecksum());
     OptionalLong arrived = files.arrivedBytes(asset);
@@ -146,7 +151,7 @@ public final class Prefetcher implements AutoCloseable {
    * @param queued nodes that will fetch them later; they are not waited for if this host can begin
    *     at once
    */
-  Host begin(Asset asset, List<String> upstream, List<String> queued) throws IOException {
+  public Host begin(Asset asset, List<String> upstream, List<String> queued) throws IOException {
     queue(
         asset,
         new Job(files.isHere(asset) || !files.isCached(asset) ? 0 : asset.getSizeBytes()),

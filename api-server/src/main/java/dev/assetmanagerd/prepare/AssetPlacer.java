@@ -2,7 +2,6 @@ package dev.assetmanagerd.prepare;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
-import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.AssetFiles;
 import dev.assetmanagerd.asset.SignatureCheck;
 import dev.assetmanagerd.call.Answers;
@@ -11,7 +10,6 @@ import dev.assetmanagerd.prepare.AssetSource.Found;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.registry.table.ChannelRows;
-import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.place.PlacedFile;
 import dev.assetmanagerd.storage.place.Placement;
@@ -48,7 +46,7 @@ final class AssetPlacer {
       CallScope scope, List<String> references, VmDirectory directory, Deadline fetchDeadline) {}
 
   private final AssetSource cluster;
-  private final RootfsCompanion companions;
+
   private final AssetFiles files;
   private final Executor fetchers;
   private final Placement placement;
@@ -61,8 +59,6 @@ final class AssetPlacer {
 
   AssetPlacer(
       AssetSource cluster,
-      StorageBackend backend,
-      BlobReader blobs,
       AssetFiles files,
       Executor fetchers,
       Placement placement,
@@ -74,7 +70,7 @@ final class AssetPlacer {
     this.counters = counters;
     this.cluster = cluster;
     this.signatures = signatures;
-    this.companions = new RootfsCompanion(backend, blobs, System::nanoTime);
+
     this.files = files;
     this.fetchers = fetchers;
     this.placement = placement;
@@ -102,7 +98,7 @@ final class AssetPlacer {
                 signed.contains(asset.getId())
                     ? verified(asset, timeout)
                     : files.hold(asset, timeout),
-            companions,
+            cluster,
             assets,
             call.fetchDeadline(),
             leased ? fetchers : Runnable::run)) {
@@ -117,11 +113,11 @@ final class AssetPlacer {
       }
       for (int i = 0; i < assets.size(); i++) {
         Asset asset = assets.get(i);
-        Optional<PlacementSource> metadata = fetched.companion(i);
+        Optional<PlacementSource> metadata = fetched.companion(i).or(found.get(i)::metadata);
         if (metadata.isPresent()) {
           items.add(
               new PlacementItem(metadata.get(), names.claimMetadata(asset), PlacementMode.COPY));
-        } else if (!leased && companions.mayHaveOne(asset)) {
+        } else if (!leased && cluster.mayHaveMetadata(asset)) {
           // A deletion removes the metadata before the blob.
           var unused = cluster.resolve(call.scope(), List.of(asset.getId()));
         }

@@ -3,15 +3,36 @@ package dev.assetmanagerd.prepare;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.storage.place.PlacementSource;
+import java.io.IOException;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * All that preparing needs from the cluster. Methods block, run on the thread of the call, and
  * throw errors for its caller. Thread-safe.
  */
 public interface AssetSource {
-  /** An available asset with all its labels, and its signatures. */
-  record Found(Asset asset, List<ByteString> signatures) {}
+  /**
+   * An available asset with all its labels, and its signatures.
+   *
+   * @param metadata the file beside a root file system, if the cluster has sent it along
+   */
+  record Found(Asset asset, List<ByteString> signatures, Optional<PlacementSource> metadata) {
+    Found(Asset asset, List<ByteString> signatures) {
+      this(asset, signatures, Optional.empty());
+    }
+  }
+
+  /** Whether a file may lie beside the asset's blob in this host's store. */
+  default boolean mayHaveMetadata(Asset asset) {
+    return false;
+  }
+
+  /** Reads that file. May block for I/O, on any thread. */
+  default Optional<PlacementSource> metadata(Asset asset) throws IOException {
+    return Optional.empty();
+  }
 
   /**
    * Returns the assets of ids and channels, in their order, as they were at one moment of this

@@ -7,7 +7,6 @@ import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.asset.AssetFiles;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.registry.model.AssetQuery;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.place.PlacementException;
@@ -15,7 +14,6 @@ import dev.assetmanagerd.storage.place.PlacementMode;
 import dev.assetmanagerd.storage.place.PlacementSource;
 import dev.assetmanagerd.storage.place.ReadyCopies;
 import dev.assetmanagerd.telemetry.Meters;
-import io.grpc.Deadline;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Clock;
@@ -50,9 +48,6 @@ public final class CopiesAhead implements AutoCloseable {
   /** How often the copies of a labelled image are checked while no VM uses it. */
   private static final Duration RECHECK = Duration.ofMinutes(10);
 
-  /** How long to wait for the leader to confirm that an image is deleted. */
-  private static final Duration CONFIRM_TIMEOUT = Duration.ofSeconds(2);
-
   private static final int THREADS = 2;
   private static final int MAX_LABELLED = 20;
   private static final AssetQuery LABELLED =
@@ -63,11 +58,19 @@ public final class CopiesAhead implements AutoCloseable {
           null,
           MAX_LABELLED);
 
+  /** What the copies depend on, from the registry or from what an agent knows. */
+  public interface Assets {
+    /** Whether an asset has these bytes. */
+    boolean exist(String checksum);
+
+    List<Asset> list(AssetQuery query);
+  }
+
   private record Wish(String checksum, Path root, int count) {}
 
   private final Optional<ReadyCopies> copies;
   private final AssetFiles files;
-  private final RegistryAccess registry;
+  private final Assets assets;
   private final PrepareOptions options;
   private final ExecutorService threads = Threads.pool("asset-ahead-%d", THREADS);
   private final ScheduledExecutorService timer = Threads.timer("asset-ahead-timer");
@@ -82,13 +85,10 @@ public final class CopiesAhead implements AutoCloseable {
    * @param copies empty: none are made
    */
   public CopiesAhead(
-      Optional<ReadyCopies> copies,
-      AssetFiles files,
-      RegistryAccess registry,
-      PrepareOptions options) {
+      Optional<ReadyCopies> copies, AssetFiles files, Assets assets, PrepareOptions options) {
     this.copies = copies;
     this.files = files;
-    this.registry = registry;
+    this.assets = assets;
     this.options = options;
     if (copies.isPresent()) {
       long millis = TIDY_INTERVAL.toMillis();
@@ -143,7 +143,7 @@ public final class CopiesAhead implements AutoCloseable {
 
   private void keep(ReadyCopies ready, Asset asset, Path target, int count) {
     try {
-      if (exists(asset.getChecksum())) {
+      if (assets.exist(asset.getChecksum())) {
         try (LocalBlob file = files.hold(asset, options.fetchTimeout())) {
           keep(ready, asset, file, target, count);
         }
@@ -158,7 +158,10 @@ public final class CopiesAhead implements AutoCloseable {
     String checksum = asset.getChecksum();
     try {
       ready.keep(
-          count, target, new PlacementSource.OfFile(file.path(), checksum), () -> exists(checksum));
+          count,
+          target,
+          new PlacementSource.OfFile(file.path(), checksum),
+          () -> assets.exist(checksum));
     } catch (IOException e) {
       if (e instanceof PlacementException refused
           && refused.reason() == PlacementException.Reason.SOURCE_CHANGED
@@ -175,25 +178,10 @@ public final class CopiesAhead implements AutoCloseable {
     }
   }
 
-  /** Whether an asset has these bytes. This node may not have applied a new asset yet. */
-  private boolean exists(String checksum) {
-    if (registry.readLocal(view -> view.hasContent(checksum))) {
-      return true;
-    }
-    try {
-      return registry.readLinearizableAndWait(
-          Deadline.after(CONFIRM_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS),
-          view -> view.hasContent(checksum));
-    } catch (RuntimeException e) {
-      log.debug("The leader does not confirm that {} is deleted: {}", checksum, e.toString());
-      return false;
-    }
-  }
-
   private void tidy(ReadyCopies ready) {
     try {
       List<Asset> labelled =
-          registry.readLocal(view -> view.list(LABELLED)).assets().stream()
+          assets.list(LABELLED).stream()
               .filter(asset -> options.mode(asset.getType()) == PlacementMode.COPY)
               .toList();
       Instant now = Clock.systemUTC().instant();
@@ -205,7 +193,7 @@ public final class CopiesAhead implements AutoCloseable {
                 || labelled.stream().anyMatch(asset -> asset.getChecksum().equals(copy.content()));
         if (!wanted
             || files.isDamaged(copy.content())
-            || !existing.computeIfAbsent(copy.content(), this::exists)) {
+            || !existing.computeIfAbsent(copy.content(), assets::exist)) {
           ready.delete(copy);
         }
       }

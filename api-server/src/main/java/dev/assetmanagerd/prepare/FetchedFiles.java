@@ -45,16 +45,12 @@ final class FetchedFiles implements AutoCloseable {
    * @param executor may run a task on the submitting thread
    */
   static FetchedFiles hold(
-      Source source,
-      RootfsCompanion companions,
-      List<Asset> assets,
-      Deadline deadline,
-      Executor executor)
+      Source source, AssetSource cluster, List<Asset> assets, Deadline deadline, Executor executor)
       throws IOException {
     FetchedFiles fetched =
         new FetchedFiles(
             each(assets, asset -> source.hold(asset, remaining(deadline)), executor),
-            each(assets, companions::of, executor));
+            each(assets, cluster::metadata, executor));
     boolean done = false;
     try {
       fetched.await(remaining(deadline).plus(GRACE));

@@ -22,7 +22,7 @@ import java.util.Optional;
  * done, and taken when all files are in place. So their time starts then, and a failed call leaves
  * no lease.
  */
-final class KeptLeases {
+public final class KeptLeases {
   private static final int LEASE_ID_CHARS = 26;
 
   /** Many clients limit the headers of a response to 8 KiB. */
@@ -78,6 +78,11 @@ final class KeptLeases {
 
   /** Returns the command for these assets, if their leases fit into the header of the answer. */
   static AcquireLeases on(AcquireLeases wanted, List<Asset> assets) {
+    return wanted.toBuilder().addAllAssetIds(fittingIds(assets)).build();
+  }
+
+  /** Returns the ids of the assets; throws if their leases do not fit into that header. */
+  public static List<String> fittingIds(List<Asset> assets) {
     List<String> assetIds = assets.stream().map(Asset::getId).toList();
     int chars = assetIds.stream().mapToInt(id -> id.length() + LEASE_ID_CHARS + 3).sum();
     if (chars > MAX_HEADER_CHARS) {
@@ -89,7 +94,7 @@ final class KeptLeases {
               + MAX_HEADER_CHARS
               + "; prepare fewer assets at a time");
     }
-    return wanted.toBuilder().addAllAssetIds(assetIds).build();
+    return assetIds;
   }
 
   /**

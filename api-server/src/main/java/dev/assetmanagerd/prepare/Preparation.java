@@ -2,7 +2,6 @@ package dev.assetmanagerd.prepare;
 
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
-import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.AssetFiles;
 import dev.assetmanagerd.asset.SignatureCheck;
 import dev.assetmanagerd.call.Answers;
@@ -12,17 +11,18 @@ import dev.assetmanagerd.prepare.AssetPlacer.Call;
 import dev.assetmanagerd.prepare.AssetSource.Found;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
-import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.place.Placement;
 import dev.assetmanagerd.telemetry.Meters;
 import io.grpc.Context;
 import io.grpc.Deadline;
 import io.grpc.StatusRuntimeException;
+import io.grpc.stub.StreamObserver;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Executor;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
@@ -51,16 +51,12 @@ public final class Preparation {
   private final PrepareCounters counters = new PrepareCounters();
 
   /**
-   * @param backend the backend that assets in the configured store are recorded with
-   * @param blobs the configured store
    * @param ahead has copies made for further VMs
    * @param fetchers fetch the assets of one call in parallel; may run a task on the submitting
    *     thread
    */
   public Preparation(
       AssetSource cluster,
-      StorageBackend backend,
-      BlobReader blobs,
       AssetFiles files,
       Executor fetchers,
       Placement placement,
@@ -78,17 +74,7 @@ public final class Preparation {
     this.failPoints = failPoints;
     this.placer =
         new AssetPlacer(
-            cluster,
-            backend,
-            blobs,
-            files,
-            fetchers,
-            placement,
-            ahead,
-            signatures,
-            options,
-            failPoints,
-            counters);
+            cluster, files, fetchers, placement, ahead, signatures, options, failPoints, counters);
   }
 
   /** Registers the metrics. */
@@ -100,6 +86,22 @@ public final class Preparation {
   /** Returns the counters of this node. */
   public PrepareCounters counters() {
     return counters;
+  }
+
+  /**
+   * Answers a call of PrepareAssets before its caller gives up.
+   *
+   * @param threads may refuse the call
+   */
+  public void serve(
+      PrepareAssetsRequest request,
+      StreamObserver<PrepareAssetsResponse> response,
+      Executor threads,
+      ScheduledExecutorService timer) {
+    CallScope scope = CallScope.current();
+    boolean earlyHeaders = !scope.wantsLeases(); // their ids are in a header
+    Answers.answerInTime(
+        threads, timer, "asset_ids", earlyHeaders, response, () -> prepare(scope, request));
   }
 
   /**

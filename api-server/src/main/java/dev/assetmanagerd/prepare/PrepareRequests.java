@@ -12,24 +12,12 @@ import java.util.Set;
 /**
  * Checks requests to prepare assets, as far as that is possible without the registry and the store.
  */
-final class PrepareRequests {
+public final class PrepareRequests {
   private PrepareRequests() {}
 
   /** Returns the ids and channels of a valid request; throws otherwise. */
   static List<String> ids(PrepareAssetsRequest request) {
-    List<String> ids = request.getAssetIdsList();
-    if (ids.isEmpty() || ids.size() > LeaseLimits.MAX_ACQUIRED) {
-      throw ApiErrors.invalid(
-          "asset_ids",
-          "has " + ids.size() + " entries; 1 to " + LeaseLimits.MAX_ACQUIRED + " are allowed");
-    }
-    Set<String> seen = new HashSet<>();
-    for (String id : ids) {
-      Fields.idOrChannel("asset_ids", id);
-      if (!seen.add(id)) {
-        throw ApiErrors.invalid("asset_ids", id, "is named twice");
-      }
-    }
+    List<String> ids = references(request.getAssetIdsList());
     String target =
         Fields.requiredText("target_path", request.getTargetPath(), Fields.MAX_LOCATION_CHARS);
     if (!target.startsWith("/")) {
@@ -54,5 +42,22 @@ final class PrepareRequests {
             PrepareHeaders.TARGET_NAMES_NAME, id, "is not in the asset_ids of the call");
       }
     }
+  }
+
+  /** Returns a valid list of ids and channels; throws otherwise. */
+  public static List<String> references(List<String> ids) {
+    if (ids.isEmpty() || ids.size() > LeaseLimits.MAX_ACQUIRED) {
+      throw ApiErrors.invalid(
+          "asset_ids",
+          "has " + ids.size() + " entries; 1 to " + LeaseLimits.MAX_ACQUIRED + " are allowed");
+    }
+    Set<String> seen = new HashSet<>();
+    for (String id : ids) {
+      Fields.idOrChannel("asset_ids", id);
+      if (!seen.add(id)) {
+        throw ApiErrors.invalid("asset_ids", id, "is named twice");
+      }
+    }
+    return ids;
   }
 }

@@ -2,6 +2,7 @@ package dev.assetmanagerd.prepare;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.AssetReads;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
@@ -16,7 +17,10 @@ import dev.assetmanagerd.log.v1.TouchAssets;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.Idle;
 import dev.assetmanagerd.registry.table.ChannelRows;
+import dev.assetmanagerd.storage.blob.BlobReader;
+import dev.assetmanagerd.storage.place.PlacementSource;
 import io.grpc.Deadline;
+import java.io.IOException;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -43,6 +47,7 @@ public final class RegistryAssets implements AssetSource {
   private final RegistryAccess registry;
   private final WorkingLeases working;
   private final KeptLeases kept;
+  private final RootfsCompanion companions;
   private final long recentSeconds;
   private final long oldSeconds;
   private final Clock clock;
@@ -60,6 +65,8 @@ public final class RegistryAssets implements AssetSource {
    * @param working takes the leases that protect assets while they are fetched or copied
    * @param limits for the leases that callers keep
    * @param maxAge how long an asset must be unused to be garbage
+   * @param backend the backend that assets in the configured store are recorded with
+   * @param blobs the configured store
    * @param clock wall time
    */
   public RegistryAssets(
@@ -67,7 +74,10 @@ public final class RegistryAssets implements AssetSource {
       WorkingLeases working,
       LeaseLimits limits,
       Duration maxAge,
+      StorageBackend backend,
+      BlobReader blobs,
       Clock clock) {
+    this.companions = new RootfsCompanion(backend, blobs, System::nanoTime);
     this.registry = registry;
     this.working = working;
     this.kept = new KeptLeases(registry, limits);
@@ -90,6 +100,16 @@ public final class RegistryAssets implements AssetSource {
       return read(scope, references, deadline).assets(); // a collection may have come first
     }
     return read.assets();
+  }
+
+  @Override
+  public boolean mayHaveMetadata(Asset asset) {
+    return companions.mayHaveOne(asset);
+  }
+
+  @Override
+  public Optional<PlacementSource> metadata(Asset asset) throws IOException {
+    return companions.of(asset);
   }
 
   private Resolved read(CallScope scope, List<String> references, Deadline deadline) {

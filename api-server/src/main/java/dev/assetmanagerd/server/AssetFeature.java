@@ -19,10 +19,12 @@ import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.garbage.GarbageFeature;
 import dev.assetmanagerd.lease.Leasing;
 import dev.assetmanagerd.lease.WorkingLeases;
+import dev.assetmanagerd.prepare.AssetSource;
 import dev.assetmanagerd.prepare.CacheCleanup;
 import dev.assetmanagerd.prepare.CopiesAhead;
 import dev.assetmanagerd.prepare.Preparation;
 import dev.assetmanagerd.prepare.RegistryAssets;
+import dev.assetmanagerd.prepare.RegistryContent;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.raft.ReplicatedRegistry;
 import dev.assetmanagerd.storage.blob.BlobStore;
@@ -43,6 +45,7 @@ record AssetFeature(
     AccessTracker access,
     TransferModule transfers,
     CopiesAhead ahead,
+    AssetSource source,
     Preparation preparation) {
   private static final Duration ACCESS_FLUSH_INTERVAL = Duration.ofSeconds(5);
   private static final int FETCH_THREADS = 64;
@@ -87,7 +90,9 @@ record AssetFeature(
     StoredContent content = new StoredContent(in.copies().cache(), assets.fetchTimeout());
     Optional<ReadyCopies> ready = in.placement().copies();
     node.closeAtStop(new CacheCleanup(in.copies().cache(), ready, calls));
-    CopiesAhead ahead = node.closeAtStop(new CopiesAhead(ready, files, calls, config.prepare()));
+    CopiesAhead ahead =
+        node.closeAtStop(
+            new CopiesAhead(ready, files, new RegistryContent(calls), config.prepare()));
     TransferModule transfers =
         node.closeAtStop(
             new TransferModule(
@@ -109,12 +114,18 @@ record AssetFeature(
         node.closeAtStop(new AccessTracker(in.registry(), timer, ACCESS_FLUSH_INTERVAL));
     var leases =
         new WorkingLeases(calls, timer, "prepare:" + node.nodeId() + ":", WorkingLeases.TTL);
-    Preparation preparation =
-        new Preparation(
-            new RegistryAssets(
-                calls, leases, config.leases(), config.garbage().maxAge(), node.clock()),
+    AssetSource source =
+        new RegistryAssets(
+            calls,
+            leases,
+            config.leases(),
+            config.garbage().maxAge(),
             assets.backend(),
             blobs,
+            node.clock());
+    Preparation preparation =
+        new Preparation(
+            source,
             files,
             fetchers,
             in.placement(),
@@ -139,6 +150,6 @@ record AssetFeature(
     node.serve(dev.assetmanagerd.api.v1.AssetManagerServiceGrpc.bindService(service));
     node.serve(dev.assetmanagerd.api.deploy.v1.AssetManagerServiceGrpc.bindService(service));
     transfers.services().forEach(node::serve);
-    return new AssetFeature(files, content, access, transfers, ahead, preparation);
+    return new AssetFeature(files, content, access, transfers, ahead, source, preparation);
   }
 }

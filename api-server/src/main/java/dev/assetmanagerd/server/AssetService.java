@@ -25,7 +25,6 @@ import dev.assetmanagerd.asset.AssetReads;
 import dev.assetmanagerd.asset.Deletion;
 import dev.assetmanagerd.asset.Registration;
 import dev.assetmanagerd.call.Answers;
-import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.garbage.GarbageFeature;
 import dev.assetmanagerd.lease.Leasing;
 import dev.assetmanagerd.prepare.Preparation;
@@ -138,15 +137,7 @@ final class AssetService
   @Override
   public void prepareAssets(
       PrepareAssetsRequest request, StreamObserver<PrepareAssetsResponse> response) {
-    CallScope scope = CallScope.current();
-    boolean earlyHeaders = !scope.wantsLeases(); // their ids are in a header
-    Answers.answerInTime(
-        preparing,
-        timer,
-        "asset_ids",
-        earlyHeaders,
-        response,
-        () -> preparation.prepare(scope, request));
+    preparation.serve(request, response, preparing, timer);
   }
 
   @Override

@@ -6,6 +6,7 @@ import dev.assetmanagerd.cluster.peer.CallGate;
 import dev.assetmanagerd.cluster.peer.LeaderForwarding;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.connect.RpcServer;
+import dev.assetmanagerd.fleet.ClusterCheck;
 import dev.assetmanagerd.raft.IndexOffset;
 import dev.assetmanagerd.telemetry.CallLog;
 import io.grpc.ServerInterceptor;
@@ -43,6 +44,8 @@ final class CallPath {
             access,
             // After the access control, because each line names the caller.
             new CallLog(log.calls(), log.slowCall(), System::nanoTime, new Random()::nextDouble),
+            // Before anything is done for the call.
+            new ClusterCheck(resources.config().cluster().clusterId()),
             // Before the limits, so that calls that a stopping node refuses do not count.
             gate,
             // Before the forwarding, because nodes are exempt: the leader would not limit the

@@ -24,21 +24,25 @@ import com.linecorp.armeria.server.ServerTlsConfig;
 import com.linecorp.armeria.server.ServiceRequestContext;
 import dev.assetmanagerd.access.AccessControl;
 import dev.assetmanagerd.access.ClientConnections;
+import dev.assetmanagerd.access.Limit;
 import dev.assetmanagerd.access.Refusals;
 import dev.assetmanagerd.access.RefusedCertificates;
 import dev.assetmanagerd.config.ConfigText;
 import dev.assetmanagerd.config.HostPort;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.connect.RpcServer;
 import dev.assetmanagerd.server.health.HealthPages;
 import dev.assetmanagerd.setup.Closing;
 import dev.assetmanagerd.setup.NodeSecurity;
 import dev.assetmanagerd.setup.StartException;
+import dev.assetmanagerd.telemetry.Metrics;
 import dev.assetmanagerd.tls.NodeTls;
 import io.netty.channel.EventLoopGroup;
 import io.netty.handler.ssl.ClientAuth;
 import io.netty.util.internal.PlatformDependent;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.CompletionException;
 import java.util.function.BooleanSupplier;
 import javax.net.ssl.SSLSession;
@@ -72,6 +76,13 @@ final class HttpServers {
   private static final int WINDOW_BYTES =
       Ints.constrainToRange(
           Ints.saturatedCast(PlatformDependent.maxDirectMemory() / 4 / 64), 64 << 10, 1 << 20);
+
+  /**
+   * A follower's batch of commands has at most half of this. All other requests are far smaller.
+   */
+  private static final int MAX_MESSAGE_BYTES = 2 << 20;
+
+  private static final int MAX_UPLOAD_MESSAGE_BYTES = 8 << 20;
 
   private static final Logger log = LoggerFactory.getLogger(HttpServers.class);
 
@@ -221,6 +232,48 @@ final class HttpServers {
           "cannot listen on %s, set by %s: %s"
               .formatted(address, ConfigText.variable(option), cause.getMessage()),
           cause);
+    }
+  }
+
+  /** The RPC front of a node or an agent, with its limits. */
+  static RpcServer.Builder api(NodeConfig config, Refusals refusals) {
+    return RpcServer.builder()
+        .minBytesPerSecond(config.limits().requestRate())
+        .onRefusal(
+            limit ->
+                refusals.count(
+                    switch (limit) {
+                      case MEMORY -> Limit.REQUEST_MEMORY;
+                      case PACE -> Limit.SLOW_REQUEST;
+                    }))
+        .maxMessageBytes(MAX_MESSAGE_BYTES)
+        .maxStreamedMessageBytes(MAX_UPLOAD_MESSAGE_BYTES)
+        .corsOrigins(config.security().access().corsOrigins())
+        .corsExposedHeaders(
+            "assetmanager-index",
+            "assetmanager-leases",
+            "assetmanager-offline",
+            "assetmanager-outcome",
+            "assetmanager-replayed",
+            "retry-after",
+            "x-request-id");
+  }
+
+  /**
+   * Starts to listen for Prometheus, if that is configured.
+   *
+   * @throws StartException if the address cannot be used
+   */
+  static void startMetrics(
+      NodeConfig config, Metrics metrics, RpcServer rpc, HealthPages pages, Closing parts)
+      throws StartException {
+    Optional<HostPort> address = config.metrics();
+    if (address.isPresent()) {
+      ServerBuilder builder = plain(address.get());
+      builder.service("/metrics", metrics.page());
+      rpc.limitUnsentPages(builder);
+      pages.bindTo(builder);
+      start(builder.build(), address.get(), "OTEL_PROMETHEUS_PORT", parts);
     }
   }
 }

@@ -23,6 +23,7 @@ public final class Main implements Callable<Integer> {
 
   static final String NAME = "assetmanagerd";
   private static final String SERVE = "serve";
+  private static final String AGENT = "agent";
 
   private Main() {}
 
@@ -43,6 +44,9 @@ public final class Main implements Callable<Integer> {
     if (arguments.length > 0 && arguments[0].equals(SERVE)) {
       return reporting(root.addSubcommand(SERVE, new ServeCommand()));
     }
+    if (arguments.length > 0 && arguments[0].equals(AGENT)) {
+      return reporting(root.addSubcommand(AGENT, new AgentCommand()));
+    }
     return CliCommands.addNamedTo(root, arguments) ? reporting(root) : commandLine();
   }
 
@@ -52,6 +56,7 @@ public final class Main implements Callable<Integer> {
     HostCommands.addTo(root);
     root.addSubcommand("help", new CommandLine.HelpCommand())
         .addSubcommand(SERVE, new ServeCommand())
+        .addSubcommand(AGENT, new AgentCommand())
         .addSubcommand("dev", new DevCommand(Main.class.getName()))
         .addSubcommand("version", new VersionCommand());
     CliCommands.addTo(root);

@@ -3,13 +3,10 @@ package dev.assetmanagerd.server;
 import com.google.common.base.Ticker;
 import com.linecorp.armeria.server.ServerBuilder;
 import dev.assetmanagerd.access.ClientCalls;
-import dev.assetmanagerd.access.Limit;
 import dev.assetmanagerd.access.Refusals;
 import dev.assetmanagerd.cluster.peer.CallGate;
 import dev.assetmanagerd.cluster.peer.LeaderForwarding;
-import dev.assetmanagerd.config.HostPort;
 import dev.assetmanagerd.config.NodeConfig;
-import dev.assetmanagerd.connect.HandlerThreads;
 import dev.assetmanagerd.connect.RpcServer;
 import dev.assetmanagerd.console.ConsolePages;
 import dev.assetmanagerd.node.v1.NodeServiceGrpc;
@@ -21,7 +18,6 @@ import dev.assetmanagerd.telemetry.CallMetrics;
 import io.grpc.ServerServiceDefinition;
 import java.time.Duration;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.stream.Stream;
@@ -31,13 +27,6 @@ import org.slf4j.LoggerFactory;
 /** The API of a node, and its pages for metrics and health. */
 final class NodeApi {
   private static final Logger log = LoggerFactory.getLogger(NodeApi.class);
-
-  /**
-   * A follower's batch of commands has at most half of this. All other requests are far smaller.
-   */
-  private static final int MAX_MESSAGE_BYTES = 2 << 20;
-
-  private static final int MAX_UPLOAD_MESSAGE_BYTES = 8 << 20;
 
   /** After the last call has ended, its answer may still be on the way out. */
   private static final Duration QUIET_PERIOD = Duration.ofMillis(100);
@@ -79,40 +68,14 @@ final class NodeApi {
             .toList();
     Executor threads = parts.add(new WarmThreads("call", CALL_THREADS));
     this.rpc =
-        rpc(
-            services,
-            path,
-            (method, request) -> method.equals(READ_INDEX) ? Runnable::run : threads);
+        path.toOwn(HttpServers.api(resources.config(), refusals))
+            .threads((method, request) -> method.equals(READ_INDEX) ? Runnable::run : threads)
+            .addServices(services)
+            // Unknown fields in commands of a newer node must be refused here, not dropped.
+            .keepUnknownFields(NodeServiceGrpc.SERVICE_NAME)
+            .earlyHeaders("PrepareAssets")
+            .build();
     this.pages = new HealthPages(member.health(), () -> member.local().status(false));
-  }
-
-  private RpcServer rpc(
-      List<ServerServiceDefinition> services, CallPath path, HandlerThreads threads) {
-    return path.toOwn(RpcServer.builder())
-        .minBytesPerSecond(resources.config().limits().requestRate())
-        .onRefusal(
-            limit ->
-                refusals.count(
-                    switch (limit) {
-                      case MEMORY -> Limit.REQUEST_MEMORY;
-                      case PACE -> Limit.SLOW_REQUEST;
-                    }))
-        .threads(threads)
-        .addServices(services)
-        // Unknown fields in commands of a newer node must be refused here, not dropped.
-        .keepUnknownFields(NodeServiceGrpc.SERVICE_NAME)
-        .earlyHeaders("PrepareAssets")
-        .maxMessageBytes(MAX_MESSAGE_BYTES)
-        .maxStreamedMessageBytes(MAX_UPLOAD_MESSAGE_BYTES)
-        .corsOrigins(resources.config().security().access().corsOrigins())
-        .corsExposedHeaders(
-            "assetmanager-index",
-            "assetmanager-leases",
-            "assetmanager-outcome",
-            "assetmanager-replayed",
-            "retry-after",
-            "x-request-id")
-        .build();
   }
 
   /** Refuses new calls. Completes when those in flight have ended. */
@@ -157,20 +120,7 @@ final class NodeApi {
         .toList();
   }
 
-  /**
-   * Starts to listen for Prometheus, if that is configured.
-   *
-   * @throws StartException if the address cannot be used
-   */
   void startMetrics(Closing parts) throws StartException {
-    Optional<HostPort> address = resources.config().metrics();
-    if (address.isEmpty()) {
-      return;
-    }
-    ServerBuilder builder = HttpServers.plain(address.get());
-    builder.service("/metrics", resources.metrics().page());
-    rpc.limitUnsentPages(builder);
-    pages.bindTo(builder);
-    HttpServers.start(builder.build(), address.get(), "OTEL_PROMETHEUS_PORT", parts);
+    HttpServers.startMetrics(resources.config(), resources.metrics(), rpc, pages, parts);
   }
 }

@@ -101,6 +101,11 @@ final class NodeCache {
     return new CachedBlobStreams(cache.filter(there -> askPeers), prefetcher::expects);
   }
 
+  /** The same for agents, with a limit of their own. */
+  CachedBlobStreams streamsForAgents(Prefetcher prefetcher) {
+    return new CachedBlobStreams(cache, prefetcher::expects);
+  }
+
   /**
    * Scrubs the cache, and also the store while this node leads, if scrubbing is configured.
    *

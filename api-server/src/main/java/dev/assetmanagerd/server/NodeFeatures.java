@@ -1,5 +1,7 @@
 package dev.assetmanagerd.server;
 
+import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
+import dev.assetmanagerd.agent.v1.BlobServiceGrpc;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.AssetSettings;
 import dev.assetmanagerd.asset.LabelService;
@@ -30,11 +32,14 @@ import dev.assetmanagerd.console.ConsoleService;
 import dev.assetmanagerd.console.LastHour;
 import dev.assetmanagerd.console.v1.ConsoleServiceGrpc;
 import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.fleet.AgentService;
+import dev.assetmanagerd.fleet.NodeBlobs;
 import dev.assetmanagerd.importer.ImportService;
 import dev.assetmanagerd.importer.v1.ImportServiceGrpc;
 import dev.assetmanagerd.label.v1.LabelServiceGrpc;
 import dev.assetmanagerd.lease.LeaseService;
 import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
+import dev.assetmanagerd.prefetch.AgentDirectory;
 import dev.assetmanagerd.prefetch.PrefetchFeature;
 import dev.assetmanagerd.prefetch.Prefetcher;
 import dev.assetmanagerd.process.FailPoints;
@@ -64,9 +69,11 @@ import java.time.Duration;
  *
  * @param builds must be closed before the server waits for its calls
  * @param watches the same
+ * @param agents the same
  * @param offset translates log indexes of a restored cluster
  */
-record NodeFeatures(NodeContext node, Builds builds, Watches watches, IndexOffset offset) {
+record NodeFeatures(
+    NodeContext node, Builds builds, Watches watches, AgentDirectory agents, IndexOffset offset) {
   private static final Duration DEFAULT_DEADLINE = Duration.ofSeconds(30);
   private static final Duration UPLOAD_IDLE_TIMEOUT = Duration.ofMinutes(2);
   private static final int MAX_UPLOADS = 64;
@@ -122,7 +129,19 @@ record NodeFeatures(NodeContext node, Builds builds, Watches watches, IndexOffse
             resources.placement(),
             builds,
             signatures);
-    Prefetcher prefetcher = startForAssets(node, inputs, member.links()).prefetch().prefetcher();
+    ForAssets forAssets = startForAssets(node, inputs, member.links());
+    Prefetcher prefetcher = forAssets.prefetch().prefetcher();
+    AgentDirectory agents = forAssets.prefetch().agents();
+    node.serve(
+        AgentServiceGrpc.bindService(
+            new AgentService(node, forAssets.assets().source(), agents, raft)));
+    node.servePlain(
+        BlobServiceGrpc.bindService(
+            new NodeBlobs(
+                node.registry(),
+                forAssets.assets().files(),
+                cache.streamsForAgents(prefetcher),
+                prefetcher::expects)));
     cache.scrub(node, config, blobs, copies);
     startBackups(node, config, raft, blobs);
     ClusterFeature.start(
@@ -140,7 +159,7 @@ record NodeFeatures(NodeContext node, Builds builds, Watches watches, IndexOffse
     Watches watches = startWatches(node, raft, offset);
     Support.start(node, resources, member);
     startConsole(node, resources, member);
-    return new NodeFeatures(node, builds, watches, offset);
+    return new NodeFeatures(node, builds, watches, agents, offset);
   }
 
   /** Starts the features that need no Raft node. Tests run these in process. */

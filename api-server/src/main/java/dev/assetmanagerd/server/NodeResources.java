@@ -53,12 +53,7 @@ record NodeResources(
       throws StartException {
     Metrics metrics = parts.add(new Metrics());
     OpenedStore store = measured(parts.add(BlobStores.open(config)), config, metrics);
-    Tracing tracing =
-        parts.add(
-            config
-                .tracing()
-                .map(settings -> Tracing.start(settings, Clock.systemUTC(), System::nanoTime))
-                .orElseGet(Tracing::off));
+    Tracing tracing = parts.add(tracing(config));
     LogLevels logLevels = parts.add(new LogLevels(config.log().level().name(), System::nanoTime));
     ReadyCopies copies = parts.add(new ReadyCopies(config.prepareRoots()));
     copies.start();
@@ -78,6 +73,13 @@ record NodeResources(
     Executor io = parts.add(new WarmThreads("io", IO_THREADS));
     return new NodeResources(
         config, security, recentLog, metrics, store, tracing, logLevels, placement, probe, io);
+  }
+
+  static Tracing tracing(NodeConfig config) {
+    return config
+        .tracing()
+        .map(settings -> Tracing.start(settings, Clock.systemUTC(), System::nanoTime))
+        .orElseGet(Tracing::off);
   }
 
   private static OpenedStore measured(OpenedStore store, NodeConfig config, Metrics metrics) {

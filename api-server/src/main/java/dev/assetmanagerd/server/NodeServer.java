@@ -25,7 +25,7 @@ import org.slf4j.LoggerFactory;
  * <p>{@link #start} starts the parts, each after those that it needs. {@link #close} stops them in
  * the reverse order, so that calls in flight have all that they need until they end.
  */
-final class NodeServer implements AutoCloseable {
+final class NodeServer implements DaemonCommand.Running {
   private static final Logger log = LoggerFactory.getLogger(NodeServer.class);
 
   /** A planned handover takes a round trip or two. If it takes longer, an election is as good. */
@@ -151,6 +151,7 @@ final class NodeServer implements AutoCloseable {
     handOverLeadership();
     Uninterruptibles.sleepUninterruptibly(Duration.ofNanos(refuseAt - System.nanoTime()));
     features.watches().close();
+    features.agents().close();
     awaitCalls();
     parts.close();
   }

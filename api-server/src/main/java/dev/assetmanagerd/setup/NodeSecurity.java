@@ -4,6 +4,8 @@ import com.google.common.net.InetAddresses;
 import com.linecorp.armeria.client.ClientFactory;
 import com.linecorp.armeria.client.ClientTlsConfig;
 import dev.assetmanagerd.access.AccessControl;
+import dev.assetmanagerd.config.AgentOptions;
+import dev.assetmanagerd.config.HostPort;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.Option;
 import dev.assetmanagerd.config.ServerOptions;
@@ -71,11 +73,18 @@ public final class NodeSecurity implements AutoCloseable {
    */
   public static NodeSecurity open(NodeConfig config, Duration timeout) throws StartException {
     Optional<NodeTls> tls =
-        source(config.security(), timeout).map(source -> secured(config.security(), source));
+        source(config.security(), timeout).map(source -> secured(config, source));
     if (tls.isEmpty()) {
       checkPlainText(config);
     }
     try {
+      if (config.isOfAgent()
+          && tls.isPresent()
+          && tls.get().isNode(tls.get().identity().certificate())) {
+        throw new StartException(
+            "this certificate has a name from %s, so it has the rights of a node; give the agent one of its own, with the role host"
+                .formatted(TlsOptions.TLS_PEER_NAMES));
+      }
       return new NodeSecurity(tls, config.security());
     } catch (StartException e) {
       tls.ifPresent(NodeTls::close);
@@ -83,10 +92,14 @@ public final class NodeSecurity implements AutoCloseable {
     }
   }
 
-  private static NodeTls secured(NodeConfig.Security security, TlsIdentitySource source) {
+  private static NodeTls secured(NodeConfig config, TlsIdentitySource source) {
+    NodeConfig.Security security = config.security();
     String oldest = "TLSv" + security.minVersion();
     return new NodeTls(
-        source, rules(security, source.current()), Stream.of(NEWEST, oldest).distinct().toList());
+        source,
+        rules(security, source.current()),
+        Stream.of(NEWEST, oldest).distinct().toList(),
+        !config.isOfAgent());
   }
 
   private static PeerRules rules(NodeConfig.Security security, TlsIdentity own) {
@@ -149,7 +162,13 @@ public final class NodeSecurity implements AutoCloseable {
   /** Prevents a node from serving a network without encryption by mistake. */
   public static void checkPlainText(NodeConfig config) throws StartException {
     List<String> hosts =
-        Stream.of(config.api().host(), config.cluster().raftAddress())
+        Stream.of(
+                config.api().host(),
+                config
+                    .values()
+                    .find(AgentOptions.AGENT_PEER_ADDRESS)
+                    .map(HostPort::host)
+                    .orElse(config.cluster().raftAddress()))
             .distinct()
             .filter(host -> !isLoopback(host))
             .toList();
@@ -162,7 +181,12 @@ public final class NodeSecurity implements AutoCloseable {
     if (!config.security().plainTextAllowed()) {
       throw new StartException(
           "%s; set up TLS, listen only on 127.0.0.1 (%s), or set %s=true to allow it"
-              .formatted(danger, ServerOptions.ADDRESS, TlsOptions.ALLOW_PLAIN_TEXT));
+              .formatted(
+                  danger,
+                  config.isOfAgent()
+                      ? AgentOptions.AGENT_ADDRESS + " and " + AgentOptions.AGENT_PEER_ADDRESS
+                      : ServerOptions.ADDRESS,
+                  TlsOptions.ALLOW_PLAIN_TEXT));
     }
     log.warn("{}", danger);
   }
@@ -191,6 +215,11 @@ public final class NodeSecurity implements AutoCloseable {
   /** Secures connections to the APIs of other nodes. */
   public ChannelSecurity toNodes() {
     return tls.map(NodeTls::toNodes).orElse(ChannelSecurity.PLAIN);
+  }
+
+  /** Secures connections to other agents. */
+  public ChannelSecurity toAgents() {
+    return tls.map(NodeTls::toKnown).orElse(ChannelSecurity.PLAIN);
   }
 
   /** Secures the Raft connections between members. */

@@ -7,7 +7,7 @@ import dev.assetmanagerd.raft.data.RemovedException;
 public final class StartException extends Exception {
   private static final long serialVersionUID = 1L;
 
-  StartException(String message) {
+  public StartException(String message) {
     super(message);
   }
 

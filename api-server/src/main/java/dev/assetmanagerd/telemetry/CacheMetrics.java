@@ -11,13 +11,18 @@ public final class CacheMetrics {
   private CacheMetrics() {}
 
   public static void bind(BlobCache cache, Meters meters) {
+    bind(cache, SOURCES, meters);
+  }
+
+  /** Adds the metrics of a cache that fetches from these sources. */
+  public static void bind(BlobCache cache, List<String> sources, Meters meters) {
     meters.gauge("assetmanager_cache_bytes", "Bytes of the files in the cache", cache::bytesHeld);
     meters.gauge("assetmanager_cache_max_bytes", "Most bytes the cache may have", cache::maxBytes);
     meters.gauge("assetmanager_cache_files", "Files in the cache", cache::filesHeld);
-    bind(cache.counters(), meters);
+    bind(cache.counters(), sources, meters);
   }
 
-  private static void bind(CacheCounters counters, Meters meters) {
+  private static void bind(CacheCounters counters, List<String> sources, Meters meters) {
     meters.gauge(
         "assetmanager_cache_fetches_running",
         "Blobs being fetched into the cache",
@@ -36,7 +41,7 @@ public final class CacheMetrics {
         "Bytes of the files evicted",
         counters.evictedBytes::sum);
     meters.counter("assetmanager_cache_corrupt", "Files with wrong bytes", counters.corrupt::sum);
-    for (String source : SOURCES) {
+    for (String source : sources) {
       meters.counter(
           "assetmanager_cache_received_bytes",
           "Bytes fetched, by where they came from",

@@ -40,6 +40,7 @@ public final class NodeTls implements AutoCloseable {
   private final AdvancedTlsX509TrustManager nodes;
   private final AdvancedTlsX509TrustManager known;
   private final ChannelSecurity toNodes;
+  private final boolean ofNode;
 
   /**
    * @param source source of the identity; closed together with this object
@@ -48,6 +49,15 @@ public final class NodeTls implements AutoCloseable {
    * @throws IllegalStateException if this Java runtime does not support TLS as needed
    */
   public NodeTls(TlsIdentitySource source, PeerRules rules, List<String> protocols) {
+    this(source, rules, protocols, true);
+  }
+
+  /**
+   * @param ofNode false for an agent, whose certificate must not be a node's
+   */
+  public NodeTls(
+      TlsIdentitySource source, PeerRules rules, List<String> protocols, boolean ofNode) {
+    this.ofNode = ofNode;
     this.source = source;
     this.rules = rules;
     this.protocols = List.copyOf(protocols);
@@ -55,14 +65,22 @@ public final class NodeTls implements AutoCloseable {
       this.nodes = trusting(rules::requireNode);
       this.known = trusting(rules::requireKnown);
       source.follow(this::take);
+      this.toNodes = trustingServers(nodes);
+    } catch (GeneralSecurityException e) {
+      throw new IllegalStateException("TLS cannot be set up: " + e, e);
+    }
+  }
+
+  private ChannelSecurity trustingServers(AdvancedTlsX509TrustManager servers) {
+    try {
       SslContext context =
           GrpcSslContexts.forClient()
               .keyManager(keys)
-              .trustManager(nodes)
+              .trustManager(servers)
               .protocols(protocols)
               .build();
-      this.toNodes = channel -> channel.sslContext(context);
-    } catch (GeneralSecurityException | SSLException e) {
+      return channel -> channel.sslContext(context);
+    } catch (SSLException e) {
       throw new IllegalStateException("TLS cannot be set up: " + e, e);
     }
   }
@@ -89,6 +107,7 @@ public final class NodeTls implements AutoCloseable {
     keys.updateIdentityCredentials(
         identity.chain().toArray(X509Certificate[]::new), identity.key());
     OwnCertificate.objection(identity, rules)
+        .filter(why -> ofNode)
         .ifPresent(why -> log.warn("other nodes would refuse this node's certificate: {}", why));
   }
 
@@ -113,6 +132,11 @@ public final class NodeTls implements AutoCloseable {
   /** Connections to other nodes. */
   public ChannelSecurity toNodes() {
     return toNodes;
+  }
+
+  /** Connections to any server of a trusted authority. */
+  public ChannelSecurity toKnown() {
+    return trustingServers(known);
   }
 
   /** The accepted versions of TLS. */

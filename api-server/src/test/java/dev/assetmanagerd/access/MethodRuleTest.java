@@ -3,13 +3,12 @@ package dev.assetmanagerd.access;
 import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.google.common.reflect.ClassPath;
+import dev.assetmanagerd.call.ApiServices;
 import io.grpc.MethodDescriptor;
 import io.grpc.ServiceDescriptor;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
@@ -20,7 +19,7 @@ import org.junit.jupiter.api.Test;
 class MethodRuleTest {
   @Test
   void everyMethodDeclaresItsRolesAndOnlyUnaryOnesAreForwarded() throws Exception {
-    assertThat(services())
+    assertThat(ApiServices.all())
         .hasSizeGreaterThan(15)
         .flatMap(ServiceDescriptor::getMethods)
         .allSatisfy(
@@ -38,7 +37,7 @@ class MethodRuleTest {
   @Test
   void theManualHasTheTableOfTheOptions() throws Exception {
     StringBuilder table = new StringBuilder();
-    for (ServiceDescriptor service : services()) {
+    for (ServiceDescriptor service : ApiServices.all()) {
       Map<String, List<String>> byRoles = new LinkedHashMap<>();
       for (MethodDescriptor<?, ?> method : service.getMethods()) {
         String roles =
@@ -58,21 +57,5 @@ class MethodRuleTest {
     assertThat(Files.readString(Path.of("../docs/operations/access.md")).contains(table))
         .as("access.md has the rows of api-server/target/access-table.md")
         .isTrue();
-  }
-
-  private static List<ServiceDescriptor> services() throws Exception {
-    List<ServiceDescriptor> services = new ArrayList<>();
-    for (var found :
-        ClassPath.from(MethodRule.class.getClassLoader())
-            .getTopLevelClassesRecursive("dev.assetmanagerd")) {
-      if (found.getName().endsWith("Grpc")) {
-        services.add(
-            (ServiceDescriptor) found.load().getMethod("getServiceDescriptor").invoke(null));
-      }
-    }
-    services.removeIf(
-        service -> !service.getName().matches("(asset|assetmanagerd|deploy.assetmanagerd)\\..*"));
-    services.sort(Comparator.comparing(ServiceDescriptor::getName));
-    return services;
   }
 }

@@ -13,6 +13,7 @@ import dev.assetmanagerd.cluster.peer.NodeLinks;
 import dev.assetmanagerd.feature.TestContext;
 import dev.assetmanagerd.prefetch.v1.Host;
 import dev.assetmanagerd.prepare.CopiesAhead;
+import dev.assetmanagerd.prepare.RegistryContent;
 import dev.assetmanagerd.server.ServiceFixture;
 import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.BlobCacheOptions;
@@ -60,8 +61,12 @@ class PrefetcherTest {
             "n1",
             files,
             new CopiesAhead(
-                Optional.empty(), files, registry, ServiceFixture.config(Map.of()).prepare()),
-            new PeerBlobs(new NodeLinks(List.of(), ChannelSecurity.PLAIN), System::nanoTime),
+                Optional.empty(),
+                files,
+                new RegistryContent(registry),
+                ServiceFixture.config(Map.of()).prepare()),
+            new PeerBlobs(new NodeLinks(List.of(), ChannelSecurity.PLAIN), System::nanoTime)
+                ::arrivingAt,
             new PrefetchOptions(Map.of(), bytesPerSecond, maxBytes, Duration.ofHours(1), true),
             new TestContext().node.meters());
   }

@@ -11,6 +11,7 @@ import com.google.protobuf.DescriptorProtos.FileDescriptorProto;
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.assetmanagerd.access.AccessTokens;
 import dev.assetmanagerd.access.Role;
+import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.tls.ChannelSecurity;
 import dev.assetmanagerd.tls.ClientTls;
@@ -75,11 +76,18 @@ class AccessTest {
 
   private static final Map<Role, String> IDS =
       Map.of(
-          Role.READER, "spiffe://example/web/console",
-          Role.CONSUMER, "spiffe://example/service/metald",
-          Role.PRODUCER, "spiffe://example/service/builderd",
-          Role.OPERATOR, "spiffe://example/operator/anna",
-          Role.NODE, "spiffe://example/node/n2");
+          Role.READER,
+          "spiffe://example/web/console",
+          Role.CONSUMER,
+          "spiffe://example/service/metald",
+          Role.PRODUCER,
+          "spiffe://example/service/builderd",
+          Role.OPERATOR,
+          "spiffe://example/operator/anna",
+          Role.NODE,
+          "spiffe://example/node/n2",
+          Role.HOST,
+          "spiffe://example/host/h1");
 
   @TempDir Path directory;
 
@@ -131,6 +139,14 @@ class AccessTest {
                 }
               });
           seen.put(method, roles);
+          // An agent cannot widen its rights by naming another caller, nor lend them to one.
+          ManagedChannel agent = callers.get(Role.HOST);
+          assertThat(isLetThrough(naming(agent, "operator anna"), method))
+              .as("agent for an operator: %s", method)
+              .isEqualTo(roles.containsAll(Set.of(Role.HOST, Role.OPERATOR)));
+          assertThat(isLetThrough(naming(agent, "reader web"), method))
+              .as("agent for a reader: %s", method)
+              .isEqualTo(roles.contains(Role.READER));
           assertThat(isLetThrough(stranger, method)).as("stranger: %s", method).isFalse();
         }
       } finally {
@@ -139,8 +155,12 @@ class AccessTest {
         stranger.shutdownNow();
       }
       assertThat(seen).isEqualTo(table);
-      long refusals = table.values().stream().mapToLong(roles -> 1 + 5 - roles.size()).sum();
-      assertThat(audit.list.stream().filter(event -> event.getMessage().equals("refused")))
+      long refusals =
+          table.values().stream().mapToLong(roles -> 1 + IDS.size() - roles.size()).sum();
+      assertThat(
+              audit.list.stream()
+                  .filter(event -> event.getMessage().equals("refused"))
+                  .filter(event -> !event.getKeyValuePairs().toString().contains(" via ")))
           .hasSize(Math.toIntExact(refusals));
     }
   }
@@ -307,7 +327,7 @@ class AccessTest {
     environment.put(
         PREFIX + "ACCESS_POLICY",
         "/service/metald=consumer,/service/builderd=producer,/operator/*=operator,"
-            + "spiffe://example/web/*=reader");
+            + "spiffe://example/web/*=reader,/host/*=host");
     more.forEach((name, value) -> environment.put(PREFIX + name, value));
     return NodeConfig.read(environment);
   }
@@ -324,6 +344,10 @@ class AccessTest {
     } catch (Exception e) {
       throw new IllegalStateException(e);
     }
+  }
+
+  private static Channel naming(Channel agent, String caller) {
+    return NodeClient.withHeader(agent, "assetmanager-caller", caller);
   }
 
   private static NettyChannelBuilder builder(TestNode node) {

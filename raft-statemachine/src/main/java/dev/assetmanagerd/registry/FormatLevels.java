@@ -48,6 +48,9 @@ public final class FormatLevels {
     if (command.getRegisterAsset().getMoreSignaturesCount() > 0) {
       kind = Math.max(kind, Feature.SIGNATURE_LISTS.level());
     }
+    if (command.getMoveChannel().getWarmPercent() != 0) {
+      kind = Math.max(kind, Feature.WARM_HOSTS.level());
+    }
     return command.hasRaiseFormatLevel()
         ? Math.max(kind, command.getRaiseFormatLevel().getLevel())
         : kind;

@@ -36,6 +36,7 @@ final class ModelChannels {
 
     int keep = 3;
     @Nullable Warming warming;
+    @Nullable String warmHosts;
 
     Line(String name, AssetType type) {
       this.name = name;
@@ -73,6 +74,7 @@ final class ModelChannels {
       Channel.Builder channel = Channel.newBuilder().setName(name).setKeep(keep);
       moves.stream().findFirst().ifPresent(channel::setCurrent);
       Optional.ofNullable(warming).ifPresent(channel::setWarming);
+      Optional.ofNullable(warmHosts).ifPresent(channel::setWarmHosts);
       return channel.build();
     }
   }
@@ -106,6 +108,9 @@ final class ModelChannels {
     if (c.getKeep() < 0 || c.getKeep() > 50) {
       return Model.no(Rule.RULE_INVALID, "keep");
     }
+    if (c.getWarmPercent() < 0 || c.getWarmPercent() > 99) {
+      return Model.no(Rule.RULE_INVALID, "warm.percent");
+    }
     if (c.getWarmMillis() < 0) {
       return Model.no(Rule.RULE_INVALID, "warm_millis");
     }
@@ -130,12 +135,14 @@ final class ModelChannels {
     line.keep = c.hasKeep() ? c.getKeep() : line.keep;
     Note note = c.getNote().toBuilder().setCaller(caller).build();
     if (c.getWarmMillis() == 0) {
+      line.warmHosts = null;
       forward(line, asset, note);
     } else {
       line.warming =
           Warming.newBuilder()
               .setAssetId(id)
               .setHosts(c.getWarmHosts())
+              .setPercent(c.getWarmPercent())
               .setNote(note)
               .setAskedAt(model.wall)
               .setDeadlineMillis(model.after(c.getWarmMillis()))
@@ -206,6 +213,7 @@ final class ModelChannels {
     }
     Asset.Builder asset = Objects.requireNonNull(model.assets.byId.get(c.getAssetId()));
     if (c.getError().isEmpty() && asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE) {
+      line.warmHosts = warming.getHosts();
       forward(line, asset, warming.getNote());
     } else {
       line.warming = warming.toBuilder().setError("given up").build();

@@ -66,7 +66,8 @@ final class RandomRollouts {
     if (random.nextInt(3) == 0) {
       // The end must name the deadline, and only that of an endless wait is known here.
       move.setWarmMillis(random.nextInt(5) == 0 ? random.nextInt(20) - 2 : Long.MAX_VALUE)
-          .setWarmHosts("n" + random.nextInt(2));
+          .setWarmHosts("n" + random.nextInt(2))
+          .setWarmPercent(random.nextInt(4) == 0 ? random.nextInt(110) : 0);
       warming = move.build();
     }
     return Command.newBuilder().setMoveChannel(move);

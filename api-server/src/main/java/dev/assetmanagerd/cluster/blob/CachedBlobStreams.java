@@ -2,6 +2,7 @@ package dev.assetmanagerd.cluster.blob;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
+import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.node.v1.ReadCachedBlobChunk;
 import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
 import dev.assetmanagerd.storage.blob.Sha256;
@@ -19,6 +20,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -66,8 +68,22 @@ public final class CachedBlobStreams {
     return streams.get();
   }
 
+  /** Gets a blob that the cache lacks. */
+  public interface Fetch {
+    /** Returns the blob at the requested offset; empty while its bytes have not arrived. */
+    Optional<CachedBlob> open() throws IOException;
+  }
+
   public void serve(
       ReadCachedBlobRequest request, ServerCallStreamObserver<ReadCachedBlobChunk> response) {
+    serve(request, response, null);
+  }
+
+  /** Answers NOT_FOUND for a blob that the cache lacks, unless there is a way to fetch it. */
+  public void serve(
+      ReadCachedBlobRequest request,
+      ServerCallStreamObserver<ReadCachedBlobChunk> response,
+      @Nullable Fetch fetch) {
     Optional<Status> refusal = refusal(request);
     if (refusal.isPresent()) {
       response.onError(refusal.get().asRuntimeException());
@@ -93,6 +109,12 @@ public final class CachedBlobStreams {
       if (blob.isEmpty() && cache.isPresent()) {
         blob = cache.get().openCached(digest, request.getOffset());
       }
+      if (blob.isEmpty() && fetch != null) {
+        status = Status.OK;
+        blob = fetch.open();
+      }
+    } catch (RuntimeException e) {
+      status = ApiErrors.of(e).getStatus();
     } catch (IOException e) {
       log.warn("cannot read {} from the cache: {}", request.getChecksum(), e.toString());
       status = Status.UNAVAILABLE.withDescription("the cache of this node failed");

@@ -21,11 +21,12 @@ import java.util.concurrent.TimeUnit;
  * A blob that another node sends. Read by one thread; any thread may close it. Buffers a few
  * messages at most.
  */
-final class PeerBlobStream implements ReadableByteChannel {
+public final class PeerBlobStream implements ReadableByteChannel {
   private static final Duration NEXT_ANSWER = Duration.ofSeconds(20);
   private static final int AHEAD = 4;
 
   private final String nodeId;
+  private final Duration nextAnswer;
   private final ClientCall<ReadCachedBlobRequest, ReadCachedBlobChunk> call;
 
   /** Bounded by the number of requested messages, plus one for the end. */
@@ -36,7 +37,7 @@ final class PeerBlobStream implements ReadableByteChannel {
   private volatile boolean closed;
 
   /** The node already sends the maximum number of files. */
-  static final class BusyException extends IOException {
+  public static final class BusyException extends IOException {
     private static final long serialVersionUID = 1L;
 
     private BusyException(String message) {
@@ -52,6 +53,17 @@ final class PeerBlobStream implements ReadableByteChannel {
   }
 
   PeerBlobStream(String nodeId, ClientCall<ReadCachedBlobRequest, ReadCachedBlobChunk> call) {
+    this(nodeId, call, NEXT_ANSWER);
+  }
+
+  /**
+   * @param nextAnswer how long to wait for each further message
+   */
+  public PeerBlobStream(
+      String nodeId,
+      ClientCall<ReadCachedBlobRequest, ReadCachedBlobChunk> call,
+      Duration nextAnswer) {
+    this.nextAnswer = nextAnswer;
     this.nodeId = nodeId;
     this.call = call;
   }
@@ -63,7 +75,7 @@ final class PeerBlobStream implements ReadableByteChannel {
    * @throws BusyException if the node sends too many files already
    * @throws ClosedByInterruptException if the waiting thread is interrupted
    */
-  void begin(ReadCachedBlobRequest request, Duration timeout) throws IOException {
+  public void begin(ReadCachedBlobRequest request, Duration timeout) throws IOException {
     boolean begun = false;
     try {
       call.start(new Answers(), new Metadata());
@@ -80,7 +92,7 @@ final class PeerBlobStream implements ReadableByteChannel {
   }
 
   /** Whether the stream has ended without bytes. Ask this before the first read. */
-  boolean isEmpty() {
+  public boolean isEmpty() {
     return ended;
   }
 
@@ -93,7 +105,7 @@ final class PeerBlobStream implements ReadableByteChannel {
       if (ended) {
         return -1;
       }
-      next(NEXT_ANSWER);
+      next(nextAnswer);
     }
     int n = Math.min(current.remaining(), target.remaining());
     target.put(current.slice().limit(n));
@@ -124,7 +136,7 @@ final class PeerBlobStream implements ReadableByteChannel {
         throw new BusyException(nodeId + ": " + end.status().getDescription());
       }
       if (!end.status().isOk()) {
-        throw new IOException(nodeId + ": " + end.status());
+        throw new IOException(nodeId + ": " + end.status(), end.status().asRuntimeException());
       }
     }
   }

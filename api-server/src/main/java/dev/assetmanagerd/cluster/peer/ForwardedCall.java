@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * One unary call that this node forwards to another one. The response, its headers and trailers,
  * and errors with their details are returned as the other node gave them.
  */
-final class ForwardedCall<Q, S> extends ServerCall.Listener<Q> {
+public final class ForwardedCall<Q, S> extends ServerCall.Listener<Q> {
   private static final String UNCHANGED = "unchanged";
   private static final String UNKNOWN = "unknown";
 
@@ -56,7 +56,7 @@ final class ForwardedCall<Q, S> extends ServerCall.Listener<Q> {
   }
 
   /** Returns the headers that belong to this service, not to its transport. */
-  static Metadata ours(Metadata all) {
+  public static Metadata ours(Metadata all) {
     Metadata kept = new Metadata();
     for (String name : all.keys()) {
       if (name.startsWith(OUR_PREFIX) || name.equals(IDEMPOTENCY_KEY)) {
@@ -64,6 +64,16 @@ final class ForwardedCall<Q, S> extends ServerCall.Listener<Q> {
       }
     }
     return kept;
+  }
+
+  /** Returns the trailers that belong to this service, with the details of an error. */
+  public static Metadata ourTrailers(Metadata all) {
+    Metadata trailers = ours(all);
+    byte[] details = all.get(DETAILS);
+    if (details != null) {
+      trailers.put(DETAILS, details);
+    }
+    return trailers;
   }
 
   private static void copy(Metadata from, Metadata to, String name) {
@@ -148,12 +158,8 @@ final class ForwardedCall<Q, S> extends ServerCall.Listener<Q> {
 
     @Override
     public void onClose(Status status, Metadata received) {
-      Metadata trailers = ours(received);
-      byte[] details = received.get(DETAILS);
-      if (details != null) {
-        trailers.put(DETAILS, details);
-      }
-      boolean explained = details != null || trailers.containsKey(ApiErrors.OUTCOME);
+      Metadata trailers = ourTrailers(received);
+      boolean explained = trailers.containsKey(DETAILS) || trailers.containsKey(ApiErrors.OUTCOME);
       end(explained ? status : withOutcome(status, trailers), trailers);
     }
 

@@ -161,7 +161,7 @@ public final class NodeLinks implements PeerLink, AutoCloseable {
       Q request,
       Deadline deadline,
       Metadata headers) {
-    PeerChannel channel = new PeerChannel(new PeerSpec("", "", apiAddress), security);
+    PeerChannel channel = new PeerChannel(apiAddress, security);
     Reply<S> reply =
         new Reply<>(
             failure ->
@@ -228,7 +228,10 @@ public final class NodeLinks implements PeerLink, AutoCloseable {
    * @throws IllegalArgumentException if there is no such member
    */
   public <Q, S> ClientCall<Q, S> newCall(
-      String nodeId, MethodDescriptor<Q, S> method, Deadline deadline, SentTracer tracer) {
+      String nodeId,
+      MethodDescriptor<Q, S> method,
+      @Nullable Deadline deadline,
+      SentTracer tracer) {
     PeerChannel peer = channels.get(nodeId);
     if (peer == null) {
       throw new IllegalArgumentException("there is no member " + nodeId);

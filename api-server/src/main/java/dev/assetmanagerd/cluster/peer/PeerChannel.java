@@ -12,7 +12,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /** The connection to one other node, opened at the first use. */
-final class PeerChannel implements AutoCloseable {
+public final class PeerChannel implements AutoCloseable {
   /** Limits the memory for a message; batches of commands are much smaller. */
   private static final int MAX_MESSAGE_BYTES = 16 << 20;
 
@@ -25,6 +25,10 @@ final class PeerChannel implements AutoCloseable {
   private @Nullable ManagedChannel channel;
   private boolean closed;
 
+  public PeerChannel(String address, ChannelSecurity security) {
+    this(new PeerSpec("", "", address), security);
+  }
+
   PeerChannel(PeerSpec peer, ChannelSecurity security) {
     this.peer = peer;
     this.security = security;
@@ -35,7 +39,7 @@ final class PeerChannel implements AutoCloseable {
   }
 
   /** Refuses new calls, and lets current ones finish. */
-  synchronized void retire() {
+  public synchronized void retire() {
     closed = true;
     if (channel != null) {
       channel.shutdown();
@@ -62,7 +66,7 @@ final class PeerChannel implements AutoCloseable {
   }
 
   /** Like {@link #connected}, but calls wait for the new attempt. For calls that nobody repeats. */
-  synchronized ManagedChannel reconnected() {
+  public synchronized ManagedChannel reconnected() {
     if (channel != null && channel.getState(false) == ConnectivityState.TRANSIENT_FAILURE) {
       channel.enterIdle();
     }

@@ -10,7 +10,7 @@ import io.grpc.Metadata;
 public final class SentTracer extends ClientStreamTracer.Factory {
   private volatile boolean sent;
 
-  boolean sent() {
+  public boolean sent() {
     return sent;
   }
 

@@ -24,7 +24,7 @@ public record HealthReport(Map<String, Optional<String>> problems) {
   }
 
   /** One line: {@code ok}, or all problems. */
-  String summary() {
+  public String summary() {
     String text =
         problems.entrySet().stream()
             .filter(entry -> entry.getValue().isPresent())

@@ -161,12 +161,13 @@ public final class ChannelHandler {
     }
     Note note = command.getNote().toBuilder().setCaller(time.caller()).build();
     if (command.getWarmMillis() == 0) {
-      point(channel, target.get(), note, time);
+      point(channel.clearWarmHosts(), target.get(), note, time);
     } else {
       channel.setWarming(
           Warming.newBuilder()
               .setAssetId(target.get().getId())
               .setHosts(command.getWarmHosts())
+              .setPercent(command.getWarmPercent())
               .setNote(note)
               .setAskedAt(time.wallSeconds())
               .setDeadlineMillis(time.after(command.getWarmMillis())));
@@ -181,6 +182,10 @@ public final class ChannelHandler {
     if (command.getKeep() < 0 || command.getKeep() > KEEP_MAX) {
       return Outcomes.invalid(
           "keep", "is " + command.getKeep() + "; must be from 0 to " + KEEP_MAX);
+    }
+    if (command.getWarmPercent() < 0 || command.getWarmPercent() > 99) {
+      return Outcomes.invalid(
+          "warm.percent", "is " + command.getWarmPercent() + "; must be from 1 to 100");
     }
     return command.getWarmMillis() < 0
         ? Outcomes.invalid("warm_millis", command.getWarmMillis() + " is negative")
@@ -278,6 +283,9 @@ public final class ChannelHandler {
     if (!command.getError().isEmpty()) {
       channel.getWarmingBuilder().setError(command.getError());
     } else if (target.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE) {
+      if (time.has(Feature.WARM_HOSTS)) {
+        channel.setWarmHosts(channel.getWarming().getHosts());
+      }
       point(channel, target, channel.getWarming().getNote(), time);
     } else {
       channel.getWarmingBuilder().setError("the asset has lost its bytes");

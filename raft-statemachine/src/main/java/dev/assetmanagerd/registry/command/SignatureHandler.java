@@ -19,6 +19,7 @@ import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.model.Outcomes;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.AssetRows;
+import dev.assetmanagerd.registry.table.ChangeCapture;
 import dev.assetmanagerd.registry.table.Table;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -77,9 +78,11 @@ public final class SignatureHandler {
           TABLES);
 
   private final Sql sql;
+  private final ChangeCapture changes;
 
   SignatureHandler(HandlerContext context) {
     this.sql = context.sql();
+    this.changes = context.changes();
   }
 
   /** The id by which a signature is removed. */
@@ -95,7 +98,11 @@ public final class SignatureHandler {
     if (AssetRows.findUnlessDeleting(sql, id).isEmpty()) {
       return Outcomes.assetNotFound("asset_id", id);
     }
-    return add(id, command.getSignature()) ? ADDED : tooMany(id);
+    if (!add(id, command.getSignature())) {
+      return tooMany(id);
+    }
+    changes.signaturesChanged(id);
+    return ADDED;
   }
 
   private static Outcome tooMany(String assetId) {
@@ -157,6 +164,7 @@ public final class SignatureHandler {
     present.stream()
         .filter(signature -> !command.getSignatureIdsList().contains(id(signature)))
         .forEach(signature -> add(assetId, signature));
+    changes.signaturesChanged(assetId);
     return REMOVED;
   }
 

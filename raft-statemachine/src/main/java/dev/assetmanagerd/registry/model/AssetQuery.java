@@ -1,5 +1,6 @@
 package dev.assetmanagerd.registry.model;
 
+import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import java.util.Map;
@@ -30,5 +31,12 @@ public record AssetQuery(
   /** Returns a copy with another status. */
   public AssetQuery withStatus(AssetStatus other) {
     return new AssetQuery(type, other, labels, after, limit);
+  }
+
+  /** Whether an asset passes the filters. */
+  public boolean matches(Asset asset) {
+    return (type == AssetType.ASSET_TYPE_UNSPECIFIED || type == asset.getType())
+        && (status == AssetStatus.ASSET_STATUS_UNSPECIFIED || status == asset.getStatus())
+        && asset.getLabelsMap().entrySet().containsAll(labels.entrySet());
   }
 }

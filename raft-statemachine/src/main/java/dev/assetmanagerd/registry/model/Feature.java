@@ -33,7 +33,9 @@ public enum Feature {
   /** Signatures can be removed, and an upload can have several. */
   SIGNATURE_LISTS(5),
   /** A build's result that has lost its labels is built again. */
-  REBUILD_AFTER_RELABEL(5);
+  REBUILD_AFTER_RELABEL(5),
+  /** Channels remember which hosts to keep warm, and can wait for a share of them. */
+  WARM_HOSTS(5);
 
   private final int level;
 

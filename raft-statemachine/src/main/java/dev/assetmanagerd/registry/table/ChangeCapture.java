@@ -130,6 +130,16 @@ public final class ChangeCapture {
     reported.add(change);
   }
 
+  /** Reports that an asset's signatures have changed, because agents keep copies of them. */
+  public void signaturesChanged(String assetId) {
+    reported.add(
+        Change.newBuilder()
+            .setKind(Change.Kind.KIND_ASSET)
+            .setAction(Change.Action.ACTION_CHANGED)
+            .setId(assetId)
+            .setAsset(asset(assetId).orElseThrow()));
+  }
+
   /** Call this when the asset has its new labels. */
   public void relabelled(Asset before) {
     assets.remove(before.getId());

@@ -12,7 +12,7 @@ public final class CachedBlob implements AutoCloseable {
   private final FileChannel channel;
   private final Runnable release;
 
-  CachedBlob(long sizeBytes, FileChannel channel, Runnable release) {
+  public CachedBlob(long sizeBytes, FileChannel channel, Runnable release) {
     this.sizeBytes = sizeBytes;
     this.channel = channel;
     this.release = release;

@@ -1,0 +1,172 @@
+package dev.assetmanagerd.agent;
+
+import dev.assetmanagerd.access.MethodRule;
+import dev.assetmanagerd.access.Role;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.GetAssetRequest;
+import dev.assetmanagerd.api.v1.GetAssetResponse;
+import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
+import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
+import dev.assetmanagerd.api.v1.QueryAssetsRequest;
+import dev.assetmanagerd.asset.AssetFiles;
+import dev.assetmanagerd.asset.AssetRequests;
+import dev.assetmanagerd.call.Answers;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.ApiServices;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.Deadlines;
+import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.prepare.Preparation;
+import dev.assetmanagerd.registry.model.AssetQuery;
+import dev.assetmanagerd.storage.cache.LocalBlob;
+import io.grpc.Context;
+import io.grpc.Contexts;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import io.grpc.ServerCallHandler;
+import io.grpc.ServerServiceDefinition;
+import io.grpc.ServiceDescriptor;
+import io.grpc.stub.ServerCalls;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Supplier;
+
+/**
+ * The services that an agent shows its callers: all that a node has for clients. It prepares and
+ * fetches on its own host, and passes everything else on.
+ */
+final class AgentApi {
+  private static final Set<Role> NOT_CLIENTS = Set.of(Role.NODE, Role.HOST);
+
+  private final ClusterAssets assets;
+  private final Cluster cluster;
+  private final OfflineAnswers offline;
+  private final Preparation preparation;
+  private final AssetFiles files;
+  private final Duration fetchTimeout;
+  private final Executor waiting;
+
+  /**
+   * @param waiting runs the calls that wait for bytes; may refuse them
+   */
+  AgentApi(
+      ClusterAssets assets,
+      Preparation preparation,
+      AssetFiles files,
+      Duration fetchTimeout,
+      Executor waiting) {
+    this.assets = assets;
+    this.cluster = assets.cluster();
+    this.offline = assets.offline();
+    this.preparation = preparation;
+    this.files = files;
+    this.fetchTimeout = fetchTimeout;
+    this.waiting = waiting;
+  }
+
+  /** Each call must pass a {@link CallInterceptor} first. */
+  List<ServerServiceDefinition> services() {
+    List<ServerServiceDefinition> services = new ArrayList<>();
+    for (ServiceDescriptor service : ApiServices.all()) {
+      // An agent that passed on these would lend its own rights to its callers.
+      if (service.getMethods().stream()
+          .noneMatch(method -> NOT_CLIENTS.containsAll(MethodRule.of(method).roles()))) {
+        ServerServiceDefinition.Builder definition = ServerServiceDefinition.builder(service);
+        service.getMethods().forEach(method -> add(definition, method));
+        services.add(definition.build());
+      }
+    }
+    return services;
+  }
+
+  private <Q, S> void add(ServerServiceDefinition.Builder service, MethodDescriptor<Q, S> method) {
+    ServerCallHandler<Q, S> handler;
+    if ("PrepareAssets".equals(method.getBareMethodName())) {
+      handler = cast(prepareHandler());
+    } else if (method.getType() != MethodDescriptor.MethodType.UNARY) {
+      handler = (call, headers) -> new StreamForwarding<>(call, headers, cluster).start();
+    } else {
+      handler =
+          (call, headers) ->
+              new UnaryForwarding<>(
+                  call, request -> answer(method, request, headers), cluster.timer());
+    }
+    service.addMethod(method, handler);
+  }
+
+  /** The asset service has two names, with the same messages. */
+  @SuppressWarnings({"unchecked", "TypeParameterUnusedInFormals"})
+  private static <T> T cast(Object ofThisMethod) {
+    return (T) ofThisMethod;
+  }
+
+  private ServerCallHandler<PrepareAssetsRequest, PrepareAssetsResponse> prepareHandler() {
+    ServerCallHandler<PrepareAssetsRequest, PrepareAssetsResponse> prepare =
+        ServerCalls.asyncUnaryCall(
+            (request, response) -> preparation.serve(request, response, waiting, cluster.timer()));
+    return (call, headers) ->
+        Contexts.interceptCall(
+            Context.current().withValue(ClusterAssets.HEADERS, headers), call, headers, prepare);
+  }
+
+  private <Q, S> CompletableFuture<Nodes.Reply<S>> answer(
+      MethodDescriptor<Q, S> method, Q request, Metadata received) {
+    CallScope scope = CallScope.current();
+    Supplier<CompletableFuture<Nodes.Reply<S>>> online =
+        () -> cluster.call(method, request, Cluster.passedOn(method, received));
+    if (request instanceof QueryAssetsRequest asked) {
+      AssetQuery query = AssetRequests.query(asked);
+      return offline.either(scope, online, () -> cast(offline.query(asked.getChannel(), query)));
+    }
+    if (request instanceof GetAssetRequest asked) {
+      String id = Fields.idOrChannel("id", asked.getId());
+      return asked.getEnsureLocal()
+          ? cast(ensureLocal(scope, id))
+          : offline.either(
+              scope,
+              online,
+              () ->
+                  cast(
+                      GetAssetResponse.newBuilder()
+                          .setAsset(offline.asset(id).getAsset())
+                          .build()));
+    }
+    return online.get();
+  }
+
+  private CompletableFuture<Nodes.Reply<GetAssetResponse>> ensureLocal(CallScope scope, String id) {
+    try {
+      return Answers.inTime(
+          CompletableFuture.supplyAsync(
+              () -> fetched(scope, id), Context.current().fixedContextExecutor(waiting)),
+          cluster.timer(),
+          "ensure_local");
+    } catch (RejectedExecutionException e) {
+      throw ApiErrors.resourceExhausted(
+          "ensure_local: too many calls wait for bytes on this host; nothing was changed");
+    }
+  }
+
+  private Nodes.Reply<GetAssetResponse> fetched(CallScope scope, String id) {
+    Asset asset = assets.resolve(scope, List.of(id)).get(0).asset();
+    scope.doing("the bytes of the asset are being fetched to this host");
+    try (LocalBlob file = files.hold(asset, Deadlines.left(Deadlines.ofCallOr(fetchTimeout)))) {
+      return new Nodes.Reply<>(
+          GetAssetResponse.newBuilder()
+              .setAsset(asset)
+              .setLocalPath(file.path().toString())
+              .build(),
+          new Metadata(),
+          "");
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+}

@@ -1,0 +1,145 @@
+package dev.assetmanagerd.agent;
+
+import com.google.common.cache.CacheBuilder;
+import com.google.common.cache.CacheLoader;
+import com.google.common.cache.LoadingCache;
+import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
+import dev.assetmanagerd.agent.v1.BlobServiceGrpc;
+import dev.assetmanagerd.agent.v1.FindPeersRequest;
+import dev.assetmanagerd.agent.v1.PingRequest;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.call.Deadlines;
+import dev.assetmanagerd.cluster.blob.PeerBlobStream;
+import dev.assetmanagerd.cluster.peer.PeerChannel;
+import dev.assetmanagerd.cluster.peer.SentTracer;
+import dev.assetmanagerd.node.v1.ReadCachedBlobChunk;
+import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
+import dev.assetmanagerd.storage.cache.BlobSource;
+import dev.assetmanagerd.tls.ChannelSecurity;
+import io.grpc.CallOptions;
+import io.grpc.ClientCall;
+import io.grpc.Metadata;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.nio.channels.ClosedByInterruptException;
+import java.nio.file.NoSuchFileException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.BooleanSupplier;
+
+/** Where an agent gets bytes: from other agents, and else from a node. Thread-safe. */
+final class BlobSources implements AutoCloseable {
+  private static final Duration STREAM_TIMEOUT = Duration.ofSeconds(60);
+  private static final Duration ANSWER_TIMEOUT = Duration.ofSeconds(3);
+  private static final Duration CHANNEL_IDLE = Duration.ofMinutes(5);
+  private static final long RANGE_MAX = 64L << 20;
+
+  private final Cluster cluster;
+  private final String hostId;
+  private final boolean askPeers;
+  private final LoadingCache<String, PeerChannel> peers;
+
+  BlobSources(Cluster cluster, String hostId, boolean askPeers, ChannelSecurity toPeers) {
+    this.cluster = cluster;
+    this.hostId = hostId;
+    this.askPeers = askPeers;
+    this.peers =
+        CacheBuilder.newBuilder()
+            .expireAfterAccess(CHANNEL_IDLE)
+            .<String, PeerChannel>removalListener(
+                removed -> Objects.requireNonNull(removed.getValue()).retire())
+            .build(CacheLoader.from(address -> new PeerChannel(address, toPeers)));
+  }
+
+  /**
+   * The node alone comes last, for the case that a peer has sent wrong bytes.
+   *
+   * @param urgent whether a VM waits for the bytes
+   */
+  List<BlobSource> of(Asset asset, BooleanSupplier urgent) {
+    BlobSource node = new SwarmSource("node", this, asset, urgent, List::of);
+    return askPeers
+        ? List.of(new SwarmSource("swarm", this, asset, urgent, () -> peersOf(asset)), node)
+        : List.of(node);
+  }
+
+  private List<String> peersOf(Asset asset) {
+    FindPeersRequest request =
+        FindPeersRequest.newBuilder().setHostId(hostId).setChecksum(asset.getChecksum()).build();
+    try {
+      return cluster.ask(AgentServiceGrpc.getFindPeersMethod(), request).getAddressesList();
+    } catch (StatusRuntimeException e) {
+      return List.of(); // reading from the node will say what is wrong
+    }
+  }
+
+  /** Opens a range at another agent. The stream is empty if the range has not arrived there. */
+  PeerBlobStream atPeer(String address, ReadCachedBlobRequest.Builder range) throws IOException {
+    CallOptions options = CallOptions.DEFAULT.withDeadline(Deadlines.after(STREAM_TIMEOUT));
+    return open(
+        address,
+        peers
+            .getUnchecked(address)
+            .reconnected()
+            .newCall(BlobServiceGrpc.getReadBlobMethod(), options),
+        range,
+        ANSWER_TIMEOUT);
+  }
+
+  /** Opens a range at a node, and changes the node if that one has failed. */
+  PeerBlobStream atNode(ReadCachedBlobRequest.Builder range) throws IOException {
+    try {
+      return atNode(cluster.nodes().home(), range);
+    } catch (NoSuchFileException | PeerBlobStream.BusyException | ClosedByInterruptException e) {
+      throw e;
+    } catch (IOException e) {
+      if (e.getCause() != null && !Nodes.isNodeFailure(e.getCause())) {
+        throw e;
+      }
+    }
+    try {
+      return atNode(
+          Cluster.await(
+                  cluster.call(
+                      AgentServiceGrpc.getPingMethod(),
+                      PingRequest.getDefaultInstance(),
+                      new Metadata()))
+              .node(),
+          range);
+    } catch (StatusRuntimeException e) {
+      throw new IOException(e.getMessage(), e);
+    }
+  }
+
+  private PeerBlobStream atNode(String node, ReadCachedBlobRequest.Builder range)
+      throws IOException {
+    var call =
+        cluster
+            .nodes()
+            .newCall(
+                node,
+                BlobServiceGrpc.getReadBlobMethod(),
+                Deadlines.after(STREAM_TIMEOUT),
+                new SentTracer());
+    // A node may have to wait for its store, and there is nobody else to ask.
+    return open(node, call, range, ANSWER_TIMEOUT.multipliedBy(2));
+  }
+
+  private static PeerBlobStream open(
+      String address,
+      ClientCall<ReadCachedBlobRequest, ReadCachedBlobChunk> call,
+      ReadCachedBlobRequest.Builder range,
+      Duration timeout)
+      throws IOException {
+    PeerBlobStream stream = new PeerBlobStream(address, call, timeout);
+    stream.begin(
+        range.setArriving(true).setLength(Math.min(range.getLength(), RANGE_MAX)).build(), timeout);
+    return stream;
+  }
+
+  @Override
+  public void close() {
+    peers.invalidateAll();
+  }
+}

@@ -1,0 +1,162 @@
+package dev.assetmanagerd.agent;
+
+import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
+import dev.assetmanagerd.agent.v1.KnownAsset;
+import dev.assetmanagerd.agent.v1.ResolveAssetsRequest;
+import dev.assetmanagerd.agent.v1.ResolveAssetsResponse;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.call.Answers;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.CallHeaders;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.lease.v1.AcquireLeasesRequest;
+import dev.assetmanagerd.lease.v1.AcquireLeasesResponse;
+import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
+import dev.assetmanagerd.prepare.AssetSource;
+import dev.assetmanagerd.prepare.KeptLeases;
+import dev.assetmanagerd.storage.place.PlacementSource;
+import io.grpc.Context;
+import io.grpc.Metadata;
+import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * Takes the assets to prepare from the cluster, or from what this agent knows.
+ *
+ * <p>An agent takes no leases for its own work, because a host that dies would leave them behind.
+ * Resolving counts as use, so the garbage collection leaves the assets alone. If somebody deletes
+ * one while its bytes are fetched, the call fails as if the deletion had come first.
+ */
+record ClusterAssets(Cluster cluster, Knowledge knowledge, OfflineAnswers offline)
+    implements AssetSource {
+  /** The request headers of the current call. */
+  static final Context.Key<Metadata> HEADERS = Context.key("assetmanagerd-agent-headers");
+
+  @Override
+  public List<Found> resolve(CallScope scope, List<String> references) {
+    if (Answers.earlyHeadersForGo().isPresent()) {
+      scope.doing("the cluster is being asked"); // gives a Go client 30 s instead of 10
+    }
+    Nodes.Reply<ResolveAssetsResponse> reply =
+        Cluster.await(
+            scope.wantsLeases()
+                ? online(references)
+                : offline.either(
+                    scope,
+                    () -> online(references),
+                    () ->
+                        ResolveAssetsResponse.newBuilder()
+                            .addAllAssets(references.stream().map(offline::asset).toList())
+                            .build()));
+    scope.done();
+    noteIndex(scope, reply);
+    return reply.message().getAssetsList().stream().map(ClusterAssets::found).toList();
+  }
+
+  /** Asks the cluster, and remembers its answer. */
+  CompletableFuture<Nodes.Reply<ResolveAssetsResponse>> online(List<String> references) {
+    long changes = knowledge.changesSeen();
+    var call =
+        cluster.call(
+            AgentServiceGrpc.getResolveAssetsMethod(),
+            ResolveAssetsRequest.newBuilder().addAllAssetIds(references).build(),
+            new Metadata());
+    var learned =
+        call.thenApply(
+            reply -> {
+              reply.message().getAssetsList().forEach(known -> requireChecksum(known.getAsset()));
+              knowledge.learn(references, reply.message().getAssetsList(), changes);
+              return reply;
+            });
+    var unused = learned.whenComplete((reply, failure) -> call.cancel(false));
+    return learned;
+  }
+
+  private static void requireChecksum(Asset asset) {
+    if (asset.getChecksum().isEmpty()) {
+      throw ApiErrors.failedPrecondition(
+          "asset "
+              + asset.getId()
+              + ": it has no checksum, so an agent cannot verify its bytes; upload it again");
+    }
+  }
+
+  private static Found found(KnownAsset known) {
+    return new Found(
+        known.getAsset(),
+        known.getSignaturesList(),
+        known.hasMetadata()
+            ? Optional.of(
+                new PlacementSource.OfBytes("metadata.json", known.getMetadata().toByteArray()))
+            : Optional.empty());
+  }
+
+  private static void noteIndex(CallScope scope, Nodes.Reply<?> reply) {
+    Optional.ofNullable(reply.headers().get(CallHeaders.INDEX))
+        .map(Long::parseLong)
+        .ifPresent(scope::wrote);
+  }
+
+  @Override
+  public Leases lease(CallScope scope, List<String> references, String holder, String purpose) {
+    if (scope.wantsLeases()) {
+      Fields.requiredText("prepared_for", holder, Fields.MAX_NAME_CHARS);
+    }
+    List<Found> found = resolve(scope, references);
+    List<Asset> assets = found.stream().map(Found::asset).toList();
+    List<String> ids =
+        scope.wantsLeases()
+            ? KeptLeases.fittingIds(assets)
+            : assets.stream().map(Asset::getId).toList();
+    return new Leases() {
+      @Override
+      public List<Found> assets() {
+        return found;
+      }
+
+      @Override
+      public void checkHeld() {
+        var unused = resolve(scope, ids);
+      }
+
+      @Override
+      public void keep() {
+        if (scope.wantsLeases()) {
+          acquire(scope, ids, holder);
+        }
+      }
+
+      @Override
+      public void close() {}
+    };
+  }
+
+  /** Takes the leases that the caller has asked for with a header. */
+  private void acquire(CallScope scope, List<String> ids, String holder) {
+    var method = LeaseServiceGrpc.getAcquireLeasesMethod();
+    Metadata headers = Cluster.passedOn(method, HEADERS.get());
+    headers.discardAll(CallHeaders.LEASE_TTL);
+    headers.discardAll(CallHeaders.SESSION);
+    AcquireLeasesRequest request =
+        AcquireLeasesRequest.newBuilder()
+            .addAllAssetIds(ids)
+            .setAcquiredBy(holder)
+            .setTtlSeconds(scope.leaseTtl().orElse(Duration.ZERO).toSeconds())
+            .setSessionId(scope.sessionId().orElse(""))
+            .build();
+    Nodes.Reply<AcquireLeasesResponse> reply =
+        Cluster.await(cluster.call(method, request, headers));
+    noteIndex(scope, reply);
+    if (reply.headers().containsKey(CallHeaders.REPLAYED)) {
+      scope.replayed();
+    }
+    Map<String, String> leases = new LinkedHashMap<>();
+    reply.message().getLeasesList().forEach(lease -> leases.put(lease.getAssetId(), lease.getId()));
+    scope.keeps(leases);
+  }
+}

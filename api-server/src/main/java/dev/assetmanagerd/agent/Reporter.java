@@ -1,0 +1,173 @@
+package dev.assetmanagerd.agent;
+
+import com.google.common.collect.Iterables;
+import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
+import dev.assetmanagerd.agent.v1.ReportRequest;
+import dev.assetmanagerd.agent.v1.ReportResponse;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.base.Backoff;
+import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.call.Deadlines;
+import dev.assetmanagerd.cluster.peer.SentTracer;
+import dev.assetmanagerd.prefetch.AgentDirectory;
+import dev.assetmanagerd.prefetch.v1.Agent;
+import dev.assetmanagerd.prefetch.v1.Host;
+import io.grpc.Deadline;
+import io.grpc.Metadata;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Future;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Tells a node what this host has, and takes its orders. */
+final class Reporter implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(Reporter.class);
+  private static final Duration WAIT = AgentDirectory.WAIT_MAX;
+
+  /** The wait while something is being fetched, so that its progress shows. */
+  private static final Duration BUSY_WAIT = Duration.ofMillis(500);
+
+  private static final Duration ANSWER_TIMEOUT = Duration.ofSeconds(5);
+  private static final Backoff RETRIES = Backoff.ofMillis(50, 5000);
+
+  /** Agents change their node this often, so that a node that has returned gets its share. */
+  private static final Duration SPREAD_INTERVAL = Duration.ofMinutes(30);
+
+  /** An asset without bytes is kept this long, because its fetch may be about to begin. */
+  private static final Duration ABSENT_KEPT = Duration.ofMinutes(10);
+
+  /** Keeps a report below the size that nodes accept. */
+  private static final int HOLDINGS_MAX = 5000;
+
+  private static final Set<Host.State> ACTIVE =
+      Set.of(Host.State.STATE_QUEUED, Host.State.STATE_FETCHING, Host.State.STATE_COPYING);
+
+  private final Nodes nodes;
+  private final Knowledge knowledge;
+  private final HostImages images;
+  private final Supplier<Agent> status;
+  private final CountDownLatch stopping = new CountDownLatch(1);
+  private final Set<String> begun = new HashSet<>();
+  private volatile Future<?> waiting = new CompletableFuture<>();
+  private volatile Deadline busyUntil = Deadlines.after(ANSWER_TIMEOUT);
+  private volatile @Nullable String refusal;
+  private Deadline nextSpread = Deadlines.after(Duration.ZERO);
+
+  Reporter(Nodes nodes, Knowledge knowledge, HostImages images, Supplier<Agent> status) {
+    this.nodes = nodes;
+    this.knowledge = knowledge;
+    this.images = images;
+    this.status = status;
+  }
+
+  void start() {
+    Threads.start("agent-report", this::run);
+  }
+
+  /** Sends the next report now. */
+  void wake() {
+    busyUntil = Deadlines.after(BUSY_WAIT.multipliedBy(4));
+    waiting.cancel(false);
+  }
+
+  /** Why the cluster does not accept this agent; empty if it does, or has not said. */
+  Optional<String> refusal() {
+    return Optional.ofNullable(refusal);
+  }
+
+  private void run() {
+    int failures = 0;
+    do {
+      String node = nodes.home();
+      try {
+        report(node);
+        failures = 0;
+      } catch (CancellationException e) {
+        failures = 0;
+      } catch (IOException | RuntimeException e) {
+        failures++;
+        failed(e);
+      }
+    } while (!Await.opens(
+        stopping, RETRIES.pause(nodes.outage().isPresent() ? Math.min(failures, 4) : failures)));
+  }
+
+  /** Changing the node is left to the watch, which notices the same failures. */
+  private void failed(Exception failure) {
+    if (failure instanceof StatusRuntimeException error && !Nodes.isNodeFailure(error)) {
+      String why = "the cluster refuses this agent: " + error.getStatus().getDescription();
+      if (!why.equals(refusal)) {
+        log.error("{}", why);
+      }
+      refusal = why;
+    } else {
+      log.debug("the report has failed: {}", failure.toString());
+    }
+  }
+
+  private void report(String node) throws IOException {
+    knowledge.forgetAbsent(ABSENT_KEPT, images::isHereOrComing);
+    ReportRequest.Builder request =
+        ReportRequest.newBuilder().setAgent(status.get()).addAllBegunOrderIds(begun);
+    boolean busy = !busyUntil.isExpired();
+    for (Asset asset : Iterables.limit(knowledge.all(), HOLDINGS_MAX)) {
+      Host holding = images.prefetcher().holding(asset);
+      request.putHoldings(
+          asset.getChecksum(), holding.toBuilder().clearNodeId().clearLabels().build());
+      busy |= ACTIVE.contains(holding.getState());
+    }
+    Duration wait = busy ? BUSY_WAIT : WAIT;
+    var call =
+        nodes.call(
+            node,
+            AgentServiceGrpc.getReportMethod(),
+            request.setWaitMillis((int) wait.toMillis()).build(),
+            new Metadata(),
+            Deadlines.after(wait.plus(ANSWER_TIMEOUT)),
+            new SentTracer());
+    waiting = call;
+    if (!nodes.home().equals(node) || (!busy && !busyUntil.isExpired())) {
+      call.cancel(false); // it was woken meanwhile
+    }
+    take(Cluster.await(call).message());
+  }
+
+  private void take(ReportResponse response) {
+    refusal = null;
+    nodes.members(response.getMembersList());
+    knowledge.members(response.getMembersList());
+    begun.clear();
+    response
+        .getOrdersMap()
+        .forEach(
+            (order, assetId) -> {
+              images.prefetch(assetId);
+              begun.add(order);
+            });
+    // The leader has enough to do with the writes.
+    if (response.getLeads() || nextSpread.isExpired()) {
+      nextSpread = Deadlines.after(SPREAD_INTERVAL);
+      nodes.spreadOver(
+          response.getMembersList().stream()
+              .filter(member -> !member.equals(response.getLeader()))
+              .toList());
+    }
+  }
+
+  @Override
+  public void close() {
+    stopping.countDown();
+    wake();
+  }
+}

@@ -1,0 +1,36 @@
+package dev.assetmanagerd.config;
+
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+
+/** The options that only an agent has. */
+public final class AgentOptions {
+  public static final OptionGroup ALL = new OptionGroup("Agents");
+
+  public static final Option<List<HostPort>> AGENT_NODES =
+      ALL.add("AGENT_NODES", OptionTypes.HOST_PORTS)
+          .help(
+              "API addresses of one or more nodes, `host:port,…`. Required. The agent learns the others.");
+  public static final Option<String> HOST_ID =
+      ALL.add("HOST_ID", OptionTypes.NAME)
+          .help("Id of this agent in `host list`. No node may have it. Not set: the host's name.");
+  public static final Option<String> AGENT_ADDRESS =
+      ALL.add("AGENT_ADDRESS", OptionTypes.HOST, "127.0.0.1")
+          .help("Address on which the agent takes calls, unless systemd passes it a socket.");
+  public static final Option<Integer> AGENT_PORT =
+      ALL.add("AGENT_PORT", OptionTypes.PORT, "8093").help("Port for these calls.");
+  public static final Option<HostPort> AGENT_PEER_ADDRESS =
+      ALL.add("AGENT_PEER_ADDRESS", OptionTypes.HOST_PORT)
+          .help(
+              "Where other agents read this one's cache, such as `0.0.0.0:8094`. Not set: it sends no bytes to others.");
+  public static final Option<Path> AGENT_DIR =
+      ALL.add("AGENT_DIR", OptionTypes.PATH, "/var/lib/assetmanagerd-agent")
+          .help("Directory for what the agent knows of the cluster.");
+  public static final Option<Duration> OFFLINE_STARTS =
+      ALL.add("OFFLINE_STARTS", OptionTypes.DURATION_OR_ZERO, "1h")
+          .help(
+              "How long after its last contact with the cluster the agent answers queries, gets and prepares by itself. `0`: never.");
+
+  private AgentOptions() {}
+}

@@ -1,0 +1,192 @@
+package dev.assetmanagerd.fleet;
+
+import com.google.common.net.InetAddresses;
+import com.google.protobuf.ByteString;
+import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
+import dev.assetmanagerd.agent.v1.DescribeAssetsRequest;
+import dev.assetmanagerd.agent.v1.DescribeAssetsResponse;
+import dev.assetmanagerd.agent.v1.FindPeersRequest;
+import dev.assetmanagerd.agent.v1.FindPeersResponse;
+import dev.assetmanagerd.agent.v1.KnownAsset;
+import dev.assetmanagerd.agent.v1.PingRequest;
+import dev.assetmanagerd.agent.v1.PingResponse;
+import dev.assetmanagerd.agent.v1.ReportRequest;
+import dev.assetmanagerd.agent.v1.ReportResponse;
+import dev.assetmanagerd.agent.v1.ResolveAssetsRequest;
+import dev.assetmanagerd.agent.v1.ResolveAssetsResponse;
+import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.call.Answers;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.client.Endpoint;
+import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.prefetch.AgentDirectory;
+import dev.assetmanagerd.prefetch.v1.Agent;
+import dev.assetmanagerd.prepare.AssetSource;
+import dev.assetmanagerd.prepare.PrepareRequests;
+import dev.assetmanagerd.raft.PeerSpec;
+import dev.assetmanagerd.raft.RaftNode;
+import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.storage.place.PlacementSource;
+import io.grpc.stub.StreamObserver;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.Executor;
+
+/** Answers the calls that agents make for their own work. */
+public final class AgentService implements AgentServiceGrpc.AsyncService {
+  /** Keeps a response below the size that agents accept, even with many signatures. */
+  private static final int DESCRIBED_MAX = 100;
+
+  private static final int RESOLVING_MAX = 128;
+
+  private final RegistryAccess registry;
+  private final AssetSource assets;
+  private final AgentDirectory directory;
+  private final RaftNode raft;
+  private final Executor threads;
+
+  public AgentService(
+      NodeContext node, AssetSource assets, AgentDirectory directory, RaftNode raft) {
+    this.registry = node.registry();
+    this.assets = assets;
+    this.directory = directory;
+    this.raft = raft;
+    // A store that hangs on metadata must not take the threads of all calls.
+    this.threads = node.threads(Threads.unqueued("agent-resolve-%d", RESOLVING_MAX));
+  }
+
+  @Override
+  public void ping(PingRequest request, StreamObserver<PingResponse> response) {
+    Answers.answer(
+        request,
+        response,
+        (scope, any) ->
+            raft.awaitLinearizable(registry.deadline())
+                .thenApply(fresh -> PingResponse.getDefaultInstance()));
+  }
+
+  @Override
+  public void report(ReportRequest request, StreamObserver<ReportResponse> response) {
+    Answers.answer(
+        request,
+        response,
+        (scope, report) ->
+            directory.report(checked(scope, report.getAgent()), report).thenApply(this::response));
+  }
+
+  private Agent checked(CallScope scope, Agent agent) {
+    String id = Fields.id("agent.id", agent.getId());
+    if (raft.membership().current().find(id).isPresent()) {
+      throw ApiErrors.invalid("agent.id", id, "is the id of a node; set HOST_ID to another name");
+    }
+    Fields.labels("agent.labels", agent.getLabelsMap());
+    Fields.text("agent.version", agent.getVersion(), Fields.MAX_NAME_CHARS);
+    return agent.toBuilder()
+        .setIdentity(scope.callerName())
+        .setPeerAddress(peerAddress(scope, agent.getPeerAddress()))
+        .build();
+  }
+
+  /** An agent that listens on all addresses is reached at the one that it calls from. */
+  private static String peerAddress(CallScope scope, String text) {
+    if (text.isEmpty()) {
+      return "";
+    }
+    Endpoint given;
+    try {
+      given = Endpoint.parse(Fields.text("agent.peer_address", text, Fields.MAX_NAME_CHARS));
+    } catch (IllegalArgumentException e) {
+      throw ApiErrors.invalid("agent.peer_address", text, "must be HOST:PORT");
+    }
+    boolean any =
+        InetAddresses.isInetAddress(given.host())
+            && InetAddresses.forString(given.host()).isAnyLocalAddress();
+    return any && scope.caller() instanceof InetSocketAddress caller
+        ? new Endpoint(InetAddresses.toAddrString(caller.getAddress()), given.port()).toString()
+        : given.toString();
+  }
+
+  private ReportResponse response(Map<String, String> orders) {
+    ReportResponse.Builder response =
+        ReportResponse.newBuilder().putAllOrders(orders).setLeads(raft.isLeader());
+    for (PeerSpec member : raft.peers()) {
+      response.addMembers(member.apiAddress());
+      if (raft.leaderId().equals(Optional.of(member.id()))) {
+        response.setLeader(member.apiAddress());
+      }
+    }
+    return response.build();
+  }
+
+  @Override
+  public void resolveAssets(
+      ResolveAssetsRequest request, StreamObserver<ResolveAssetsResponse> response) {
+    Answers.answerOn(threads, "asset_ids", response, () -> resolve(request));
+  }
+
+  private ResolveAssetsResponse resolve(ResolveAssetsRequest request) throws IOException {
+    List<String> references = PrepareRequests.references(request.getAssetIdsList());
+    ResolveAssetsResponse.Builder response = ResolveAssetsResponse.newBuilder();
+    for (AssetSource.Found found : assets.resolve(CallScope.current(), references)) {
+      KnownAsset.Builder known =
+          response.addAssetsBuilder().setAsset(found.asset()).addAllSignatures(found.signatures());
+      if (assets.metadata(found.asset()).orElse(null) instanceof PlacementSource.OfBytes file) {
+        known.setMetadata(ByteString.copyFrom(file.bytes()));
+      }
+    }
+    return response.build();
+  }
+
+  @Override
+  public void describeAssets(
+      DescribeAssetsRequest request, StreamObserver<DescribeAssetsResponse> response) {
+    Answers.answer(
+        request,
+        response,
+        (scope, asked) ->
+            registry.readLinearizable(registry.deadline(), view -> describe(view, asked)));
+  }
+
+  private static DescribeAssetsResponse describe(RegistryView view, DescribeAssetsRequest request) {
+    if (request.getAssetIdsCount() > DESCRIBED_MAX) {
+      throw ApiErrors.invalid(
+          "asset_ids",
+          "has %d entries; at most %d are allowed"
+              .formatted(request.getAssetIdsCount(), DESCRIBED_MAX));
+    }
+    DescribeAssetsResponse.Builder response = DescribeAssetsResponse.newBuilder();
+    for (String id : request.getAssetIdsList()) {
+      view.asset(id)
+          .filter(asset -> asset.getStatus() != AssetStatus.ASSET_STATUS_DELETING)
+          .ifPresent(
+              asset ->
+                  response
+                      .addAssetsBuilder()
+                      .setAsset(asset)
+                      .addAllSignatures(view.signatures(id)));
+    }
+    return response
+        .addAllChannels(request.getWithChannels() ? view.channels().all() : List.of())
+        .build();
+  }
+
+  @Override
+  public void findPeers(FindPeersRequest request, StreamObserver<FindPeersResponse> response) {
+    Answers.answerBlocking(
+        response,
+        () ->
+            FindPeersResponse.newBuilder()
+                .addAllAddresses(
+                    directory.peers(
+                        Fields.id("host_id", request.getHostId()),
+                        Fields.optionalChecksum("checksum", request.getChecksum())))
+                .build());
+  }
+}

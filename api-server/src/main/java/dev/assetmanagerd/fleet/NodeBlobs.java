@@ -1,0 +1,84 @@
+package dev.assetmanagerd.fleet;
+
+import dev.assetmanagerd.agent.v1.BlobServiceGrpc;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.asset.AssetFiles;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.cluster.blob.CachedBlobStreams;
+import dev.assetmanagerd.node.v1.ReadCachedBlobChunk;
+import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
+import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.cache.CachedBlob;
+import dev.assetmanagerd.storage.cache.LocalBlob;
+import io.grpc.stub.ServerCallStreamObserver;
+import io.grpc.stub.StreamObserver;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.nio.channels.FileChannel;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.function.Function;
+import java.util.function.Predicate;
+
+/**
+ * Sends the bytes of assets to agents, which have no access to the store. Unlike a download, this
+ * takes no lease, so it writes nothing to the log. The agent verifies the bytes.
+ *
+ * @param expected whether a prefetch on this node brings a blob
+ */
+public record NodeBlobs(
+    RegistryAccess registry,
+    AssetFiles files,
+    CachedBlobStreams streams,
+    Predicate<Sha256> expected)
+    implements BlobServiceGrpc.AsyncService {
+  /** The fetch goes on after this. The agent asks again, and reads the ranges as they arrive. */
+  private static final Duration WAIT = Duration.ofMillis(200);
+
+  @Override
+  public void readBlob(
+      ReadCachedBlobRequest request, StreamObserver<ReadCachedBlobChunk> response) {
+    streams.serve(
+        request, (ServerCallStreamObserver<ReadCachedBlobChunk>) response, () -> fetch(request));
+  }
+
+  private Optional<CachedBlob> fetch(ReadCachedBlobRequest request) {
+    if (!request.getUrgent() && expected.test(new Sha256(request.getChecksum()))) {
+      return Optional.empty(); // the prefetch reads from the node before it, not from the store
+    }
+    Asset asset = asset(request);
+    try {
+      return Optional.of(opened(asset, files.hold(asset, WAIT), request.getOffset()));
+    } catch (InterruptedIOException e) {
+      return Optional.empty();
+    } catch (IOException e) {
+      throw ApiErrors.of(e);
+    }
+  }
+
+  private Asset asset(ReadCachedBlobRequest request) {
+    String id = Fields.id("asset_id", request.getAssetId());
+    Function<RegistryView, Optional<Asset>> find =
+        view -> view.asset(id).filter(asset -> asset.getChecksum().equals(request.getChecksum()));
+    return registry
+        .readLocal(find)
+        .or(() -> registry.readLinearizableAndWait(registry.deadlineAfterTransfer(), find))
+        .orElseThrow(
+            () ->
+                ApiErrors.notFound(
+                    "asset_id: there is no asset " + ApiErrors.quoted(id) + " with this checksum"));
+  }
+
+  private static CachedBlob opened(Asset asset, LocalBlob file, long offset) throws IOException {
+    try {
+      return new CachedBlob(
+          asset.getSizeBytes(), FileChannel.open(file.path()).position(offset), file::close);
+    } catch (IOException e) {
+      file.close();
+      throw e;
+    }
+  }
+}

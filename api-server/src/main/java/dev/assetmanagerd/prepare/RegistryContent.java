@@ -1,0 +1,40 @@
+package dev.assetmanagerd.prepare;
+
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.registry.model.AssetQuery;
+import io.grpc.Deadline;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Tells the ready copies of a node which assets exist. */
+public record RegistryContent(RegistryAccess registry) implements CopiesAhead.Assets {
+  private static final Logger log = LoggerFactory.getLogger(RegistryContent.class);
+
+  /** How long to wait for the leader to confirm that an image is deleted. */
+  private static final Duration CONFIRM_TIMEOUT = Duration.ofSeconds(2);
+
+  /** Asks the leader before it says no: this node may not have applied a new asset yet. */
+  @Override
+  public boolean exist(String checksum) {
+    if (registry.readLocal(view -> view.hasContent(checksum))) {
+      return true;
+    }
+    try {
+      return registry.readLinearizableAndWait(
+          Deadline.after(CONFIRM_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS),
+          view -> view.hasContent(checksum));
+    } catch (RuntimeException e) {
+      log.debug("The leader does not confirm that {} is deleted: {}", checksum, e.toString());
+      return false;
+    }
+  }
+
+  @Override
+  public List<Asset> list(AssetQuery query) {
+    return registry.readLocal(view -> view.list(query)).assets();
+  }
+}

@@ -1,0 +1,307 @@
+package dev.assetmanagerd.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.google.common.base.Splitter;
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.registry.FormatLevels;
+import java.io.IOException;
+import java.net.http.HttpResponse;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.awaitility.core.ThrowingRunnable;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Agents in front of one node. The chaos suite has the failovers between nodes. */
+@Tag("slow")
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+class AgentTest {
+  private static final String OFFLINE = "assetmanager-offline";
+
+  private final List<TestAgent> agents = new ArrayList<>();
+  private Path directory;
+  private TestNode node;
+  private @Nullable NodeServer server;
+
+  @BeforeAll
+  void createNode(@TempDir Path temporary) {
+    directory = temporary;
+    node = new TestNode(directory.resolve("node"));
+  }
+
+  @BeforeEach
+  void startNode() throws Exception {
+    if (server == null) {
+      server = NodeServer.start(node.config());
+      server.firstReady().get(60, TimeUnit.SECONDS);
+      soon(
+          () ->
+              assertThat(node.get(node.port, "/health").body())
+                  .contains("\"format_level\":" + FormatLevels.HIGHEST));
+    }
+  }
+
+  @AfterEach
+  void stopAgents() {
+    agents.forEach(TestAgent::close);
+    agents.clear();
+  }
+
+  @AfterAll
+  void stopNode() {
+    if (server != null) {
+      server.close();
+      server = null;
+    }
+  }
+
+  @Test
+  void callsAndStreamsArePassedOnAndChangesGetAKey() throws Exception {
+    TestAgent agent = agent("passing").start();
+    byte[] bytes = bytes(1, 5 << 20);
+    Path file = Files.write(directory.resolve("passed"), bytes);
+    agent.api.run("asset", "upload", file.toString(), "--type", "kernel", "--id", "passed");
+    agent.api.run("asset", "download", "passed", "--to", file + ".back");
+    assertThat(Path.of(file + ".back")).hasBinaryContent(bytes);
+
+    String acquire = "{\"assetId\": \"passed\", \"acquiredBy\": \"vm\"}";
+    HttpResponse<String> first = agent.call("AcquireAsset", acquire, "Idempotency-Key", "once");
+    HttpResponse<String> again = agent.call("AcquireAsset", acquire, "Idempotency-Key", "once");
+    assertThat(again.body()).contains("leaseId").isEqualTo(first.body());
+    assertThat(again.headers().firstValue("assetmanager-replayed")).contains("true");
+    assertThat(agent.call("AcquireAsset", acquire).body())
+        .contains("leaseId")
+        .isNotEqualTo(first.body());
+
+    assertThat(agent.call("GetAsset", "{\"id\": \"none\"}").statusCode()).isEqualTo(404);
+    assertThat(agent.call("ListAssets", "{\"pageSize\": -1}").body())
+        .contains("invalid_argument", "BadRequest");
+    assertThat(agent.api.call("assetmanagerd.node.v1.NodeService/Propose", "{}").statusCode())
+        .isIn(404, 501);
+  }
+
+  @Test
+  void agentPreparesOnItsHostWithMetadataAndLeases() throws Exception {
+    TestAgent agent = agent("preparing").start();
+    byte[] bytes = bytes(2, 100_000);
+    Files.write(node.blobs().resolve("app.ext4"), bytes);
+    Files.writeString(node.blobs().resolve("app.metadata.json"), "{\"cmd\": 1}");
+    agent.api.run(
+        "asset", "register", "app.ext4", "--type", "rootfs", "--id", "app", "--name", "app");
+
+    HttpResponse<String> prepared = agent.prepare("app", "Assetmanager-Lease-Ttl", "1h");
+
+    assertThat(prepared.headers().firstValue("assetmanager-leases"))
+        .as(prepared.body())
+        .get()
+        .asString()
+        .startsWith("app=");
+    assertThat(agent.lastVm().resolve("rootfs.ext4")).hasBinaryContent(bytes);
+    assertThat(agent.lastVm().resolve("metadata.json")).hasContent("{\"cmd\": 1}");
+    assertThat(agent.call("GetAsset", "{\"id\": \"app\", \"ensureLocal\": true}").body())
+        .contains(agent.directory + "/cache/", "\"referenceCount\":1");
+    assertThat(agent.prepare("none").statusCode()).isEqualTo(404);
+  }
+
+  @Test
+  void vmsStartWithoutTheClusterButNeverFromWhatWasTakenBack() throws Exception {
+    TestAgent agent = agent("offline").start();
+    byte[] good = upload("good", 3);
+    upload("bad", 4);
+    upload("deleted", 5);
+    upload("elsewhere", 6);
+    node.run("channel", "move", "kernel/stable", "good");
+    node.run("channel", "move", "kernel/stable", "bad");
+    for (String reference : List.of("good", "kernel/stable", "deleted")) {
+      var unused = agent.kernel(reference);
+    }
+    node.run("channel", "rollback", "kernel/stable");
+    node.run("asset", "delete", "deleted");
+    soon(() -> assertThat(agent.savedIds()).containsExactly("bad", "good"));
+    stopNode();
+
+    for (int run = 0; run < 2; run++) {
+      assertThat(agent.kernel("kernel/stable")).isEqualTo(good);
+      HttpResponse<String> found =
+          agent.call("QueryAssets", "{\"labelSelector\": {\"name\": \"good\"}}");
+      assertThat(found.body()).contains("\"id\":\"good\"").doesNotContain("\"bad\"");
+      assertThat(found.headers().firstValue(OFFLINE)).isPresent();
+      assertThat(agent.prepare("good").headers().firstValue(OFFLINE)).isPresent();
+      assertThat(agent.metric("assetmanager_agent_offline_answers_total")).isEqualTo(3);
+      agent.start();
+    }
+
+    // An old file lets calls fail at once, as in an outage that has lasted.
+    agent.close();
+    Files.setLastModifiedTime(
+        agent.directory.resolve("state"), FileTime.from(Instant.now().minusSeconds(600)));
+    agent.start();
+    assertThat(agent.call("GetAsset", "{\"id\": \"good\"}").statusCode()).isEqualTo(200);
+    assertThat(agent.prepare("deleted").body()).contains("unavailable", "this host does not have");
+    assertThat(agent.call("QueryAssets", "{\"labelSelector\": {\"name\": \"elsewhere\"}}").body())
+        .contains("unavailable", "no asset that matches");
+    assertThat(agent.prepare("good", "Assetmanager-Consistency", "linearizable").body())
+        .contains("forbids it");
+    assertThat(agent.prepare("good", "Assetmanager-Lease-Ttl", "1h").statusCode()).isEqualTo(503);
+    assertThat(agent.call("AcquireAsset", "{\"assetId\": \"good\", \"acquiredBy\": \"vm\"}").body())
+        .contains("unavailable", "nothing was changed");
+
+    agent.set("OFFLINE_STARTS", "5m").start();
+    assertThat(agent.prepare("good").body()).contains("unavailable", "OFFLINE_STARTS is 5m");
+    assertThat(agent.lastVm().resolve("vmlinux")).doesNotExist();
+    assertThat(agent.api.get(agent.api.port, "/readyz").body()).contains("OFFLINE_STARTS");
+
+    startNode();
+    soon(() -> assertThat(agent.prepare("good").statusCode()).isEqualTo(200));
+    soon(() -> assertThat(agent.metric("assetmanager_agent_connected")).isEqualTo(1));
+  }
+
+  @Test
+  void damagedStateFileIsNamedAndLearnedAgain() throws Exception {
+    TestAgent agent = agent("damaged").start();
+    byte[] bytes = upload("relearned", 7);
+    var unused = agent.kernel("relearned");
+    soon(() -> assertThat(agent.savedIds()).containsExactly("relearned"));
+    agent.close();
+    Path state = agent.directory.resolve("state");
+    byte[] saved = Files.readAllBytes(state);
+    saved[saved.length / 2] ^= 1;
+    Files.write(state, saved);
+
+    agent.set("AGENT_NODES", "127.0.0.1:" + new TestNode(directory).port).start();
+    soon(
+        () ->
+            assertThat(agent.api.get(agent.api.port, "/readyz").body())
+                .contains("state is damaged"));
+
+    agent.set("AGENT_NODES", "127.0.0.1:" + node.port).start();
+    assertThat(agent.kernel("relearned")).isEqualTo(bytes);
+    soon(() -> assertThat(agent.metric("assetmanager_agent_state_file_failed")).isZero());
+  }
+
+  @Test
+  void agentOfAnotherClusterOrWithTheIdOfANodeIsToldSo() throws Exception {
+    TestAgent stranger = agent("stranger").set("CLUSTER_ID", "other").start();
+    TestAgent namesake = agent("n1").start();
+    soon(
+        () ->
+            assertThat(stranger.api.get(stranger.api.port, "/readyz").body())
+                .contains("belongs to the cluster \"assetmanagerd\""));
+    soon(
+        () ->
+            assertThat(namesake.api.get(namesake.api.port, "/readyz").body())
+                .contains("is the id of a node"));
+    assertThat(hosts()).doesNotContain("stranger");
+  }
+
+  @Test
+  void warmMoveReachesAgentsThroughEachOtherAndOneThatJoinsLater() throws Exception {
+    byte[] bytes = upload("warm", 8);
+    for (String id : List.of("w1", "w2")) {
+      agent(id).set("NODE_LABELS", "zone=warm").start();
+    }
+    soon(() -> assertThat(hosts()).contains("w1", "w2"));
+
+    node.run("channel", "move", "kernel/warm", "warm", "--warm", "--hosts", "zone=warm");
+
+    assertThat(
+            Splitter.on("STATE_PRESENT")
+                .splitToList(node.run("asset", "where", "warm", "--hosts", "w1,w2", "-o", "json")))
+        .hasSize(3);
+    TestAgent late = agent("w3").set("NODE_LABELS", "zone=warm").start();
+    TestAgent other = agent("w4").start();
+    soon(() -> assertThat(late.metric("assetmanager_cache_files")).isEqualTo(1));
+    assertThat(late.metric("assetmanager_cache_received_bytes_total{source=\"swarm\"}"))
+        .isEqualTo(bytes.length);
+    assertThat(other.metric("assetmanager_cache_files")).isZero();
+
+    // Without the store, the bytes can only come from the other agents.
+    try (Stream<Path> blobs = Files.walk(node.blobs())) {
+      for (Path blob : blobs.filter(file -> file.toFile().length() == bytes.length).toList()) {
+        Files.delete(blob);
+      }
+    }
+    assertThat(other.kernel("kernel/warm")).isEqualTo(bytes);
+  }
+
+  @Test
+  void warmMoveCanGoAheadAtAShareOfTheHosts() throws Exception {
+    upload("share", 9);
+    agent("s1").set("NODE_LABELS", "zone=share").start();
+    agent("s2").set("NODE_LABELS", "zone=share").set("MAX_CACHE_SIZE", "1000").start();
+    soon(() -> assertThat(hosts()).contains("s1", "s2"));
+
+    var unused =
+        node.call(
+            "assetmanagerd.channel.v1.ChannelService/MoveChannel",
+            "{\"name\": \"kernel/share\", \"assetId\": \"share\", \"warm\": {\"hosts\": \"zone=share\", \"percent\": 50}}");
+
+    soon(
+        () ->
+            assertThat(
+                    node.call("asset.v1.AssetManagerService/GetAsset", "{\"id\": \"kernel/share\"}")
+                        .statusCode())
+                .isEqualTo(200));
+    soon(
+        () ->
+            assertThat(
+                    node.call(
+                            "assetmanagerd.prefetch.v1.PrefetchService/LocateAsset",
+                            "{\"assetId\": \"share\"}")
+                        .body())
+                .contains("STATE_FAILED", "PREFETCH_CACHE_SHARE"));
+  }
+
+  private TestAgent agent(String id) {
+    agents.add(new TestAgent(directory, id, node));
+    return agents.get(agents.size() - 1);
+  }
+
+  private String hosts() throws Exception {
+    return node.call("assetmanagerd.prefetch.v1.PrefetchService/ListHosts", "{}").body();
+  }
+
+  /** Uploads a kernel whose size is its own. */
+  @CanIgnoreReturnValue
+  private byte[] upload(String id, int seed) throws IOException {
+    byte[] bytes = bytes(seed, 300_000 + seed);
+    node.run(
+        "asset",
+        "upload",
+        Files.write(directory.resolve(id + ".bin"), bytes).toString(),
+        "--type",
+        "kernel",
+        "--id",
+        id,
+        "--label",
+        "name=" + id);
+    return bytes;
+  }
+
+  private static byte[] bytes(int seed, int size) {
+    byte[] bytes = new byte[size];
+    new Random(seed).nextBytes(bytes);
+    return bytes;
+  }
+
+  private static void soon(ThrowingRunnable assertion) {
+    await().atMost(Duration.ofSeconds(30)).untilAsserted(assertion);
+  }
+}
