@@ -1,6 +1,7 @@
 package dev.assetmanagerd.server;
 
 import com.google.common.primitives.Ints;
+import com.linecorp.armeria.common.Flags;
 import com.linecorp.armeria.common.HttpHeaderNames;
 import com.linecorp.armeria.common.HttpRequest;
 import com.linecorp.armeria.common.HttpResponse;
@@ -9,9 +10,9 @@ import com.linecorp.armeria.common.MediaType;
 import com.linecorp.armeria.common.SessionProtocol;
 import com.linecorp.armeria.common.ShuttingDownException;
 import com.linecorp.armeria.common.stream.ClosedStreamException;
-import com.linecorp.armeria.common.util.EventLoopGroups;
 import com.linecorp.armeria.common.util.Exceptions;
 import com.linecorp.armeria.common.util.ThreadFactories;
+import com.linecorp.armeria.common.util.TransportType;
 import com.linecorp.armeria.server.DecoratingHttpServiceFunction;
 import com.linecorp.armeria.server.HttpResponseException;
 import com.linecorp.armeria.server.HttpService;
@@ -38,12 +39,17 @@ import dev.assetmanagerd.setup.StartException;
 import dev.assetmanagerd.telemetry.Metrics;
 import dev.assetmanagerd.tls.NodeTls;
 import io.netty.channel.EventLoopGroup;
+import io.netty.channel.MultiThreadIoEventLoopGroup;
+import io.netty.channel.epoll.EpollIoHandler;
+import io.netty.channel.nio.NioIoHandler;
 import io.netty.handler.ssl.ClientAuth;
+import io.netty.util.concurrent.Future;
 import io.netty.util.internal.PlatformDependent;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
@@ -169,13 +175,22 @@ final class HttpServers {
         .disableServerHeader();
   }
 
-  /** By default, stopping waits for this thread to be idle for two seconds. */
+  /**
+   * By default, stopping waits for this thread to be idle for two seconds. Armeria's builder has a
+   * setting for that, but its server stops the group behind the setting.
+   */
   private static EventLoopGroup acceptor(String name) {
-    return EventLoopGroups.builder()
-        .numThreads(1)
-        .threadFactory(ThreadFactories.newEventLoopThreadFactory(name, false))
-        .gracefulShutdown(Duration.ZERO, Duration.ofSeconds(1))
-        .build();
+    return new MultiThreadIoEventLoopGroup(
+        1,
+        ThreadFactories.newEventLoopThreadFactory(name, false),
+        Flags.transportType() == TransportType.EPOLL
+            ? EpollIoHandler.newFactory()
+            : NioIoHandler.newFactory()) {
+      @Override
+      public Future<?> shutdownGracefully() {
+        return shutdownGracefully(0, 1, TimeUnit.SECONDS);
+      }
+    };
   }
 
   /** Logs exceptions that no service has handled. The server's answer does not describe them. */

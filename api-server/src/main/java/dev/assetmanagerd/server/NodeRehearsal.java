@@ -19,9 +19,11 @@ import dev.assetmanagerd.api.v1.QueryAssetsRequest;
 import dev.assetmanagerd.api.v1.QueryAssetsResponse;
 import dev.assetmanagerd.api.v1.ReleaseAssetRequest;
 import dev.assetmanagerd.api.v1.ReleaseAssetResponse;
+import dev.assetmanagerd.config.AgentConfig;
 import dev.assetmanagerd.config.ConfigText;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.process.Logging;
 import dev.assetmanagerd.storage.place.ReadyCopies;
 import java.io.IOException;
@@ -47,12 +49,13 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * Runs three nodes in this process and makes the usual calls. The launcher archives the classes
- * that this loads and, from Java 25 on, what the JVM has learned about their methods.
+ * Runs three nodes and an agent in this process and makes the usual calls. The launcher archives
+ * the classes that this loads and, from Java 25 on, what the JVM has learned about their methods.
  */
 public final class NodeRehearsal {
   private static final int NODES = 3;
-  private static final int LARGE_ROUNDS = 6;
+  private static final int HOSTS = NODES + 1; // the last has the agent
+  private static final int LARGE_ROUNDS = 2 * HOSTS;
   private static final Duration TIMEOUT = Duration.ofMinutes(2);
   private static final String SERVICE = "/deploy.assetmanagerd.v1.AssetManagerService/";
 
@@ -83,6 +86,7 @@ public final class NodeRehearsal {
         Executors.newCachedThreadPool().invokeAll(starts, TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
       node.get().firstReady().get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
     }
+    var unusedAgent = AgentServer.start(agentConfig(directory, ports), false, FailPoints.off());
     Path image = Files.writeString(directory.resolve("image"), "an image");
     Path large = Files.write(directory.resolve("large"), largeImage());
     command(ports, "asset", "upload", image.toString(), "--id=k", "--type=kernel");
@@ -99,8 +103,8 @@ public final class NodeRehearsal {
     command(ports, "cluster", "status");
     command(ports, "gc", "--dry-run");
     for (int round = 0; round < rounds; round++) {
-      int node = round % NODES; // two of them are followers
-      boolean json = round % 4 == 0;
+      int node = round % HOSTS; // two of them are followers
+      boolean json = round % 5 == 0;
       startPath(
           ports.get(node),
           json,
@@ -109,7 +113,7 @@ public final class NodeRehearsal {
       frequentCalls(ports.get(node), json);
     }
     for (String page : List.of("/readyz", "/metrics")) {
-      read(open(ports.get(2 * NODES), page));
+      read(open(ports.get(2 * HOSTS), page));
     }
   }
 
@@ -208,11 +212,11 @@ public final class NodeRehearsal {
     }
   }
 
-  /** The API ports of all nodes, then their Raft ports, then those for metrics. */
+  /** The API ports of all hosts, then their ports for Raft or peers, then those for metrics. */
   private static List<Integer> freePorts() throws IOException {
     List<Integer> ports = new ArrayList<>();
     try (Closer all = Closer.create()) {
-      while (ports.size() < 3 * NODES) {
+      while (ports.size() < 3 * HOSTS) {
         ports.add(
             all.register(new ServerSocket(0, 1, InetAddress.getLoopbackAddress())).getLocalPort());
       }
@@ -223,6 +227,7 @@ public final class NodeRehearsal {
   private static NodeConfig config(Path directory, int node, List<Integer> ports)
       throws ConfigurationException, IOException {
     Map<String, Object> settings = new TreeMap<>();
+
     settings.put("NODE_ID", "n" + node);
     settings.put(
         "CLUSTER_PEERS",
@@ -230,24 +235,43 @@ public final class NodeRehearsal {
             .mapToObj(
                 i ->
                     "n%d=127.0.0.1:%d/127.0.0.1:%d"
-                        .formatted(i, ports.get(NODES + i), ports.get(i)))
+                        .formatted(i, ports.get(HOSTS + i), ports.get(i)))
             .collect(Collectors.joining(",")));
     settings.put("ADDRESS", "127.0.0.1");
     settings.put("RAFT_ADDRESS", "127.0.0.1");
-    settings.put("OTEL_PROMETHEUS_INTERFACE", "127.0.0.1");
     settings.put("PORT", ports.get(node));
-    settings.put("OTEL_PROMETHEUS_PORT", ports.get(2 * NODES + node));
     settings.put("DATA_DIR", directory.resolve("data" + node));
     settings.put("DATABASE_PATH", directory.resolve("assets.db"));
     settings.put("CACHE_DIR", directory.resolve("cache" + node));
     settings.put("LOCAL_STORAGE_PATH", directory.resolve("blobs"));
-    settings.put("PREPARE_ROOTS", Files.createDirectories(directory.resolve("jails" + node)));
-    settings.put("TLS_MODE", "disabled");
-    settings.put("OTEL_ENABLED", false);
     settings.put("BUILDERD_ENABLED", false);
     settings.put("DEFAULT_KERNEL", "none");
+    return NodeConfig.read(environment(settings, directory, node, ports));
+  }
+
+  private static AgentConfig agentConfig(Path directory, List<Integer> ports)
+      throws ConfigurationException, IOException {
+    Map<String, Object> settings = new TreeMap<>();
+    settings.put("HOST_ID", "host");
+    settings.put("AGENT_NODES", "127.0.0.1:" + ports.get(0));
+    settings.put("AGENT_PORT", ports.get(NODES));
+    settings.put("AGENT_PEER_ADDRESS", "127.0.0.1:" + ports.get(HOSTS + NODES));
+    settings.put("AGENT_DIR", directory.resolve("agent"));
+    return AgentConfig.read(environment(settings, directory, NODES, ports));
+  }
+
+  /** Adds the settings that nodes and agents share. */
+  private static Map<String, String> environment(
+      Map<String, Object> settings, Path directory, int host, List<Integer> ports)
+      throws IOException {
+    settings.put("OTEL_PROMETHEUS_INTERFACE", "127.0.0.1");
+    settings.put("OTEL_PROMETHEUS_PORT", ports.get(2 * HOSTS + host));
+    settings.put("PREPARE_ROOTS", Files.createDirectories(directory.resolve("jails" + host)));
+    settings.put("TLS_MODE", "disabled");
+    settings.put("OTEL_ENABLED", false);
+
     Map<String, String> environment = new TreeMap<>();
     settings.forEach((name, value) -> environment.put(ConfigText.variable(name), value.toString()));
-    return NodeConfig.read(environment);
+    return environment;
   }
 }
