@@ -1,6 +1,7 @@
 package dev.assetmanagerd.config;
 
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 
 /** The environment of this process, and environments for new processes. */
@@ -21,11 +22,17 @@ public final class ProcessEnvironment {
    */
   public static Map<String, String> with(
       Map<String, String> environment, Map<String, String> settings) {
+    boolean agent = settings.containsKey("AGENT_NODES");
+    List<Option<?>> own = OptionGroup.optionsOf(agent ? AgentConfig.GROUPS : NodeConfig.GROUPS);
     Map<String, String> result = new HashMap<>(environment);
+    // Nodes and agents refuse each other's options.
+    OptionGroup.optionsOf(agent ? NodeConfig.GROUPS : AgentConfig.GROUPS).stream()
+        .filter(option -> !own.contains(option))
+        .forEach(option -> option.variables().forEach(result::remove));
     settings.forEach(
         (name, value) -> {
           Option<?> option =
-              OptionGroup.optionsOf(NodeConfig.GROUPS).stream()
+              own.stream()
                   .filter(candidate -> candidate.variable().equals(Option.PREFIX + name))
                   .findFirst()
                   .orElseThrow(() -> new IllegalArgumentException("no option is called " + name));
