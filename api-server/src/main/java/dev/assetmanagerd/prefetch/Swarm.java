@@ -27,7 +27,8 @@ final class Swarm {
   private final Random random = new Random();
 
   /**
-   * Adds a host, unless it has begun before. Returns the hosts that it should read from.
+   * Adds a host, unless it has begun before. Returns the hosts that it should read from; none if it
+   * should read from the node.
    *
    * @param holders hosts that have the whole blob
    * @param serves whether others can read from a host
@@ -38,7 +39,8 @@ final class Swarm {
     begun.stream().takeWhile(id -> !id.equals(hostId)).forEach(sources::add);
     List<String> usable = new ArrayList<>(sources);
     usable.removeIf(id -> id.equals(hostId) || !serves.test(id));
-    if (usable.isEmpty()) {
+    // The node has several children too, or all hosts would depend on the first.
+    if (usable.size() < CHILDREN_MAX && usable.stream().noneMatch(holders::contains)) {
       return List.of();
     }
     // A host that asks again was not content, and the first choice would be the same.
@@ -49,8 +51,9 @@ final class Swarm {
             .orElseGet(() -> usable.get(random.nextInt(usable.size())));
     children.add(parent);
     Set<String> chosen = new LinkedHashSet<>(List.of(parent));
-    for (int i = 0; i < ALTERNATES; i++) {
-      chosen.add(usable.get(random.nextInt(usable.size())));
+    // The hosts that began right after the parent do not get their bytes through it.
+    for (int i = 1; i <= ALTERNATES; i++) {
+      chosen.add(usable.get((usable.indexOf(parent) + i) % usable.size()));
     }
     return List.copyOf(chosen);
   }
