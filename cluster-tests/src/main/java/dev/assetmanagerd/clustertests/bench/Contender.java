@@ -2,7 +2,6 @@ package dev.assetmanagerd.clustertests.bench;
 
 import dev.assetmanagerd.clustertests.TestCluster;
 import dev.assetmanagerd.node.v1.WriteCounters;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
@@ -50,13 +49,7 @@ final class Contender {
   }
 
   private long cpuNanos() {
-    return cluster == null
-        ? 0
-        : cluster.running().stream()
-            .flatMap(node -> ProcessHandle.of(node.pid()).stream())
-            .flatMap(process -> process.info().totalCpuDuration().stream())
-            .mapToLong(Duration::toNanos)
-            .sum();
+    return cluster == null ? 0 : NodeMeters.cpuNanos(cluster.running());
   }
 
   Results at(int inFlight) {

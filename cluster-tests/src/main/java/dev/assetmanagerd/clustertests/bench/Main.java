@@ -26,6 +26,7 @@ public final class Main {
           "s3",
           "prepare",
           "rollout",
+          "fleet",
           "import",
           "footprint");
 
@@ -75,6 +76,7 @@ public final class Main {
       case "s3" -> new S3Bench(options, report).run();
       case "prepare" -> new PrepareBench(options, report).run();
       case "rollout" -> new RolloutBench(options, report).run();
+      case "fleet" -> new FleetBench(options, report, quick).run();
       case "import" -> new ImportBench(options, report).run();
       case "membership" -> new MembershipBench(options, report).run();
       case "join" -> new JoinBench(options, report).run();

@@ -21,10 +21,7 @@ import dev.assetmanagerd.s3server.Fault;
 import dev.assetmanagerd.s3server.FaultProxy;
 import dev.assetmanagerd.s3server.RealServer;
 import dev.assetmanagerd.s3server.S3Server;
-import java.io.IOException;
 import java.net.URI;
-import java.net.http.HttpRequest;
-import java.net.http.HttpResponse;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -73,7 +70,7 @@ final class RolloutBench {
     S3Server server = RealServer.MINIO.shared();
     List<List<String>> rows = new ArrayList<>();
     try (FaultProxy line = FaultProxy.start(server.endpoint());
-        TestCluster cluster = TestCluster.start(onS3(server.newBucket(), line))) {
+        TestCluster cluster = TestCluster.start(hosts(server.newBucket(), line))) {
       var unused = timed(cluster, image(cluster, options.uploadBytes() / 8), "");
       for (int speed : BYTES_PER_SECOND) {
         line.heal();
@@ -83,7 +80,7 @@ final class RolloutBench {
           line.inject(request -> request.method().equals("GET"), 1, new Fault.Slow(speed));
         }
         double alone = timed(cluster, one, "n1");
-        long before = readFromStore(cluster);
+        long before = NodeMeters.bytesFromStore(cluster.nodes());
         double fleet = timed(cluster, all, "");
         rows.add(
             List.of(
@@ -93,7 +90,8 @@ final class RolloutBench {
                 "%.2f".formatted(fleet / alone),
                 "%.2f"
                     .formatted(
-                        (readFromStore(cluster) - before) / (double) options.uploadBytes())));
+                        (NodeMeters.bytesFromStore(cluster.nodes()) - before)
+                            / (double) options.uploadBytes())));
       }
     }
     MoreFiles.deleteRecursively(
@@ -108,19 +106,27 @@ final class RolloutBench {
         rows);
   }
 
-  private ClusterOptions onS3(String bucket, FaultProxy line) {
-    String twice = Long.toString(2 * options.uploadBytes());
-    return ClusterOptions.of(HOSTS, options.directory().resolve("prefetch"))
-        .withJvm(options.jvmArguments())
+  /** Returns options for nodes whose store is a bucket. */
+  static ClusterOptions onS3(ClusterOptions nodes, String bucket, URI endpoint) {
+    return nodes
         .withLastingLeaders()
         .with("STORAGE_BACKEND", "s3")
         .with("S3_BUCKET", bucket)
-        .with("S3_ENDPOINT", line.endpoint().toString())
+        .with("S3_ENDPOINT", endpoint.toString())
         .with("S3_ACCESS_KEY_ID", S3Server.KEY)
         .with("S3_SECRET_ACCESS_KEY", S3Server.SECRET)
+        .with("SCRUB_RATE", "0");
+  }
+
+  private ClusterOptions hosts(String bucket, FaultProxy line) {
+    String twice = Long.toString(2 * options.uploadBytes());
+    return onS3(
+            ClusterOptions.of(HOSTS, options.directory().resolve("prefetch")),
+            bucket,
+            line.endpoint())
+        .withJvm(options.jvmArguments())
         .with("MAX_ASSET_SIZE", twice)
         .with("MAX_CACHE_SIZE", twice)
-        .with("SCRUB_RATE", "0")
         .with("PREFETCH_RATE", "0")
         .with("PREPARE_AHEAD", "0");
   }
@@ -155,25 +161,6 @@ final class RolloutBench {
             () -> stub.locateAsset(where).getHostsList(),
             all -> all.stream().allMatch(host -> host.getState() == Host.State.STATE_PRESENT));
     return (System.nanoTime() - begin) / 1e9;
-  }
-
-  private static long readFromStore(TestCluster cluster) throws IOException, InterruptedException {
-    String metric = "assetmanager_cache_received_bytes_total{source=\"s3\"} ";
-    long bytes = 0;
-    for (Node node : cluster.nodes()) {
-      HttpRequest page =
-          HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + node.metricsPort() + "/metrics"))
-              .build();
-      bytes +=
-          node.http()
-              .send(page, HttpResponse.BodyHandlers.ofString())
-              .body()
-              .lines()
-              .filter(line -> line.startsWith(metric))
-              .mapToLong(line -> Math.round(Double.parseDouble(line.substring(metric.length()))))
-              .sum();
-    }
-    return bytes;
   }
 
   private void acquire() {

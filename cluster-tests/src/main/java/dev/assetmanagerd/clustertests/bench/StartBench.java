@@ -60,7 +60,7 @@ final class StartBench {
       report.line("Left out: etcd is not installed (Debian: etcd-server).");
       return;
     }
-    Path image = ext4Image();
+    Path image = ext4Image(directory);
     try (EtcdCluster etcd = EtcdCluster.start(binary.get(), directory.resolve("etcd"));
         TestCluster old = start("old", image)) {
       report.line("Nodes have their launcher's flags. etcd %s, through JSON.", etcd.version());
@@ -78,7 +78,7 @@ final class StartBench {
   }
 
   /** Returns an image of 64 MiB with 4 MiB in 64 files. */
-  private Path ext4Image() throws Exception {
+  static Path ext4Image(Path directory) throws Exception {
     Path files = Files.createDirectories(directory.resolve("files"));
     for (int i = 0; i < 64; i++) {
       Files.copy(new RandomContent(i, 64 << 10).open(), files.resolve("file-" + i));
@@ -94,10 +94,15 @@ final class StartBench {
         TestCluster.start(
             ClusterOptions.of(3, directory.resolve(tree)),
             Path.of(System.getProperty("bench.launcher." + tree)));
+    uploadVm(cluster, image);
+    return cluster;
+  }
+
+  /** Uploads the kernel and the root file system that {@link Metald} asks for. */
+  static void uploadVm(TestCluster cluster, Path image) throws Exception {
     Node leader = cluster.leader();
     upload(leader, AssetType.ASSET_TYPE_KERNEL, Map.of(), new RandomContent(0, 10 << 20).open());
     upload(leader, AssetType.ASSET_TYPE_ROOTFS, Metald.IMAGE_LABELS, Files.newInputStream(image));
-    return cluster;
   }
 
   private static void upload(Node node, AssetType type, Map<String, String> labels, InputStream in)
@@ -152,7 +157,7 @@ final class StartBench {
     row("warm", "etcd", yardstick, List.of(), List.of());
   }
 
-  private static void takeTurn(List<Wait> waits, Callable<Wait> vm) throws Exception {
+  static void takeTurn(List<Wait> waits, Callable<Wait> vm) throws Exception {
     for (int i = 0; i < VMS_PER_TURN; i++) {
       waits.add(inSlot(VMS_PER_SECOND, vm));
     }
@@ -208,11 +213,11 @@ final class StartBench {
             ratio(waits, old)));
   }
 
-  private static String percentiles(List<Wait> waits, ToDoubleFunction<Wait> part) {
+  static String percentiles(List<Wait> waits, ToDoubleFunction<Wait> part) {
     return String.format(Locale.ROOT, "%.1f, %.1f", at(50, waits, part), at(99, waits, part));
   }
 
-  private static String ratio(List<Wait> waits, List<Wait> others) {
+  static String ratio(List<Wait> waits, List<Wait> others) {
     return others.isEmpty()
         ? ""
         : String.format(
