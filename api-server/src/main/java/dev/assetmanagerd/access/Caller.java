@@ -20,6 +20,7 @@ public record Caller(String name, Set<Role> roles) {
   static final String TOKEN = "token:";
 
   private static final int MAX_NAMED_CHARS = 256;
+  private static final String VIA = " via ";
 
   private static final Context.Key<Caller> KEY = Context.key("assetmanagerd-caller");
 
@@ -57,7 +58,12 @@ public record Caller(String name, Set<Role> roles) {
 
   /** This caller as an agent has named it. Only the agent's own name is proved, so it is added. */
   Caller via(Caller agent) {
-    return new Caller(Ascii.truncate(name, MAX_NAMED_CHARS, "…") + " via " + agent.name, roles);
+    return new Caller(Ascii.truncate(name, MAX_NAMED_CHARS, "…") + VIA + agent.name, roles);
+  }
+
+  /** Whether this is an agent, or a caller that an agent has named. */
+  boolean isOnHost() {
+    return roles.contains(Role.HOST) || name.contains(VIA);
   }
 
   /** Returns a context with this caller. */

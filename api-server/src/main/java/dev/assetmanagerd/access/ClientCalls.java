@@ -75,6 +75,14 @@ public final class ClientCalls implements ServerInterceptor {
       return next.startCall(call, headers);
     }
     String client = known ? caller.name() : address(call);
+    if (known && caller.isOnHost()) {
+      client += " at " + address(call); // all agents may have one name
+    }
+    return limited(client, call, headers, next);
+  }
+
+  private <Q, S> ServerCall.Listener<Q> limited(
+      String client, ServerCall<Q, S> call, Metadata headers, ServerCallHandler<Q, S> next) {
     long waitNanos = perSecondMax == 0 ? 0 : rates.getUnchecked(client).take(ticker.read());
     if (waitNanos > 0) {
       return refuse(

@@ -116,9 +116,14 @@ final class SwarmSource implements BlobSource {
       search(false);
       while (position < end && !closed) {
         Duration wait = urgent.getAsBoolean() ? URGENT_PEER_WAIT : PEER_WAIT;
-        if (fromPeer()
-            || ((peers.isEmpty() || System.nanoTime() - begin > wait.toNanos()) && fromNode())) {
+        if (fromPeer()) {
           return;
+        }
+        if (peers.isEmpty() || System.nanoTime() - begin > wait.toNanos()) {
+          if (fromNode()) {
+            return;
+          }
+          begin = System.nanoTime(); // the node lacks the range too, so the peers are not to blame
         }
         LockSupport.parkNanos(POLL_INTERVAL.toNanos());
         if (Thread.currentThread().isInterrupted()) {

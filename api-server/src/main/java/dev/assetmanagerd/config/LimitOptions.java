@@ -25,7 +25,7 @@ public final class LimitOptions {
           .help(
               "Most calls that one client may have in flight, including calls that wait for"
                   + " builds. Calls with the same name in their certificate or token come from one"
-                  + " client; without a name, calls from the same address do.");
+                  + " client; without a name, calls from the same address do. Each agent counts by itself.");
 
   public static final Option<Integer> MAX_CLIENT_RATE =
       ALL.add("MAX_CLIENT_RATE", OptionTypes.integer(0, 1_000_000), "0")

@@ -25,7 +25,8 @@ import java.util.function.Supplier;
 
 /** Serves WatchAssets. One thread sends to all watchers, and waits for none. Thread-safe. */
 public final class Watches implements WatchServiceGrpc.AsyncService, AutoCloseable {
-  private static final int WATCHERS_MAX = 1024;
+  /** Each agent is a watcher. */
+  private static final int WATCHERS_MAX = 4096;
 
   /** Changes within this time share a response. */
   private static final long TURN_MILLIS = 20;

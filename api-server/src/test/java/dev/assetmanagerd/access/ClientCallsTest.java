@@ -78,6 +78,19 @@ class ClientCallsTest {
   }
 
   @Test
+  void agentsWithOneNameAreCountedByAddress() throws Exception {
+    Caller agent = new Caller("spiffe://x/agent", Set.of(Role.HOST));
+    ClientCalls calls = new ClientCalls(1, 0, ticker, refusals);
+
+    for (Caller caller : List.of(agent, METALD.via(agent))) {
+      Context context = caller.attachTo(Context.ROOT);
+      assertThat(context.call(() -> start(calls, "10.0.0.1")).started).isTrue();
+      assertThat(context.call(() -> start(calls, "10.0.0.2")).started).isTrue();
+      assertThat(context.call(() -> start(calls, "10.0.0.2")).started).isFalse();
+    }
+  }
+
+  @Test
   void callsFromOtherNodesAreNotLimited() throws Exception {
     ClientCalls calls = new ClientCalls(1, 1, ticker, refusals);
     Context node = new Caller("n2", Set.of(Role.NODE)).attachTo(Context.ROOT);

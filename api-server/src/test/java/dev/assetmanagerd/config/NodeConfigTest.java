@@ -465,7 +465,7 @@ class NodeConfigTest {
     assertThat(StorageOptions.read(values).root()).contains(Path.of("/x"));
     assertThat(TlsOptions.read(values).mode()).isEqualTo(TlsMode.SPIFFE);
     assertThatThrownBy(Values.read(environment("GC_ENABLED", "true"), groups)::requireValid)
-        .hasMessageContaining("GC_ENABLED is not an option");
+        .hasMessageContaining("GC_ENABLED is an option of nodes, not of agents");
   }
 
   @Test

@@ -17,7 +17,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Stream;
 import org.awaitility.core.ThrowingRunnable;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
@@ -233,12 +232,47 @@ class AgentTest {
     assertThat(other.metric("assetmanager_cache_files")).isZero();
 
     // Without the store, the bytes can only come from the other agents.
-    try (Stream<Path> blobs = Files.walk(node.blobs())) {
-      for (Path blob : blobs.filter(file -> file.toFile().length() == bytes.length).toList()) {
-        Files.delete(blob);
-      }
-    }
+    node.deleteBlobs(bytes.length);
     assertThat(other.kernel("kernel/warm")).isEqualTo(bytes);
+  }
+
+  @Test
+  void wrongBytesOfAPeerReachNoVm() throws Exception {
+    byte[] bytes = upload("rotten", 10);
+    TestAgent peer = agent("rotting").start();
+    var unused = peer.kernel("rotten");
+    soon(
+        () ->
+            assertThat(node.run("asset", "where", "rotten", "--hosts=rotting", "-o", "json"))
+                .contains("STATE_PRESENT"));
+    for (Path file : TestNode.filesOfSize(peer.directory.resolve("cache"), bytes.length)) {
+      FileTime time = Files.getLastModifiedTime(file);
+      assertThat(file.toFile().setWritable(true)).isTrue();
+      Files.setLastModifiedTime(Files.write(file, bytes(11, bytes.length)), time);
+    }
+
+    TestAgent agent = agent("careful").start();
+
+    assertThat(agent.kernel("rotten")).isEqualTo(bytes);
+    assertThat(agent.metric("assetmanager_cache_received_bytes_total{source=\"node\"}"))
+        .isEqualTo(bytes.length);
+  }
+
+  @Test
+  void stateFileThatCannotBeWrittenIsDeletedAndVmsStart() throws Exception {
+    TestAgent agent = agent("full").start();
+    upload("before", 12);
+    byte[] bytes = upload("after", 13);
+    var unused = agent.kernel("before");
+    soon(() -> assertThat(agent.savedIds()).containsExactly("before"));
+    Path obstacle = Files.createDirectories(agent.directory.resolve("state.tmp/obstacle"));
+
+    assertThat(agent.kernel("after")).isEqualTo(bytes);
+
+    soon(() -> assertThat(agent.metric("assetmanager_agent_state_file_failed")).isEqualTo(1));
+    assertThat(agent.savedIds()).isEmpty();
+    Files.delete(obstacle);
+    soon(() -> assertThat(agent.savedIds()).containsExactly("after", "before"));
   }
 
   @Test

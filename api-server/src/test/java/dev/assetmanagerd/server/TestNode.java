@@ -18,12 +18,14 @@ import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 
 /** The addresses and directories of a node in a test. Can also call the node. */
 public final class TestNode {
@@ -127,6 +129,20 @@ public final class TestNode {
             .POST(HttpRequest.BodyPublishers.ofByteArray(envelope.array()))
             .build();
     return http.send(request, BodyHandlers.ofByteArray()).body();
+  }
+
+  void deleteBlobs(long size) throws IOException {
+    for (Path blob : filesOfSize(blobs(), size)) {
+      Files.delete(blob);
+    }
+  }
+
+  static List<Path> filesOfSize(Path directory, long size) throws IOException {
+    try (Stream<Path> all = Files.walk(directory)) {
+      List<Path> files = all.filter(file -> file.toFile().length() == size).toList();
+      assertThat(files).isNotEmpty();
+      return files;
+    }
   }
 
   /** Runs a client command that must succeed, and returns its output. */

@@ -1,0 +1,118 @@
+package dev.assetmanagerd.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import com.google.common.collect.ObjectArrays;
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.tls.TestAuthority;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import org.awaitility.core.ThrowingRunnable;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Agents with certificates and the default policy. */
+@Tag("slow")
+class AgentTlsTest {
+  private static final String AGENT = "/service/assetmanagerd-agent";
+  private static final String NODE = "/service/assetmanagerd";
+  private static final String METALD = "/service/metald";
+  private static final String OPERATOR = "/service/assetmanagerd-cli";
+
+  @TempDir Path directory;
+
+  private final TestAuthority authority;
+
+  AgentTlsTest() throws Exception {
+    authority = new TestAuthority("one");
+  }
+
+  @Test
+  void callerAndAgentBothNeedARoleAndTheAuditTrailNamesBoth() throws Exception {
+    TestNode node = new TestNode(directory.resolve("node"));
+    Map<String, String> environment = new HashMap<>(node.environment());
+    tls(NODE).forEach((name, value) -> environment.put("UNKEY_ASSETMANAGERD_" + name, value));
+    try (NodeServer server = NodeServer.start(NodeConfig.read(environment));
+        TestAgent first = agent("first", node, AGENT).start();
+        TestAgent second = agent("second", node, AGENT).start();
+        TestAgent stranger = agent("stranger", node, METALD).start()) {
+      server.firstReady().get(60, TimeUnit.SECONDS);
+      String file = Files.writeString(directory.resolve("kernel"), "a kernel").toString();
+      soon(() -> run(node, OPERATOR, "audit", "list"));
+      run(node, OPERATOR, "asset", "upload", file, "--type=kernel", "--id=k");
+
+      run(first.api, METALD, "asset", "prepare", "k", "--target=" + first.lastVm());
+      run(first.api, METALD, "lease", "acquire", "k", "--by=vm");
+
+      assertThat(first.lastVm().resolve("vmlinux")).hasContent("a kernel");
+      assertThat(run(node, OPERATOR, "audit", "list", "-o", "json"))
+          .contains("spiffe://example" + METALD + " via spiffe://example" + AGENT);
+      for (String caller : new String[] {METALD, OPERATOR}) {
+        assertThatThrownBy(() -> run(first.api, caller, "asset", "delete", "k", "--force"))
+            .hasMessageContaining("permission_denied");
+      }
+      assertThatThrownBy(() -> run(first.api, "/service/other", "asset", "get", "k"))
+          .hasMessageContaining("permission_denied");
+      soon(
+          () ->
+              assertThat(stranger.api.get(stranger.api.metricsPort, "/readyz").body())
+                  .contains("needs the role host"));
+      assertThatThrownBy(() -> agent("pretender", node, NODE).start())
+          .hasMessageContaining("it has the rights of a node");
+
+      soon(() -> assertThat(run(node, OPERATOR, "asset", "where", "k")).contains("second"));
+      node.deleteBlobs(8);
+      run(second.api, METALD, "asset", "prepare", "k", "--target=" + second.lastVm());
+      assertThat(second.lastVm().resolve("vmlinux")).hasContent("a kernel");
+    }
+  }
+
+  private TestAgent agent(String id, TestNode node, String name) throws Exception {
+    TestAgent agent = new TestAgent(directory, id, node);
+    tls(name).forEach(agent::set);
+    return agent;
+  }
+
+  private Map<String, String> tls(String name) throws Exception {
+    Path files = directory.resolve("tls" + name);
+    if (Files.notExists(files)) {
+      authority.write(
+          files,
+          authority.issue(
+              certificate ->
+                  TestAuthority.NODE
+                      .apply(certificate)
+                      .addSanUriName(URI.create("spiffe://example" + name))));
+    }
+    return Map.of(
+        "TLS_MODE", "file",
+        "TLS_CERT_FILE", files + "/cert.pem",
+        "TLS_KEY_FILE", files + "/key.pem",
+        "TLS_CA_FILE", files + "/ca.pem",
+        "TLS_PEER_NAMES", "spiffe://example" + NODE);
+  }
+
+  @CanIgnoreReturnValue
+  private String run(TestNode at, String caller, String... words) throws Exception {
+    Map<String, String> tls = tls(caller);
+    String[] options = {
+      "--tls-cert=" + tls.get("TLS_CERT_FILE"),
+      "--tls-key=" + tls.get("TLS_KEY_FILE"),
+      "--tls-ca=" + tls.get("TLS_CA_FILE")
+    };
+    return at.run(ObjectArrays.concat(words, options, String.class));
+  }
+
+  private static void soon(ThrowingRunnable assertion) {
+    await().atMost(Duration.ofSeconds(30)).untilAsserted(assertion);
+  }
+}
