@@ -1,6 +1,7 @@
 package dev.assetmanagerd.cli;
 
 import com.google.common.collect.ImmutableMap;
+import dev.assetmanagerd.cli.asset.AgentCommands;
 import dev.assetmanagerd.cli.asset.AssetCommands;
 import dev.assetmanagerd.cli.asset.BuildCommands;
 import dev.assetmanagerd.cli.asset.ChannelCommands;
@@ -30,6 +31,7 @@ public final class CliCommands {
       ImmutableMap.<String, Class<?>>builder()
           .put("asset", AssetCommands.class)
           .put("channel", ChannelCommands.class)
+          .put("host", AgentCommands.class)
           .put("lease", LeaseCommands.class)
           .put("session", SessionCommands.class)
           .put("upload", OpenUploadCommands.class)

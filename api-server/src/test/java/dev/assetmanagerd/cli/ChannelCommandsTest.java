@@ -196,6 +196,27 @@ class ChannelCommandsTest {
   }
 
   @Test
+  void shareOfAWarmMoveIsTakenAsPeopleTypeItAndShown() throws IOException {
+    cli.ok("channel move os/stable a --warm --hosts zone=a --share 100%");
+    assertThat(cli.ok("channel get os/stable")).contains("KEPT WARM", "zone=a");
+    Files.delete(cli.blob("b"));
+
+    for (String share : List.of("90", "90%")) {
+      assertThat(cli.ok("channel move os/stable b --warm --no-wait --share " + share))
+          .contains("b, warming 90% of all hosts");
+    }
+    for (String share : List.of("0", "0%", "101", "-5", "0.9", "90%%", "most", "99999999999", "")) {
+      cli.refuses(
+          "channel move os/stable b --warm --share=" + share,
+          ExitCodes.USAGE,
+          "--share",
+          "from 1 to 100");
+    }
+    cli.refuses("channel move os/stable b --warm --share 1", ExitCodes.USAGE, "1% or 100%");
+    cli.refuses("channel move os/stable b --share 90", ExitCodes.USAGE, "--warm");
+  }
+
+  @Test
   void warmMoveWaitsForAHostThatFailsAndIsGivenUpInTime() throws IOException {
     moveThrough("a");
     Files.delete(cli.blob("b"));

@@ -15,6 +15,7 @@ import dev.assetmanagerd.channel.v1.Warming;
 import dev.assetmanagerd.cli.base.ChangeCommand;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import io.grpc.Status;
@@ -44,9 +45,22 @@ import picocli.CommandLine.Parameters;
 public final class ChannelCommands {
   private static Table table(List<Channel> channels) {
     Table table =
-        new Table("CHANNEL", "ASSET", "REVISION", "MOVED", "BY", "REASON", "KEEP", "NEXT")
+        new Table(
+                "CHANNEL",
+                "ASSET",
+                "REVISION",
+                "MOVED",
+                "BY",
+                "REASON",
+                "KEEP",
+                "KEPT WARM",
+                "NEXT")
             .wideOnly("BY", "REASON", "KEEP")
-            .ids("ASSET");
+            .ids("ASSET")
+            .cut("KEPT WARM");
+    if (channels.stream().noneMatch(Channel::hasWarmHosts)) {
+      table.wideOnly("BY", "REASON", "KEEP", "KEPT WARM");
+    }
     for (Channel channel : channels) {
       Move move = channel.getCurrent();
       table.add(
@@ -57,6 +71,7 @@ public final class ChannelCommands {
           who(move.getNote()),
           move.getNote().getReason(),
           channel.getKeep(),
+          channel.hasWarmHosts() ? hosts(channel.getWarmHosts()) : "",
           next(channel));
     }
     return table;
@@ -65,10 +80,18 @@ public final class ChannelCommands {
   /** The move that a channel waits for; empty if there is none. */
   static String next(Channel channel) {
     Warming warming = channel.getWarming();
-    return channel.hasWarming()
-        ? warming.getAssetId()
-            + (warming.getError().isEmpty() ? ", warming" : ", given up: " + warming.getError())
-        : "";
+    if (!channel.hasWarming()) {
+      return "";
+    }
+    if (!warming.getError().isEmpty()) {
+      return warming.getAssetId() + ", given up: " + warming.getError();
+    }
+    String share = warming.getPercent() == 0 ? "" : warming.getPercent() + "% of ";
+    return warming.getAssetId() + ", warming " + share + hosts(warming.getHosts());
+  }
+
+  private static String hosts(String selector) {
+    return selector.isBlank() ? "all hosts" : selector;
   }
 
   private static String who(Note note) {
@@ -115,11 +138,19 @@ public final class ChannelCommands {
         names = "--warm",
         required = true,
         description =
-            "Moves only when the hosts have the asset. The cluster goes on if this command ends.")
+            "Moves only when the hosts have the asset. The cluster goes on if this command ends. Agents that join or return later fetch it, too.")
     private boolean warm;
 
     @Option(names = "--hosts", paramLabel = "SELECTOR", description = PrefetchCommands.HOSTS)
     private String hosts = "";
+
+    @Option(
+        names = "--share",
+        paramLabel = "PERCENT",
+        converter = Values.Percents.class,
+        description =
+            "Moves when this share of the hosts has the asset, such as 90%%. Default: all.")
+    private int percent;
 
     @Option(
         names = "--warm-timeout",
@@ -174,6 +205,7 @@ public final class ChannelCommands {
         request
             .getWarmBuilder()
             .setHosts(warming.hosts)
+            .setPercent(warming.percent)
             .setTimeoutSeconds(positiveSeconds("--warm-timeout", warming.timeout));
       }
       Channel channel =

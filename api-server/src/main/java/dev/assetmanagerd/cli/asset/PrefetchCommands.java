@@ -21,13 +21,13 @@ import picocli.CommandLine.Parameters;
 /** {@code asset prefetch} and {@code asset where}. */
 final class PrefetchCommands {
   static final String HOSTS =
-      "Ids of nodes (n1,n2) or labels from NODE_LABELS (zone=a). Default: all hosts.";
+      "Ids of nodes and agents (n1,h7) or labels from NODE_LABELS (zone=a). Default: all nodes and connected agents.";
 
   private PrefetchCommands() {}
 
   private static Table table(List<Host> hosts) {
     Table table =
-        new Table("NODE", "STATE", "BYTES", "READY COPIES", "LABELS", "ERROR").wideOnly("LABELS");
+        new Table("HOST", "STATE", "BYTES", "READY COPIES", "LABELS", "ERROR").wideOnly("LABELS");
     for (Host host : hosts) {
       table.add(
           host.getNodeId(),
@@ -43,7 +43,7 @@ final class PrefetchCommands {
   @Command(
       name = "prefetch",
       description = {
-        "Brings an asset to hosts, and has them make ready copies for VMs.",
+        "Brings an asset to nodes and agents, and has them make ready copies for VMs.",
         "Prints progress on standard error. The exit code is 3 if a host does not have the asset in the end."
       })
   static final class PrefetchCommand extends RemoteCommand {
@@ -85,7 +85,7 @@ final class PrefetchCommands {
               .toList();
       if (!without.isEmpty()) {
         throw new CallFailedException(
-            Status.Code.UNAVAILABLE, "the asset is not on " + String.join(", ", without));
+            Status.Code.UNAVAILABLE, "the asset is not on " + HostProgress.some(without));
       }
       return ExitCodes.OK;
     }
@@ -108,7 +108,8 @@ final class PrefetchCommands {
 
   @Command(
       name = "where",
-      description = "Tells which hosts have the bytes of an asset, and ready copies of it.")
+      description =
+          "Tells which nodes and agents have the bytes of an asset, and ready copies of it.")
   static final class WhereCommand extends RemoteCommand {
     @Parameters(paramLabel = "ID|CHANNEL", description = "The asset.")
     private String id = "";
@@ -120,7 +121,11 @@ final class PrefetchCommands {
     protected int run(NodeClient client) {
       var request = LocateAssetRequest.newBuilder().setAssetId(id).setHosts(selector).build();
       var response = client.read(PrefetchServiceGrpc.getLocateAssetMethod(), request);
-      return print(response, table(response.getHostsList()));
+      print(response, table(response.getHostsList()));
+      if (forPeople() && response.getHostsCount() > HostProgress.NAMED_MAX) {
+        out().println(Table.shown(HostProgress.sums(response)));
+      }
+      return ExitCodes.OK;
     }
   }
 }

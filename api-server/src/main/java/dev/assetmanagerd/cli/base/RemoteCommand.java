@@ -11,6 +11,7 @@ import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.Endpoint;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.text.FileText;
+import dev.assetmanagerd.tls.ChannelSecurity;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.time.Duration;
@@ -75,7 +76,8 @@ public abstract class RemoteCommand implements Callable<Integer> {
 
   @Override
   public final Integer call() {
-    try (NodeClient client = newClient()) {
+    OfflineNotice offline = new OfflineNotice();
+    try (NodeClient client = newClient(offline)) {
       ShortIds.expand(spec, client);
       return run(client);
     } catch (CallFailedException e) {
@@ -89,10 +91,11 @@ public abstract class RemoteCommand implements Callable<Integer> {
       return ExitCodes.INTERNAL;
     } finally {
       out().flush();
+      offline.warning().ifPresent(err()::println);
     }
   }
 
-  private NodeClient newClient() {
+  private NodeClient newClient(OfflineNotice offline) {
     String addresses = String.join(",", endpoints);
     List<Endpoint> nodes;
     try {
@@ -102,7 +105,8 @@ public abstract class RemoteCommand implements Callable<Integer> {
     }
     try {
       Duration limit = timeout == null ? defaultTimeout() : timeout;
-      return new NodeClient(nodes, limit, tls.read(nodes, Endpoint.wantsTls(addresses)));
+      ChannelSecurity security = tls.read(nodes, Endpoint.wantsTls(addresses));
+      return new NodeClient(nodes, limit, channel -> security.secure(channel).intercept(offline));
     } catch (IllegalArgumentException e) {
       throw usage(String.valueOf(e.getMessage()));
     }

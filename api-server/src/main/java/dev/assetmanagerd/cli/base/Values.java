@@ -67,6 +67,23 @@ public final class Values {
     }
   }
 
+  /** A whole percentage from 1 to 100, with or without its sign. */
+  public static final class Percents implements ITypeConverter<Integer> {
+    private static final Pattern PERCENT = Pattern.compile("(100|[1-9][0-9]?) ?%?");
+
+    @Override
+    public Integer convert(String text) {
+      Matcher percent = PERCENT.matcher(text.strip());
+      if (!percent.matches()) {
+        throw refused(text, "is not a whole percentage from 1 to 100, such as 90%");
+      }
+      if (percent.group().equals("1")) {
+        throw refused(text, "is ambiguous: write 1% or 100%");
+      }
+      return Integer.valueOf(percent.group(1));
+    }
+  }
+
   public record Label(String key, String value) {
     public static Map<String, String> map(List<Label> labels) {
       Map<String, String> map = new LinkedHashMap<>();

@@ -1,0 +1,82 @@
+package dev.assetmanagerd.cli.asset;
+
+import dev.assetmanagerd.cli.base.RemoteCommand;
+import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.prefetch.v1.Agent;
+import dev.assetmanagerd.prefetch.v1.ListHostsRequest;
+import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
+import java.time.Duration;
+import java.util.List;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** {@code host}: shows what the agents report. */
+@Command(
+    name = "host",
+    mixinStandardHelpOptions = true,
+    description = "Shows the VM hosts that run an agent.",
+    subcommands = AgentCommands.ListCommand.class)
+public final class AgentCommands {
+  private static Table table(List<Agent> agents) {
+    Table table =
+        new Table(
+                "HOST",
+                "CONTACT",
+                "VERSION",
+                "CACHE",
+                "CACHE MAX",
+                "FILES",
+                "OFFLINE",
+                "NODE",
+                "PEER ADDRESS",
+                "IDENTITY",
+                "LABELS")
+            .wideOnly("CACHE MAX", "FILES", "NODE", "PEER ADDRESS", "IDENTITY")
+            .cut("VERSION");
+    for (Agent agent : agents) {
+      String ago = Table.span(Duration.ofSeconds(agent.getSilentMillis() / 1000)) + " ago";
+      table.add(
+          agent.getId(),
+          agent.getConnected() ? ago : "lost " + ago,
+          agent.getVersion(),
+          Table.size(agent.getCacheBytes()),
+          Table.size(agent.getCacheMaxBytes()),
+          agent.getCacheFiles(),
+          agent.getOfflineAnswers(),
+          agent.getNodeId(),
+          agent.getPeerAddress(),
+          agent.getIdentity(),
+          Table.labels(agent.getLabelsMap()));
+    }
+    return table;
+  }
+
+  @Command(
+      name = "list",
+      description = {
+        "Lists the agents that have reported within a day.",
+        "An agent is lost after 30 s without a report. OFFLINE counts the calls that it has answered without the cluster."
+      })
+  static final class ListCommand extends RemoteCommand {
+    @Option(
+        names = "--hosts",
+        paramLabel = "SELECTOR",
+        description =
+            "Ids of agents (h1,h2) or labels from NODE_LABELS (zone=a). Default: all agents.")
+    private String selector = "";
+
+    @Override
+    protected int run(NodeClient client) {
+      var request = ListHostsRequest.newBuilder().setHosts(selector).build();
+      var response = client.read(PrefetchServiceGrpc.getListHostsMethod(), request);
+      if (response.getUnreachableNodeIdsCount() > 0) {
+        err()
+            .println(
+                "warning: agents may be missing, because these nodes did not answer: "
+                    + Table.shown(String.join(", ", response.getUnreachableNodeIdsList())));
+      }
+      return print(response, table(response.getAgentsList()));
+    }
+  }
+}

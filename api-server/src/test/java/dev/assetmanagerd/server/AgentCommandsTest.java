@@ -1,0 +1,62 @@
+package dev.assetmanagerd.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.google.gson.JsonParser;
+import java.io.PrintWriter;
+import java.io.StringWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What the command line shows of agents. */
+@Tag("slow")
+class AgentCommandsTest {
+  @TempDir Path directory;
+
+  @Test
+  void agentIsListedAndItsOfflineAnswersComeWithAWarning() throws Exception {
+    TestNode node = new TestNode(directory.resolve("node"));
+    StringWriter err = new StringWriter();
+    try (TestAgent agent = new TestAgent(directory, "a1", node).set("NODE_LABELS", "zone=a")) {
+      try (NodeServer server = NodeServer.start(node.config())) {
+        server.firstReady().get(60, TimeUnit.SECONDS);
+        Path file = Files.writeString(directory.resolve("vmlinux"), "bytes");
+        node.run("asset", "upload", file.toString(), "--type", "kernel", "--id", "k");
+        var unused = agent.start().kernel("k");
+        await()
+            .atMost(Duration.ofSeconds(30))
+            .untilAsserted(
+                () -> {
+                  assertThat(node.run("host", "list"))
+                      .containsPattern("a1 .* ago .* 5 B +0 +zone=a");
+                  assertThat(agent.savedIds()).contains("k");
+                });
+        assertThat(node.run("host", "list", "--hosts", "zone=b", "-o", "name")).isEmpty();
+        assertThat(get(agent, err)).contains("\"k\"");
+        assertThat(err.toString()).isEmpty();
+      }
+
+      assertThat(JsonParser.parseString(get(agent, err)).getAsJsonObject().keySet())
+          .contains("asset");
+      assertThat(err.toString()).startsWith("warning: the agent has answered without the cluster");
+    }
+  }
+
+  private static String get(TestAgent agent, StringWriter err) {
+    String[] words = {"asset", "get", "k", "-o", "json", "--endpoint=127.0.0.1:" + agent.api.port};
+    StringWriter out = new StringWriter();
+    int exitCode =
+        Main.commandLineFor(words)
+            .setOut(new PrintWriter(out))
+            .setErr(new PrintWriter(err))
+            .execute(words);
+    assertThat(exitCode).as("%s", err).isZero();
+    return out.toString();
+  }
+}
