@@ -11,12 +11,15 @@ import java.net.http.HttpClient;
 import java.nio.file.Files;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
+import java.util.stream.Stream;
 
 /** The processes of a development cluster. Used by one thread. */
 final class DevCluster implements AutoCloseable {
@@ -26,6 +29,7 @@ final class DevCluster implements AutoCloseable {
   private static final Duration KILL_TIMEOUT = Duration.ofSeconds(5);
 
   private final List<DevNode> nodes;
+  private final List<DevServer> servers;
   private final String mainClass;
   private final PrintWriter err;
   private final LongSupplier nanoClock;
@@ -35,25 +39,37 @@ final class DevCluster implements AutoCloseable {
 
   /**
    * @param mainClass of the program
-   * @param err receives messages about nodes that end
+   * @param err receives messages about processes that end
    * @param nanoClock monotonic
    */
-  DevCluster(List<DevNode> nodes, String mainClass, PrintWriter err, LongSupplier nanoClock) {
+  DevCluster(
+      List<DevNode> nodes,
+      List<DevAgent> agents,
+      String mainClass,
+      PrintWriter err,
+      LongSupplier nanoClock) {
     this.nodes = List.copyOf(nodes);
+    this.servers = Stream.<DevServer>concat(nodes.stream(), agents.stream()).toList();
     this.mainClass = mainClass;
     this.err = err;
     this.nanoClock = nanoClock;
   }
 
-  /** Describes each port that another process uses. */
+  /** Describes each port that another process uses, or that this cluster would use twice. */
   List<String> portsInUse() {
     List<String> inUse = new ArrayList<>();
-    for (DevNode node : nodes) {
-      node.ports()
+    Map<Integer, String> users = new HashMap<>();
+    for (DevServer server : servers) {
+      server
+          .ports()
           .forEach(
               (purpose, port) -> {
-                if (!free(port)) {
-                  inUse.add("%d (%s of %s)".formatted(port, purpose, node.id()));
+                String user = purpose + " of " + server.id();
+                String other = users.putIfAbsent(port, user);
+                if (other != null) {
+                  inUse.add("%d (%s, and %s)".formatted(port, other, user));
+                } else if (!free(port)) {
+                  inUse.add("%d (%s)".formatted(port, user));
                 }
               });
     }
@@ -62,19 +78,19 @@ final class DevCluster implements AutoCloseable {
 
   /** Starts all processes, but does not wait until they are ready. */
   void start() throws IOException {
-    for (DevNode node : nodes) {
-      Files.createDirectories(DevNode.jails(node.cluster()));
-      DevProcess process = DevProcess.start(node, nodes, mainClass);
+    for (DevServer server : servers) {
+      Files.createDirectories(server.jails());
+      DevProcess process = DevProcess.start(server, nodes, mainClass);
       processes.add(process);
       var unused = process.process().onExit().thenAccept(ended -> report(process));
     }
   }
 
   /**
-   * Waits until every node is ready.
+   * Waits until every process is ready.
    *
    * @param giveUp ends the wait when it returns true
-   * @return the reason for each node that is not ready; empty if all are
+   * @return the reason for each one that is not ready; empty if all are
    */
   List<String> awaitReady(Duration timeout, BooleanSupplier giveUp) throws InterruptedException {
     long deadline = nanoClock.getAsLong() + timeout.toNanos();
@@ -83,7 +99,7 @@ final class DevCluster implements AutoCloseable {
       boolean hopeless = giveUp.getAsBoolean();
       for (DevProcess process : processes) {
         Optional<String> why = process.notReady(http);
-        why.ifPresent(reason -> waiting.add(process.node().id() + ": " + reason));
+        why.ifPresent(reason -> waiting.add(process.server().id() + ": " + reason));
         hopeless |= !process.process().isAlive();
       }
       if (waiting.isEmpty() || hopeless || nanoClock.getAsLong() > deadline) {
@@ -104,7 +120,7 @@ final class DevCluster implements AutoCloseable {
     return level;
   }
 
-  /** Completes when all nodes have ended. */
+  /** Completes when all processes have ended. */
   CompletableFuture<Void> allEnded() {
     return CompletableFuture.allOf(
         processes.stream()
@@ -116,7 +132,7 @@ final class DevCluster implements AutoCloseable {
     return processes;
   }
 
-  /** Stops all nodes, and kills those that do not stop in time. */
+  /** Stops all processes, and kills those that do not stop in time. */
   @Override
   public void close() {
     stopping = true;
@@ -128,7 +144,7 @@ final class DevCluster implements AutoCloseable {
         .filter(process -> process.process().isAlive())
         .forEach(
             process -> {
-              err.println(process.node().id() + " does not stop; killing it");
+              err.println(process.server().id() + " does not stop; killing it");
               err.flush();
               process.process().destroyForcibly();
             });
@@ -142,7 +158,7 @@ final class DevCluster implements AutoCloseable {
     synchronized (err) {
       err.printf(
           "%n%s has ended with exit code %d; the end of %s:%n%s%n",
-          ended.node().id(), ended.process().exitValue(), ended.node().log(), ended.logTail());
+          ended.server().id(), ended.process().exitValue(), ended.server().log(), ended.logTail());
       err.flush();
     }
   }
@@ -152,7 +168,7 @@ final class DevCluster implements AutoCloseable {
       socket.setReuseAddress(true);
       socket.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), port));
       return true;
-    } catch (IOException e) {
+    } catch (IOException | IllegalArgumentException e) {
       return false;
     }
   }

@@ -16,6 +16,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -31,6 +32,7 @@ import picocli.CommandLine.Spec;
     description = "Runs a cluster of local processes for development; Ctrl-C stops it.")
 public final class DevCommand implements Callable<Integer> {
   private static final Set<Integer> SIZES = Set.of(1, 3, 5);
+  private static final int AGENTS_MAX = 20;
 
   private final String mainClass;
 
@@ -42,6 +44,14 @@ public final class DevCommand implements Callable<Integer> {
       paramLabel = "1|3|5",
       description = "How many nodes. Default: ${DEFAULT-VALUE}.")
   private int nodes;
+
+  @Option(
+      names = "--agents",
+      defaultValue = "0",
+      paramLabel = "N",
+      description =
+          "How many agents, up to 20. The first has the API port plus 10, serves peers on the next, and has the metrics port plus 1; others in steps of 100. Default: ${DEFAULT-VALUE}.")
+  private int agents;
 
   @Option(
       names = "--dir",
@@ -94,10 +104,18 @@ public final class DevCommand implements Callable<Integer> {
     if (!SIZES.contains(nodes)) {
       throw new ParameterException(spec.commandLine(), "--nodes has to be 1, 3 or 5, not " + nodes);
     }
+    if (agents < 0 || agents > AGENTS_MAX) {
+      throw new ParameterException(
+          spec.commandLine(), "--agents has to be 0 to %d, not %d".formatted(AGENTS_MAX, agents));
+    }
     Path cluster = directory.toAbsolutePath().normalize();
     List<DevNode> members =
         DevNode.all(nodes, cluster, apiPort, metricsPort, Optional.ofNullable(builderd));
-    try (DevCluster running = new DevCluster(members, mainClass, err(), System::nanoTime)) {
+    List<DevAgent> hosts =
+        IntStream.rangeClosed(1, agents)
+            .mapToObj(number -> new DevAgent(number, members.get(0)))
+            .toList();
+    try (DevCluster running = new DevCluster(members, hosts, mainClass, err(), System::nanoTime)) {
       List<String> inUse = running.portsInUse();
       if (!inUse.isEmpty()) {
         return failed("ports are in use on this machine: " + String.join(", ", inUse));
@@ -114,7 +132,12 @@ public final class DevCommand implements Callable<Integer> {
   private int run(DevCluster running, CompletableFuture<String> signal)
       throws InterruptedException {
     long start = System.nanoTime();
-    out().printf("starting %d node%s in %s%n", nodes, nodes == 1 ? "" : "s", directory);
+    out()
+        .printf(
+            "starting %s%s in %s%n",
+            counted(nodes, "node"),
+            agents == 0 ? "" : " and " + counted(agents, "agent"),
+            directory);
     out().flush();
     List<String> notReady =
         running.awaitReady(Duration.ofSeconds(readyTimeoutSeconds), signal::isDone);
@@ -138,18 +161,29 @@ public final class DevCommand implements Callable<Integer> {
     return CommandLine.ExitCode.OK;
   }
 
+  private static String counted(int count, String noun) {
+    return count + " " + noun + (count == 1 ? "" : "s");
+  }
+
   private void welcome(DevCluster running, Duration took) {
     PrintWriter out = out();
     for (DevProcess process : running.processes()) {
-      DevNode node = process.node();
+      DevServer server = process.server();
       out.printf(
           "  %s  %s  metrics http://127.0.0.1:%d/metrics  pid %d  log %s%n",
-          node.id(), node.apiUrl(), node.metricsPort(), process.process().pid(), node.log());
+          server.id(),
+          server.apiUrl(),
+          server.metricsPort(),
+          process.process().pid(),
+          server.log());
+      if (server instanceof DevAgent) {
+        out.printf("      an agent; VM directories allowed under %s%n", server.jails());
+      }
     }
-    DevNode first = running.processes().get(0).node();
+    DevServer first = running.processes().get(0).server();
     out.printf(
         "  blobs in %s, VM directories allowed under %s%n",
-        DevNode.blobs(first.cluster()), DevNode.jails(first.cluster()));
+        DevNode.blobs(first.cluster()), first.jails());
     out.printf("  console at %s/console/%n", first.apiUrl());
     out.printf("ready after %.1f s; Ctrl-C stops all nodes. Try:%n%n", took.toMillis() / 1000.0);
     out.printf(

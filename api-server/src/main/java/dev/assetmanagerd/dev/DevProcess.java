@@ -20,7 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** A node of a development cluster as a process. */
+/** A node or an agent of a development cluster as a process. */
 final class DevProcess {
   private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(2);
   private static final int LOG_TAIL_BYTES = 4000;
@@ -28,45 +28,47 @@ final class DevProcess {
   /** The system property in which the launcher passes the JVM flags of nodes. */
   private static final String JVM_FLAGS = "assetmanagerd.node.jvm";
 
-  private final DevNode node;
+  private final DevServer server;
   private final Process process;
 
-  private DevProcess(DevNode node, Process process) {
-    this.node = node;
+  private DevProcess(DevServer server, Process process) {
+    this.server = server;
     this.process = process;
   }
 
   /**
-   * Starts the node with the Java and the class path of this process, and ends it with this
+   * Starts the server with the Java and the class path of this process, and ends it with this
    * process.
    *
    * @param all nodes of the cluster
    */
-  static DevProcess start(DevNode node, List<DevNode> all, String mainClass) throws IOException {
-    Files.createDirectories(node.directory());
+  static DevProcess start(DevServer server, List<DevNode> all, String mainClass)
+      throws IOException {
+    Files.createDirectories(server.directory());
     List<String> command = new ArrayList<>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
     Splitter.on(' ')
         .omitEmptyStrings()
         .split(System.getProperty(JVM_FLAGS, ""))
         .forEach(command::add);
-    command.addAll(List.of("-cp", System.getProperty("java.class.path"), mainClass, "serve"));
+    command.addAll(
+        List.of("-cp", System.getProperty("java.class.path"), mainClass, server.command()));
     command.addAll(List.of("--exit-with-parent", Long.toString(ProcessHandle.current().pid())));
     ProcessBuilder builder =
         new ProcessBuilder(command)
             .redirectErrorStream(true)
-            .redirectOutput(ProcessBuilder.Redirect.appendTo(node.log().toFile()));
+            .redirectOutput(ProcessBuilder.Redirect.appendTo(server.log().toFile()));
     Map<String, String> environment =
-        ProcessEnvironment.with(ProcessEnvironment.variables(), node.settings(all));
+        ProcessEnvironment.with(ProcessEnvironment.variables(), server.settings(all));
     builder.environment().clear();
     builder.environment().putAll(environment);
     Process process = builder.start();
     process.getOutputStream().close();
-    return new DevProcess(node, process);
+    return new DevProcess(server, process);
   }
 
-  DevNode node() {
-    return node;
+  DevServer server() {
+    return server;
   }
 
   Process process() {
@@ -74,7 +76,7 @@ final class DevProcess {
   }
 
   /**
-   * Returns why the node is not ready; empty if it is. Waits at most two seconds for the answer.
+   * Returns why the server is not ready; empty if it is. Waits at most two seconds for the answer.
    */
   Optional<String> notReady(HttpClient http) throws InterruptedException {
     if (!process.isAlive()) {
@@ -103,20 +105,20 @@ final class DevProcess {
   private HttpResponse<String> get(HttpClient http, String path)
       throws IOException, InterruptedException {
     return http.send(
-        HttpRequest.newBuilder(URI.create(node.apiUrl() + path)).timeout(REQUEST_TIMEOUT).build(),
+        HttpRequest.newBuilder(URI.create(server.apiUrl() + path)).timeout(REQUEST_TIMEOUT).build(),
         BodyHandlers.ofString());
   }
 
   /** The last lines of its log. */
   String logTail() {
-    try (RandomAccessFile log = new RandomAccessFile(node.log().toFile(), "r")) {
+    try (RandomAccessFile log = new RandomAccessFile(server.log().toFile(), "r")) {
       log.seek(Math.max(0, log.length() - LOG_TAIL_BYTES));
       byte[] tail = new byte[Math.toIntExact(Math.min(LOG_TAIL_BYTES, log.length()))];
       log.readFully(tail);
       String text = new String(tail, StandardCharsets.UTF_8).stripTrailing();
       return tail.length < LOG_TAIL_BYTES ? text : text.substring(text.indexOf('\n') + 1);
     } catch (IOException e) {
-      return "(" + node.log() + ": " + e.getMessage() + ")";
+      return "(" + server.log() + ": " + e.getMessage() + ")";
     }
   }
 }

@@ -6,47 +6,79 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.regex.Pattern;
 
 /**
- * Finds the systemd units that stop whenever the node does. If metald is one of them, a stop of the
- * node ends its VMs.
+ * Finds the systemd units that stop whenever the node or the agent does. If metald is one of them,
+ * such a stop ends its VMs.
  */
 final class DependentUnits {
   static final String CHECK = "dependent-units";
+  static final String AGENT_SOCKET = "assetmanagerd-agent.socket";
+  static final String AGENT_SERVICE = "assetmanagerd-agent.service";
 
   /** The properties along which systemd passes a stop on. */
   private static final String STOPS = "RequiredBy,RequisiteOf,BoundBy,ConsistsOf,PropagatesStopTo";
 
-  private static final String ADVICE =
-      "replace Requires=, Requisite=, BindsTo= or PartOf= by Wants=assetmanagerd.service:"
-          + " systemctl edit --full UNIT; the unit need not restart";
-
   private DependentUnits() {}
 
-  static Finding check() throws InterruptedException {
-    if (!Files.isDirectory(Path.of("/run/systemd/system"))) {
+  static Finding ofNode() throws InterruptedException {
+    return check("node", List.of("assetmanagerd.service"));
+  }
+
+  static Finding ofAgent() throws InterruptedException {
+    return check("agent", List.of(AGENT_SOCKET, AGENT_SERVICE));
+  }
+
+  /** Whether systemd runs this unit; false if that is unknown. */
+  static boolean isActive(String unit) throws InterruptedException {
+    try {
+      return hasSystemd() && show("ActiveState", unit).contains("active");
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  private static boolean hasSystemd() {
+    return Files.isDirectory(Path.of("/run/systemd/system"));
+  }
+
+  /**
+   * @param own the units of the server; others should want the first
+   */
+  private static Finding check(String server, List<String> own) throws InterruptedException {
+    if (!hasSystemd()) {
       return Finding.ok(CHECK, "this host does not run systemd");
     }
     try {
-      List<String> units = show(STOPS, "assetmanagerd.service");
-      if (units.isEmpty()) {
-        return Finding.ok(CHECK, "no unit stops with the node");
+      Set<String> units = new LinkedHashSet<>();
+      for (String unit : own) {
+        units.addAll(show(STOPS, unit));
       }
-      String found = "a stop of the node also stops " + String.join(", ", units);
+      own.forEach(units::remove);
+      if (units.isEmpty()) {
+        return Finding.ok(CHECK, "no unit stops with the " + server);
+      }
+      String found = "a stop of the " + server + " also stops " + String.join(", ", units);
+      String advice =
+          "replace Requires=, Requisite=, BindsTo= or PartOf= by Wants="
+              + own.get(0)
+              + ": systemctl edit --full UNIT; the unit need not restart";
       List<String> states = new ArrayList<>();
       for (String unit : units) {
         states.addAll(show("ActiveState", unit));
       }
       return List.of("inactive", "failed").containsAll(states)
-          ? Finding.warning(CHECK, found, ADVICE)
-          : Finding.problem(CHECK, found, ADVICE);
+          ? Finding.warning(CHECK, found, advice)
+          : Finding.problem(CHECK, found, advice);
     } catch (IOException e) {
       return Finding.warning(
           CHECK,
           "systemctl failed: " + e.getMessage(),
-          "run as root: systemctl show --property=" + STOPS + " assetmanagerd.service");
+          "run as root: systemctl show --property=" + STOPS + " " + String.join(" ", own));
     }
   }
 

@@ -3,6 +3,7 @@ package dev.assetmanagerd.doctor;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.Finding;
 import dev.assetmanagerd.cli.base.Findings;
+import dev.assetmanagerd.config.AgentConfig;
 import dev.assetmanagerd.config.ConfigText;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.NodeConfig;
@@ -39,7 +40,8 @@ import picocli.CommandLine.Spec;
     usageHelpAutoWidth = true,
     description = {
       "Checks what a node needs on this host: disks, clock, TLS, blob store, ports, other nodes.",
-      "Configured like \"serve\". The node may be running. Nothing is left changed."
+      "Configured like \"serve\". With AGENT_NODES set, it checks what an agent needs instead.",
+      "The node or agent may be running. Nothing is left changed."
     })
 public final class DoctorCommand implements Callable<Integer> {
   private static final int PROBLEM = 5;
@@ -73,7 +75,15 @@ public final class DoctorCommand implements Callable<Integer> {
     Findings findings;
     try {
       Map<String, String> environment = variables.read();
-      findings = examine(NodeConfig.read(environment), environment);
+      Optional<AgentConfig> agent =
+          AgentConfig.isIn(environment)
+              ? Optional.of(AgentConfig.read(environment))
+              : Optional.empty();
+      findings =
+          examine(
+              agent.isPresent() ? agent.get().common() : NodeConfig.read(environment),
+              agent,
+              environment);
     } catch (ConfigurationException e) {
       e.problems()
           .forEach(problem -> spec.commandLine().getErr().println("assetmanagerd: " + problem));
@@ -93,7 +103,8 @@ public final class DoctorCommand implements Callable<Integer> {
     return System.getProperty(NODE_JVM, "") + " " + environment.getOrDefault(JAVA_OPTIONS, "");
   }
 
-  private Findings examine(NodeConfig config, Map<String, String> environment) {
+  private Findings examine(
+      NodeConfig config, Optional<AgentConfig> agent, Map<String, String> environment) {
     AtomicReference<@Nullable NodeSecurity> opened = new AtomicReference<>();
     try (Doctor doctor = new Doctor(TIMEOUT)) {
       List<Finding> all = new ArrayList<>();
@@ -101,21 +112,28 @@ public final class DoctorCommand implements Callable<Integer> {
       if (!ignored.isEmpty()) {
         all.add(Finding.warning("variables", String.join("; ", ignored), "correct or remove them"));
       }
-      OldData.notice(config)
-          .ifPresent(
-              notice ->
-                  all.add(
-                      Finding.warning(
-                          "old-data",
-                          "a single-node daemon's database is here; rename it after its import",
-                          notice)));
-      all.add(doctor.examine(new Check("disk-sync", () -> HostChecks.syncLatency(config))));
+      if (agent.isEmpty()) {
+        OldData.notice(config)
+            .ifPresent(
+                notice ->
+                    all.add(
+                        Finding.warning(
+                            "old-data",
+                            "a single-node daemon's database is here; rename it after its import",
+                            notice)));
+        all.add(doctor.examine(new Check("disk-sync", () -> HostChecks.syncLatency(config))));
+      }
       all.add(doctor.examine(new Check("tls", () -> tls(config, opened))));
       if (config.rollouts().signaturePolicy().isPresent()) {
         all.add(doctor.examine(new Check("signatures", () -> SignaturePolicies.check(config))));
       }
-      NodeChecks nodes = new NodeChecks(config, Optional.ofNullable(opened.get()), clock);
-      all.addAll(doctor.examine(checks(config, jvmArguments(environment), nodes)));
+      Optional<NodeSecurity> tls = Optional.ofNullable(opened.get());
+      if (agent.isPresent()) {
+        all.addAll(new AgentChecks(agent.get(), tls, clock).examine(doctor));
+      } else {
+        NodeChecks nodes = new NodeChecks(config, tls, clock);
+        all.addAll(doctor.examine(checks(config, jvmArguments(environment), nodes)));
+      }
       return new Findings(all);
     } finally {
       NodeSecurity security = opened.get();
@@ -134,7 +152,7 @@ public final class DoctorCommand implements Callable<Integer> {
                 new Check("clock", HostChecks::clock),
                 new Check("java", HostChecks::java),
                 new Check("memory", () -> HostChecks.memory(jvmArguments)),
-                new Check(DependentUnits.CHECK, DependentUnits::check),
+                new Check(DependentUnits.CHECK, DependentUnits::ofNode),
                 new Check("blob-store", () -> StoreChecks.store(config)),
                 new Check("placement", () -> StoreChecks.placement(config)),
                 new Check("format-level", nodes::formatLevel),
@@ -151,6 +169,8 @@ public final class DoctorCommand implements Callable<Integer> {
     }
     NodeSecurity security = NodeSecurity.open(config, TIMEOUT.dividedBy(2));
     opened.set(security);
-    return NodeChecks.tls(config, security, clock.instant());
+    return config.isOfAgent()
+        ? AgentChecks.tls(config, security, clock.instant())
+        : NodeChecks.tls(config, security, clock.instant());
   }
 }

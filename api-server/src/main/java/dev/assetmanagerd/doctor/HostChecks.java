@@ -2,6 +2,7 @@ package dev.assetmanagerd.doctor;
 
 import com.google.common.collect.Iterables;
 import dev.assetmanagerd.cli.base.Finding;
+import dev.assetmanagerd.config.AgentOptions;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.process.KernelClock;
 import dev.assetmanagerd.storage.file.DiskStat;
@@ -51,24 +52,36 @@ final class HostChecks {
 
   private HostChecks() {}
 
-  /** Warns if another user owns the node's data: the permissions of that user matter. */
+  /** The word for the server that the configuration is for. */
+  static String server(NodeConfig config) {
+    return config.isOfAgent() ? "agent" : "node";
+  }
+
+  private static Path dataDirectory(NodeConfig config) {
+    return config.isOfAgent()
+        ? config.values().get(AgentOptions.AGENT_DIR)
+        : config.cluster().dataDirectory();
+  }
+
+  /** Warns if another user owns the data: the permissions of that user matter. */
   static Finding user(NodeConfig config) throws IOException {
-    Path directory = config.cluster().dataDirectory();
+    Path directory = dataDirectory(config);
+    String option = config.isOfAgent() ? "AGENT_DIR" : "DATA_DIR";
     String self = String.valueOf(System.getProperty("user.name"));
     if (!Files.isDirectory(directory)) {
       return Finding.warning(
           "user",
-          "DATA_DIR (%s) does not exist; the current user is %s".formatted(directory, self),
-          "the node creates it at its start, if it has permission");
+          "%s (%s) does not exist; the current user is %s".formatted(option, directory, self),
+          "the %s creates it at its start, if it has permission".formatted(server(config)));
     }
     String owner = Files.getOwner(directory).getName();
     return owner.equals(self)
         ? Finding.ok("user", self)
         : Finding.warning(
             "user",
-            "the current user is %s, but DATA_DIR (%s) belongs to %s"
-                .formatted(self, directory, owner),
-            "run this as " + owner + ", to check with the permissions of the node");
+            "the current user is %s, but %s (%s) belongs to %s"
+                .formatted(self, option, directory, owner),
+            "run this as " + owner + ", to check with the permissions of the " + server(config));
   }
 
   /**
@@ -153,8 +166,8 @@ final class HostChecks {
 
   private static List<Path> directories(NodeConfig config) {
     return Stream.concat(
-            Stream.of(config.cluster().dataDirectory(), config.storage().cache().directory()),
-            config.storage().root().stream())
+            Stream.of(dataDirectory(config), config.storage().cache().directory()),
+            config.storage().root().filter(root -> !config.isOfAgent()).stream())
         .distinct()
         .toList();
   }
@@ -232,7 +245,7 @@ final class HostChecks {
   }
 
   /** Returns the directory or, if it is missing, the nearest existing one above it. */
-  private static Path existing(Path directory) {
+  static Path existing(Path directory) {
     Path current = directory.toAbsolutePath().normalize();
     while (!Files.isDirectory(current) && current.getParent() != null) {
       current = current.getParent();

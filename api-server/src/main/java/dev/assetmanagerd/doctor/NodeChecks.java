@@ -86,7 +86,7 @@ public final class NodeChecks {
   }
 
   /** Warns when the alert for expiring certificates does. */
-  private static Finding expiry(TlsIdentity identity, Instant now) {
+  static Finding expiry(TlsIdentity identity, Instant now) {
     Duration left = Duration.between(now, identity.expiry());
     Duration quarter = identity.lifetime().dividedBy(4);
     String found =
@@ -124,7 +124,7 @@ public final class NodeChecks {
         && node.getClusterId().equals(config.cluster().clusterId());
   }
 
-  private static Optional<String> unusable(HostPort address) {
+  static Optional<String> unusable(HostPort address) {
     try (ServerSocket socket = new ServerSocket()) {
       socket.bind(new InetSocketAddress(address.host(), address.port()));
       return Optional.empty();
@@ -230,7 +230,7 @@ public final class NodeChecks {
             .formatted(behind.abs().toSeconds(), behind.isNegative() ? "ahead of" : "behind");
   }
 
-  private static Optional<String> unreachable(HostPort address) {
+  static Optional<String> unreachable(HostPort address) {
     try (Socket socket = new Socket()) {
       socket.connect(new InetSocketAddress(address.host(), address.port()), CONNECT_MILLIS);
       return Optional.empty();

@@ -123,19 +123,19 @@ final class StoreChecks {
   /** Checks how files can be placed in each of the roots. */
   static Finding placement(NodeConfig config) {
     Path source =
-        config.storage().kind() == StorageKind.LOCAL
+        config.storage().kind() == StorageKind.LOCAL && !config.isOfAgent()
             ? config.storage().root().orElseThrow()
             : config.storage().cache().directory();
     if (!Files.isDirectory(source)) {
       return Finding.warning(
           PLACEMENT,
           "the source directory " + source + " does not exist",
-          "run this again when the node has created it");
+          "run this again when the %s has created it".formatted(HostChecks.server(config)));
     }
     List<Finding> roots =
         new Placement(config.prepareRoots(), Clock.systemUTC())
             .probe(source, config.prepare().access()).stream()
-                .map(report -> placement(report, source))
+                .map(report -> placement(report, source, HostChecks.server(config)))
                 .toList();
     return new Finding(
         PLACEMENT,
@@ -151,7 +151,7 @@ final class StoreChecks {
         .collect(Collectors.joining("; "));
   }
 
-  private static Finding placement(RootReport report, Path source) {
+  private static Finding placement(RootReport report, Path source, String server) {
     if (report instanceof RootReport.Usable usable) {
       String found =
           "%s: read-only files are %s, writable ones %s"
@@ -174,8 +174,11 @@ final class StoreChecks {
       String found = unusable.root() + ": " + unusable.problem();
       return unusable.reason() == Reason.OWNER_REFUSED || unusable.reason() == Reason.IN_THE_WAY
           ? Finding.problem(
-              PLACEMENT, found, "see PREPARE_ROOTS and PREPARE_OWNER; a node would not start")
-          : Finding.warning(PLACEMENT, found, "let the node's user write to " + unusable.root());
+              PLACEMENT,
+              found,
+              "see PREPARE_ROOTS and PREPARE_OWNER; the " + server + " would not start")
+          : Finding.warning(
+              PLACEMENT, found, "let the %s's user write to %s".formatted(server, unusable.root()));
     }
     return Finding.ok(PLACEMENT, report.root() + " does not exist; it is created at first use");
   }

@@ -36,8 +36,8 @@ class DevCommandTest {
 
   DevCommandTest(@TempDir Path directory) throws IOException {
     this.directory = directory;
-    apiPort = freeBase(10_000, 2); // below those that FreePorts hands out to other tests
-    metricsPort = freeBase(11_000, 1);
+    apiPort = freeBase(10_000, 12); // below those that FreePorts hands out to other tests
+    metricsPort = freeBase(11_000, 2);
   }
 
   @AfterEach
@@ -48,7 +48,7 @@ class DevCommandTest {
 
   @Test
   void threeNodesServeUntilTheCommandIsStopped() throws Exception {
-    Process dev = startReady();
+    Process dev = startReady(3);
 
     for (int step = 0; step < 3; step++) {
       int port = apiPort + 100 * step;
@@ -66,7 +66,7 @@ class DevCommandTest {
 
   @Test
   void deadNodeIsReportedAndTheOthersGoOnUntilTheCommandIsKilled() throws Exception {
-    Process dev = startReady();
+    Process dev = startReady(3);
 
     nodes.get(0).destroyForcibly();
 
@@ -83,6 +83,18 @@ class DevCommandTest {
   }
 
   @Test
+  void agentStartsAndStopsWithTheNodeAndEachGetsItsOwnVariables() throws Exception {
+    Process dev = startReady(2, "--nodes", "1", "--agents", "1");
+
+    assertThat(output()).contains("a1  http://127.0.0.1:" + (apiPort + 10));
+    assertThat(get(metricsPort + 1, "/health")).contains("\"node_id\":\"a1\"");
+    dev.destroy();
+
+    assertThat(dev.waitFor(STOP.toSeconds(), TimeUnit.SECONDS)).as(output()).isTrue();
+    assertThat(nodes).noneMatch(ProcessHandle::isAlive);
+  }
+
+  @Test
   void portInUseIsNamedInTheError() throws Exception {
     try (ServerSocket taken = new ServerSocket()) {
       taken.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), apiPort + 101));
@@ -95,8 +107,8 @@ class DevCommandTest {
     }
   }
 
-  private Process startReady() throws IOException {
-    Process dev = start();
+  private Process startReady(int processes, String... options) throws IOException {
+    Process dev = start(options);
     Awaitility.await()
         .atMost(START)
         .untilAsserted(
@@ -105,11 +117,11 @@ class DevCommandTest {
               assertThat(output()).contains("ready after");
             });
     nodes = dev.children().toList();
-    assertThat(nodes).hasSize(3);
+    assertThat(nodes).hasSize(processes);
     return dev;
   }
 
-  private Process start() throws IOException {
+  private Process start(String... options) throws IOException {
     ProcessBuilder command =
         new ProcessBuilder(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
@@ -130,6 +142,8 @@ class DevCommandTest {
             .redirectOutput(directory.resolve("output").toFile());
     // With web assets, each node needs a cache of its own.
     command.environment().put("UNKEY_ASSETMANAGERD_HTTP_SOURCE_HOSTS", "images.example");
+    command.environment().put("UNKEY_ASSETMANAGERD_OFFLINE_STARTS", "5m");
+    command.command().addAll(List.of(options));
     Process dev = command.start();
     started.add(dev);
     return dev;

@@ -29,6 +29,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -153,6 +154,90 @@ class DoctorTest {
       assertThat(report.of("node-n3")).startsWith("problem: ").contains("of cluster \"other\"");
       assertThat(report.of("node-n2")).startsWith("warning: ").contains("cannot be reached");
     }
+  }
+
+  /** Replaces the node's variables by those of an agent with the ports and directory of a host. */
+  private void anAgentOn(TestNode host, Path own) {
+    environment.clear();
+    set("AGENT_NODES", "127.0.0.1:" + node.port);
+    set("HOST_ID", "a1");
+    set("AGENT_DIR", own);
+    set("AGENT_PORT", host.port);
+    set("OTEL_PROMETHEUS_PORT", host.metricsPort);
+    set("PREPARE_ROOTS", own.resolve("jails"));
+    set("TLS_MODE", "disabled");
+  }
+
+  @Test
+  void runningAgentIsRecognisedAndItsMistakesAreNamed() throws Exception {
+    String first = "node-127.0.0.1:" + node.port;
+    try (NodeServer running = NodeServer.start(node.config());
+        TestAgent agent = new TestAgent(directory, "a1", node)) {
+      running.firstReady().get(60, TimeUnit.SECONDS);
+      agent.start();
+      await()
+          .atMost(Duration.ofSeconds(30))
+          .until(() -> Files.exists(agent.directory.resolve("state")));
+      anAgentOn(agent.api, agent.directory);
+
+      Report good = examine();
+      assertThat(good.of("ports")).startsWith("ok: a1 runs");
+      assertThat(good.of("state-file")).startsWith("ok: 0 assets");
+      assertThat(good.of("cluster")).startsWith("ok: 1 of 1");
+
+      set("HOST_ID", "n1");
+      Report namesake = examine();
+      assertThat(namesake.of(first)).startsWith("problem: n1 is the id of a node");
+      assertThat(namesake.of("ports")).startsWith("problem: ").contains("does not answer");
+
+      set("CLUSTER_ID", "other");
+      set("CACHE_DIR", Files.writeString(directory.resolve("file"), "in the way"));
+      Report stranger = examine();
+      assertThat(stranger.exitCode()).isEqualTo(PROBLEM);
+      assertThat(stranger.of(first)).startsWith("problem: ").contains("correct AGENT_NODES");
+      assertThat(stranger.of("state-file")).startsWith("warning: ").contains("belongs to");
+      assertThat(stranger.of("cache")).startsWith("problem: CACHE_DIR");
+    }
+  }
+
+  @Test
+  void agentNeedsACertificateOfItsOwnWithTheRoleHost() throws Exception {
+    TestAuthority authority = new TestAuthority("one");
+    TlsFiles ofNode = authority.write(directory.resolve("n1"), authority.issue(TestAuthority.NODE));
+    String first = "node-127.0.0.1:" + node.port;
+    use(ofNode);
+    set("ACCESS_POLICY", "a1.agents=host");
+    try (NodeServer running = NodeServer.start(NodeConfig.read(environment))) {
+      running.firstReady().get(60, TimeUnit.SECONDS);
+      anAgentOn(new TestNode(directory), directory.resolve("a1"));
+      assertThat(examine().of(first)).startsWith("problem: ").contains("compare TLS_MODE");
+
+      use(ofNode);
+      assertThat(examine().of("tls")).startsWith("problem: ").contains("rights of a node");
+
+      use(
+          authority.write(
+              directory.resolve("x"),
+              authority.issue(name -> name.subject("CN=x").addSanDnsName("x.agents"))));
+      Report withoutRole = examine();
+      assertThat(withoutRole.of("tls")).startsWith("warning: ").contains("not for 127.0.0.1");
+      assertThat(withoutRole.of(first)).startsWith("problem: ").contains("the role host");
+
+      use(
+          authority.write(
+              directory.resolve("x"),
+              authority.issue(name -> name.subject("CN=a1").addSanDnsName("a1.agents"))));
+      assertThat(examine().of(first)).startsWith("ok: ");
+      assertThat(directory.resolve("a1")).doesNotExist();
+    }
+  }
+
+  private void use(TlsFiles files) {
+    set("TLS_MODE", "file");
+    set("TLS_PEER_NAMES", "n1.nodes");
+    set("TLS_CERT_FILE", files.certificate().path());
+    set("TLS_KEY_FILE", files.key().path());
+    set("TLS_CA_FILE", files.authorities().path());
   }
 
   @Test

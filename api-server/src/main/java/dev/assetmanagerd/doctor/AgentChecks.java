@@ -1,0 +1,208 @@
+package dev.assetmanagerd.doctor;
+
+import com.google.gson.JsonObject;
+import com.google.gson.JsonParseException;
+import com.google.gson.JsonParser;
+import com.google.gson.JsonPrimitive;
+import com.linecorp.armeria.client.ClientFactory;
+import com.linecorp.armeria.client.WebClient;
+import dev.assetmanagerd.agent.AgentSettings;
+import dev.assetmanagerd.agent.StateFile;
+import dev.assetmanagerd.agent.v1.AgentState;
+import dev.assetmanagerd.cli.base.Finding;
+import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.config.AgentConfig;
+import dev.assetmanagerd.config.HostPort;
+import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.TlsMode;
+import dev.assetmanagerd.doctor.Doctor.Check;
+import dev.assetmanagerd.setup.NodeSecurity;
+import dev.assetmanagerd.tls.PeerNames;
+import dev.assetmanagerd.tls.TlsIdentity;
+import java.io.IOException;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Clock;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.ExecutionException;
+import java.util.stream.Stream;
+
+/** The checks of an agent's host. They take no lock and send no report, so the agent may run. */
+final class AgentChecks {
+  private static final Duration ANSWER_TIMEOUT = Duration.ofSeconds(5);
+
+  private final AgentConfig agent;
+  private final AgentSettings settings;
+  private final NodeConfig config;
+  private final Optional<NodeSecurity> security;
+  private final Clock clock;
+
+  /**
+   * @param security of the agent; empty if it could not be opened
+   */
+  AgentChecks(AgentConfig agent, Optional<NodeSecurity> security, Clock clock) {
+    this.agent = agent;
+    this.settings = agent.settings();
+    this.config = agent.common();
+    this.security = security;
+    this.clock = clock;
+  }
+
+  /** Checks a certificate that could be opened, so it is not a node's. Only nodes know its role. */
+  static Finding tls(NodeConfig config, NodeSecurity security, Instant now) {
+    Optional<TlsIdentity> identity = security.identity();
+    if (identity.isEmpty()) {
+      return Finding.warning(
+          "tls", "disabled", "set TLS_MODE, unless only trusted callers can reach this agent");
+    }
+    String host = config.api().host();
+    if (config.security().mode() == TlsMode.FILE
+        && !List.of("0.0.0.0", "::").contains(host)
+        && !PeerNames.isFor(identity.get().certificate(), host)) {
+      return Finding.warning(
+          "tls",
+          "the certificate is not for %s, where the agent takes calls".formatted(host),
+          "get one with this alternative name, unless all callers use another name");
+    }
+    return NodeChecks.expiry(identity.get(), now);
+  }
+
+  List<Finding> examine(Doctor doctor) {
+    List<Finding> all =
+        new ArrayList<>(
+            doctor.examine(
+                List.of(
+                    new Check("user", () -> HostChecks.user(config)),
+                    new Check("disk-space", () -> HostChecks.space(config)),
+                    new Check("clock", HostChecks::clock),
+                    new Check("java", HostChecks::java),
+                    new Check(DependentUnits.CHECK, DependentUnits::ofAgent),
+                    new Check("state-file", this::stateFile),
+                    new Check("cache", this::cache),
+                    new Check("placement", () -> StoreChecks.placement(config)),
+                    new Check("ports", this::ports))));
+    all.addAll(new AgentNodeChecks(settings, security).examine(doctor));
+    return all;
+  }
+
+  private Finding stateFile() throws IOException {
+    String name = "state-file";
+    Optional<Finding> unwritable = unwritable(name, "AGENT_DIR", settings.directory());
+    if (unwritable.isPresent()) {
+      return unwritable.get();
+    }
+    String relearn = "no VM starts without the cluster until the agent has reached it";
+    Path file = settings.directory().resolve("state");
+    Optional<AgentState> state;
+    try {
+      state = new StateFile(settings.directory(), settings.clusterId(), clock).read();
+    } catch (AccessDeniedException e) {
+      return Finding.problem(name, file + " cannot be read", "give it to the agent's user");
+    } catch (IOException e) {
+      return Finding.warning(
+          name, String.valueOf(e.getMessage()), "check the disk and CLUSTER_ID; " + relearn);
+    }
+    if (state.isEmpty()) {
+      return Finding.warning(name, file + " does not exist", "start the agent; " + relearn);
+    }
+    Duration age = Duration.between(Files.getLastModifiedTime(file).toInstant(), clock.instant());
+    String found =
+        "%d assets and %d channels, as of %s ago"
+            .formatted(
+                state.get().getAssetsCount(), state.get().getChannelsCount(), Table.span(age));
+    return settings.offlineStarts().isZero() || age.compareTo(settings.offlineStarts()) <= 0
+        ? Finding.ok(name, found)
+        : Finding.warning(name, found, "that is longer than OFFLINE_STARTS; " + relearn);
+  }
+
+  private Finding cache() throws IOException {
+    Path directory = settings.cache().directory();
+    Optional<Finding> unwritable = unwritable("cache", "CACHE_DIR", directory);
+    if (unwritable.isPresent()) {
+      return unwritable.get();
+    }
+    long limit = settings.cache().maxBytes();
+    long disk = Files.getFileStore(HostChecks.existing(directory)).getTotalSpace();
+    String found =
+        "%s may take %s of a disk of %s".formatted(directory, Table.size(limit), Table.size(disk));
+    return limit <= disk
+        ? Finding.ok("cache", found)
+        : Finding.warning(
+            "cache", found, "lower MAX_CACHE_SIZE, or move CACHE_DIR to a larger disk");
+  }
+
+  /** A directory that is missing is no problem, because the service may create it. */
+  private static Optional<Finding> unwritable(String name, String option, Path directory) {
+    return Files.notExists(directory)
+            || (Files.isDirectory(directory) && Files.isWritable(directory))
+        ? Optional.empty()
+        : Optional.of(
+            Finding.problem(
+                name,
+                "%s (%s) is not a directory that this user can write to"
+                    .formatted(option, directory),
+                "make it one for the agent's user, and run this as that user"));
+  }
+
+  /** Checks that the ports are free, or used by the agent itself. */
+  private Finding ports() throws InterruptedException {
+    boolean bySystemd = DependentUnits.isActive(DependentUnits.AGENT_SOCKET);
+    List<HostPort> own =
+        Stream.of(
+                Optional.of(config.api()).filter(api -> !bySystemd),
+                agent.peerAddress(),
+                config.metrics())
+            .flatMap(Optional::stream)
+            .toList();
+    List<String> taken = own.stream().flatMap(port -> NodeChecks.unusable(port).stream()).toList();
+    if (taken.isEmpty()) {
+      return Finding.ok(
+          "ports", "free: " + own + (bySystemd ? "; systemd holds the socket for calls" : ""));
+    }
+    // A call to systemd's socket would start an agent that is stopped.
+    Optional<JsonObject> health =
+        config.metrics().isEmpty()
+                && bySystemd
+                && !DependentUnits.isActive(DependentUnits.AGENT_SERVICE)
+            ? Optional.empty()
+            : health();
+    if (health.isEmpty()) {
+      return Finding.problem(
+          "ports",
+          String.join(", ", taken) + ", and this agent does not answer",
+          "check which process uses them (ss -ltnp), and that this host has the address");
+    }
+    String found = settings.hostId() + " runs and uses them";
+    return health.get().get("ready").getAsBoolean()
+        ? Finding.ok("ports", found)
+        : Finding.problem(
+            "ports",
+            found
+                + ", but is not ready: "
+                + health.get().getAsJsonObject("checks").get("cluster").getAsString(),
+            "no VM starts here; see the checks of the nodes, and the agent's log");
+  }
+
+  /** The page /health; empty unless this agent serves it. */
+  private Optional<JsonObject> health() throws InterruptedException {
+    boolean plain = config.metrics().isPresent() || config.security().mode() == TlsMode.DISABLED;
+    String url = (plain ? "h1c://" : "https://") + config.metrics().orElse(config.api());
+    try (ClientFactory factory =
+        security.map(NodeSecurity::toServices).orElseGet(() -> ClientFactory.builder().build())) {
+      WebClient client =
+          WebClient.builder(url).factory(factory).responseTimeout(ANSWER_TIMEOUT).build();
+      return Optional.of(
+              JsonParser.parseString(client.get("/health").aggregate().get().contentUtf8())
+                  .getAsJsonObject())
+          .filter(page -> new JsonPrimitive("agent").equals(page.get("role")))
+          .filter(page -> new JsonPrimitive(settings.hostId()).equals(page.get("node_id")));
+    } catch (ExecutionException | JsonParseException | IllegalStateException e) {
+      return Optional.empty();
+    }
+  }
+}

@@ -1,0 +1,102 @@
+package dev.assetmanagerd.doctor;
+
+import dev.assetmanagerd.agent.AgentSettings;
+import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
+import dev.assetmanagerd.agent.v1.DescribeAssetsRequest;
+import dev.assetmanagerd.call.CallHeaders;
+import dev.assetmanagerd.cli.base.Finding;
+import dev.assetmanagerd.client.CallFailedException;
+import dev.assetmanagerd.client.Endpoint;
+import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc;
+import dev.assetmanagerd.cluster.v1.ListMembersRequest;
+import dev.assetmanagerd.config.HostPort;
+import dev.assetmanagerd.doctor.Doctor.Check;
+import dev.assetmanagerd.setup.NodeSecurity;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/** Checks that the nodes of AGENT_NODES would serve an agent. */
+record AgentNodeChecks(AgentSettings settings, Optional<NodeSecurity> security) {
+  private static final Duration TIMEOUT = Duration.ofSeconds(10);
+
+  /** Returns a finding for each node, and one for all of them. */
+  List<Finding> examine(Doctor doctor) {
+    List<Finding> all =
+        new ArrayList<>(
+            doctor.examine(
+                settings.nodes().stream()
+                    .map(
+                        node ->
+                            new Check(
+                                "node-" + node, () -> node("node-" + node, Endpoint.parse(node))))
+                    .toList()));
+    long serving = all.stream().filter(node -> node.result() == Finding.Result.ok).count();
+    String found = "%d of %d nodes in AGENT_NODES serve this agent".formatted(serving, all.size());
+    all.add(
+        serving > 0
+            ? Finding.ok("cluster", found)
+            : Finding.problem(
+                "cluster", found, "a new agent needs one; see the checks of the nodes"));
+    return all;
+  }
+
+  private Finding node(String name, Endpoint node) {
+    Optional<String> unreachable = NodeChecks.unreachable(new HostPort(node.host(), node.port()));
+    if (unreachable.isPresent()) {
+      return Finding.warning(
+          name,
+          unreachable.get(),
+          "start it; if it is running, check AGENT_NODES, firewalls and routes");
+    }
+    if (security.isEmpty()) {
+      return Finding.warning(name, node + " can be reached", "further checks need working TLS");
+    }
+    try (NodeClient client = new NodeClient(List.of(node), TIMEOUT, security.get().toNodes())) {
+      // This call needs the role host, the right cluster and a leader, and it changes nothing.
+      var unused =
+          client.read(
+              channel ->
+                  AgentServiceGrpc.newBlockingStub(
+                          NodeClient.withHeader(
+                              channel, CallHeaders.CLUSTER.name(), settings.clusterId()))
+                      .describeAssets(DescribeAssetsRequest.getDefaultInstance()));
+      var members =
+          client.read(
+              ClusterServiceGrpc.getListMembersMethod(), ListMembersRequest.getDefaultInstance());
+      return members.getMembersList().stream()
+              .anyMatch(member -> member.getNodeId().equals(settings.hostId()))
+          ? Finding.problem(
+              name, settings.hostId() + " is the id of a node", "set HOST_ID to another name")
+          : Finding.ok(name, "it accepts this agent, and has a leader");
+    } catch (CallFailedException e) {
+      return refused(name, e);
+    }
+  }
+
+  private static Finding refused(String name, CallFailedException failure) {
+    String found = String.valueOf(failure.getMessage());
+    if (found.contains("belongs to the cluster")) {
+      return Finding.problem(name, found, "correct AGENT_NODES or CLUSTER_ID");
+    }
+    // The port is open, so the handshake has failed.
+    if (found.contains("cannot be reached") || found.contains(CallFailedException.NEEDS_TLS)) {
+      return Finding.problem(
+          name, found, "compare TLS_MODE, the authorities and TLS_PEER_NAMES with the node's");
+    }
+    return switch (failure.code()) {
+      case PERMISSION_DENIED, UNAUTHENTICATED ->
+          Finding.problem(
+              name,
+              found,
+              "give the agent's certificate the role host in the nodes' ACCESS_POLICY");
+      case UNIMPLEMENTED ->
+          Finding.problem(
+              name, found, "upgrade the node, or put the API port of a node into AGENT_NODES");
+      default ->
+          Finding.warning(name, found, "see \"assetmanagerd cluster status\", and the node's log");
+    };
+  }
+}
