@@ -10,6 +10,7 @@ import { builds } from "./pages/builds.js";
 import { channel, channels } from "./pages/channels.js";
 import { cluster } from "./pages/cluster.js";
 import { garbage } from "./pages/garbage.js";
+import { hosts } from "./pages/hosts.js";
 import { leases } from "./pages/leases.js";
 import { storage } from "./pages/storage.js";
 
@@ -23,6 +24,7 @@ function show() {
       cluster,
       assets,
       channels,
+      hosts,
       leases,
       builds,
       storage,

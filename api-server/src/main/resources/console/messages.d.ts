@@ -81,6 +81,7 @@ interface Warming {
   hosts?: string;
   note?: Note;
   askedAt: Int;
+  percent: Int;
   error?: string;
 }
 
@@ -89,6 +90,7 @@ interface Channel {
   current?: Move;
   keep: Int;
   warming?: Warming;
+  warmHosts?: string;
 }
 
 interface Host {
@@ -98,6 +100,18 @@ interface Host {
   presentBytes: Int;
   readyCopies: Int;
   error?: string;
+}
+
+interface Agent {
+  id: string;
+  labels?: Labels;
+  version?: string;
+  cacheBytes: Int;
+  cacheMaxBytes: Int;
+  offlineAnswers: Int;
+  nodeId: string;
+  silentMillis: Int;
+  connected?: boolean;
 }
 
 type Paged<T> = T & { nextPageToken?: string };
@@ -155,6 +169,7 @@ interface Responses {
   "lease/ListSessions": Paged<{
     sessions?: { id: string; host: string; openedAt: Int; expiresInMillis: Int; leaseCount: Int }[];
   }>;
+  "prefetch/ListHosts": { agents?: Agent[]; unreachableNodeIds?: string[] };
   "prefetch/LocateAsset": { asset: Asset; hosts?: Host[] };
   "prefetch/PrefetchAsset": object;
   "quota/ListQuotas": {

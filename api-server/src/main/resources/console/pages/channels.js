@@ -115,6 +115,7 @@ async function details(name) {
               Moved: `${time(current.movedAt)} by ${who(current)}`,
               Reason: why(current),
               "Earlier targets": `up to ${count(channel.keep)} are kept for rollbacks`,
+              ...(channel.warmHosts !== undefined && { "Kept warm": channel.warmHosts || "all hosts" }),
             })
           : note("There is none yet."),
         command(`channel get ${quoted(name)}`),
@@ -125,7 +126,7 @@ async function details(name) {
           pairs("facts", {
             Asset: assetLink(warming.assetId),
             State: waiting(warming),
-            Hosts: warming.hosts || "all",
+            Hosts: `${number(warming.percent) ? `${warming.percent}% of ` : ""}${warming.hosts || "all"}`,
             Asked: `${time(warming.askedAt)} by ${who(warming)}`,
             Reason: warming.note?.reason,
           }),

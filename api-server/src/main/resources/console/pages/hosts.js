@@ -1,11 +1,14 @@
 import { call, ifFound } from "../api.js";
 import { may } from "../caller.js";
-import { card, command, h, labels, note, quoted, state, table } from "../dom.js";
-import { count, number, size, word } from "../format.js";
-import { action, field } from "../forms.js";
-import { refresh } from "../live.js";
+import { card, command, h, labels, note, pairs, quoted, state, table, title } from "../dom.js";
+import { count, number, size, span, word } from "../format.js";
+import { action, field, filters } from "../forms.js";
+import { live, refresh } from "../live.js";
 
 const BUSY = ["queued", "fetching", "copying"];
+
+/** More hosts than these get sums. */
+const FEW = 10;
 
 /** The watch stream tells nothing of hosts, and each look asks all of them. */
 export const HOST_KINDS = ["CLOCK", "BUSY_HOSTS"];
@@ -36,6 +39,15 @@ function hostState(host) {
   ];
 }
 
+/** @param {Host[]} hosts */
+function sums(hosts) {
+  /** @type {Map<string, number>} */
+  const counts = new Map();
+  for (const host of hosts) counts.set(word(host.state), (counts.get(word(host.state)) ?? 0) + 1);
+  const states = [...counts].sort().map(([name, sum]) => `${count(sum)} ${name}`);
+  return note(`${count(hosts.length)} hosts: ${states.join(", ")}`);
+}
+
 /**
  * What each host has of an asset; nothing if there is no such asset.
  * @param {string} heading
@@ -52,6 +64,7 @@ export async function hostCard(heading, assetId, selector) {
   return card(
     heading,
     may("consumer") && h("div", {}, prefetch(asset)),
+    hosts && hosts.length > FEW && sums(hosts),
     table("hosts", hosts, {
       Host: (host) => h("strong", {}, host.nodeId),
       State: hostState,
@@ -69,3 +82,45 @@ export async function hostCard(heading, assetId, selector) {
     command(`asset where ${quoted(asset.id)}`, { hosts: selector }),
   );
 }
+
+/** @param {Agent} agent */
+function contact({ connected, silentMillis }) {
+  const ago = `${span(Math.floor(number(silentMillis) / 1000))} ago`;
+  return connected ? state(ago, "good") : state(`lost ${ago}`, "bad");
+}
+
+/** @param {string} [selector] of hosts */
+async function agentList(selector) {
+  const { agents = [], unreachableNodeIds = [] } = await call("prefetch/ListHosts", { hosts: selector });
+  const lost = agents.filter((agent) => !agent.connected);
+  return [
+    pairs("figures", {
+      Connected: count(agents.length - lost.length),
+      Lost: count(lost.length),
+      Versions: count(new Set(agents.map((agent) => agent.version)).size),
+      "Offline answers": count(agents.reduce((sum, agent) => sum + number(agent.offlineAnswers), 0)),
+    }),
+    card(
+      "Agents, the lost ones first",
+      unreachableNodeIds.length > 0 &&
+        state(`Agents may be missing, because these nodes did not answer: ${unreachableNodeIds.join(", ")}`, "warn"),
+      table("agents", [...lost, ...agents.filter((agent) => agent.connected)], {
+        Host: (agent) => h("strong", {}, agent.id),
+        Contact: contact,
+        Node: (agent) => agent.nodeId,
+        Version: (agent) => agent.version,
+        Cache: (agent) => `${size(agent.cacheBytes)} of ${size(agent.cacheMaxBytes)}`,
+        "Offline answers": (agent) => count(agent.offlineAnswers),
+        Labels: (agent) => labels(agent.labels),
+      }),
+      command("host list", { hosts: selector }),
+    ),
+  ];
+}
+
+/** @param {Labels} query */
+export const hosts = (query) => [
+  title("Hosts"),
+  filters("hosts", query, field("Ids or labels", "hosts", { placeholder: "all; or h1,h2; or zone=a" })),
+  live(["CLOCK"], () => agentList(query.hosts)),
+];

@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.sun.net.httpserver.HttpServer;
 import dev.assetmanagerd.access.AccessTokens;
+import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
+import dev.assetmanagerd.agent.v1.ReportRequest;
 import dev.assetmanagerd.api.v1.AcquireAssetRequest;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
@@ -23,6 +25,7 @@ import dev.assetmanagerd.label.v1.LabelServiceGrpc;
 import dev.assetmanagerd.lease.v1.AcquireLeasesRequest;
 import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
 import dev.assetmanagerd.lease.v1.OpenSessionRequest;
+import dev.assetmanagerd.prefetch.v1.Agent;
 import dev.assetmanagerd.storage.blob.Hashing;
 import java.io.IOException;
 import java.io.InputStream;
@@ -185,6 +188,7 @@ class ConsoleTest {
             "asset?id=ubuntu-24.04-x86_64",
             "channels",
             "channel?name=default/rootfs",
+            "hosts",
             "leases",
             "builds",
             "garbage?age=1",
@@ -305,6 +309,26 @@ class ConsoleTest {
     browser.awaitText("[aria-label=hosts] tr", host + "present1 MiB of 1 MiB");
     assertThat(browser.texts("[aria-label=hosts] .state"))
         .containsExactlyInAnyOrder("present", "present", "absent");
+  }
+
+  @Test
+  @Order(Integer.MAX_VALUE - 1) // its agents would be among the hosts of other tests
+  void fiveHundredHostsAreListedAndFoundByLabel() throws IOException {
+    var agents = AgentServiceGrpc.newBlockingStub(cluster.leader().channel());
+    for (int i = 0; i < 500; i++) {
+      var agent =
+          Agent.newBuilder().setId("vmhost-" + i).setVersion(MARKUP).putLabels("rack", "r" + i / 2);
+      var unused = agents.report(ReportRequest.newBuilder().setAgent(agent).build());
+    }
+    browser.open(cluster.follower(), "hosts");
+    browser.awaitText("[aria-label=agents] tr:nth-child(500)", MARKUP);
+    assertThat(browser.texts("main img")).isEmpty();
+
+    browser.type("[name=hosts]", "rack=r7", Keys.ENTER);
+    browser.awaitText(".command", "host list --hosts=rack=r7");
+    assertThat(browser.texts("[aria-label=agents] strong"))
+        .containsExactly("vmhost-14", "vmhost-15");
+    assertThat(browser.violations()).isEmpty();
   }
 
   @Test
