@@ -16,6 +16,9 @@ final class Dashboards {
   private static final String CLUSTERS = "cluster=~\"$cluster\", job=~\"$job\"";
   private static final String SELECTED = CLUSTERS + ", instance=~\"$instance\"";
 
+  /** Agents have a job of their own, which the variables leave out. */
+  private static final String AGENTS = "{cluster=~\"$cluster\", job=~\"assetmanagerd-agent.*\"}";
+
   /** The series of dead nodes are gone, but {@code up} stays. */
   private static final String OR_ZERO = " or 0 * count by (cluster) (up{#})";
 
@@ -250,7 +253,55 @@ final class Dashboards {
                 "Clocks",
                 "s",
                 "Ahead of the leader's, up to 2 s too much. Leases do not depend on it.",
-                of("assetmanager_clock_skew_seconds{@}", "{{instance}}"))));
+                of("assetmanager_clock_skew_seconds{@}", "{{instance}}"))),
+        agents());
+  }
+
+  /** Sums and extremes, because a line for each of hundreds of hosts shows nothing. */
+  private static Row agents() {
+    return new Row(
+        "Agents",
+        graph(
+            "Agents by state",
+            "none",
+            "Down: Prometheus does not reach it. Disconnected: it does not reach its cluster.",
+            overAgents("count", "assetmanager_agent_connected%s == 1", "connected"),
+            overAgents("count", "assetmanager_agent_connected%s == 0", "disconnected"),
+            overAgents("count", "up%s == 0", "down"),
+            overAgents("count", "assetmanager_agent_state_file_failed%s == 1", "state file fails")),
+        graph(
+            "Agents at each node",
+            "none",
+            "They prefer followers.",
+            of("assetmanager_agents_connected{@}", "{{instance}}")),
+        graph(
+            "Offline answers",
+            "reqps",
+            "Calls that agents answer without the cluster.",
+            overAgents("sum", "rate(assetmanager_agent_offline_answers_total%s[R])", "")),
+        graph(
+            "Offline time left",
+            "s",
+            "The least of all agents. At 0, that host starts no VM without the cluster.",
+            overAgents("min", "assetmanager_agent_offline_remaining_seconds%s", "")),
+        graph(
+            "Where the agents' bytes come from",
+            "Bps",
+            "The swarm is the other agents.",
+            of(
+                "sum by (source) (rate(assetmanager_cache_received_bytes_total" + AGENTS + "[R]))",
+                "{{source}}")),
+        graph(
+            "Failed prepares at agents",
+            "reqps",
+            "Each is a VM that did not start.",
+            overAgents("sum", "rate(assetmanager_prepare_failures_total%s[R])", "")));
+  }
+
+  private static Query overAgents(String aggregation, String expression, String legend) {
+    return of(
+        aggregation + " by (cluster) (" + expression.formatted(AGENTS) + ")",
+        ("{{cluster}} " + legend).strip());
   }
 
   private static Dashboard api() {
@@ -730,8 +781,9 @@ final class Dashboards {
             dashboard.id(),
             dashboard.title(),
             dashboard.description(),
-            // "All" jobs are not everything: other programs have a jvm_memory_used_bytes, too.
-            variable("job", "Job", "up{job=~\"assetmanagerd.*\"}", "assetmanagerd.*"),
+            // "All" jobs are the listed ones: agents and other programs share metrics with nodes.
+            variable(
+                "job", "Job", "up{job=~\"assetmanagerd.*\", job!~\"assetmanagerd-agent.*\"}", ""),
             variable("cluster", "Cluster", "up{job=~\"$job\"}", ".*"),
             variable("instance", "Instance", "up{job=~\"$job\", cluster=~\"$cluster\"}", ".+"),
             panels(dashboard.rows()));

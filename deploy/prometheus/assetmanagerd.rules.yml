@@ -12,12 +12,13 @@ groups:
           max by (cluster, job, instance) (assetmanager_raft_log_sync_duration_seconds{quantile="0.99"})
             and on (cluster, job, instance) rate(assetmanager_raft_log_sync_duration_seconds_count[5m]) > 0
       # Without ListMembers: nodes that look for each other call it all the time, and nobody else minds.
+      # Without Report and Ping: hundreds of agents call them all the time, which would hide the errors of other calls.
       - record: job:assetmanager_rpc_errors:rate5m
         expr: |
           sum by (cluster, job) (
-            rate(assetmanager_rpc_duration_seconds_count{code=~"internal|unknown|data_loss|unavailable", method!="ListMembers"}[5m]))
+            rate(assetmanager_rpc_duration_seconds_count{code=~"internal|unknown|data_loss|unavailable", method!~"ListMembers|Report|Ping"}[5m]))
       - record: job:assetmanager_rpc_calls:rate5m
-        expr: sum by (cluster, job) (rate(assetmanager_rpc_duration_seconds_count[5m]))
+        expr: sum by (cluster, job) (rate(assetmanager_rpc_duration_seconds_count{method!~"Report|Ping"}[5m]))
       # Calls that are done when the log has their command.
       - record: job:assetmanager_rpc_writes:rate5m
         expr: |
@@ -32,7 +33,7 @@ groups:
     rules:
       # A node that is down exports nothing: whatever it is that should be seen, its absence is seen here alone.
       - alert: NotScraped
-        expr: absent(up{job=~"assetmanagerd.*"})
+        expr: absent(up{job=~"assetmanagerd.*", job!~"assetmanagerd-agent.*"})
         for: 10m
         labels:
           severity: warning
@@ -57,7 +58,7 @@ groups:
           sum by (cluster, job) (assetmanager_raft_role{role!="listener"})
             <= max by (cluster, job) (assetmanager_raft_members) / 2
           or
-          sum by (cluster, job) (up{job=~"assetmanagerd.*"}) == 0
+          sum by (cluster, job) (up{job=~"assetmanagerd.*", job!~"assetmanagerd-agent.*"}) == 0
         for: 2m
         labels:
           severity: critical
@@ -72,7 +73,8 @@ groups:
         expr: |
           max by (cluster, job) (assetmanager_raft_members - assetmanager_raft_members_reachable) > 0
           or
-          count by (cluster, job) (up{job=~"assetmanagerd.*"} == 0 or avg_over_time(up{job=~"assetmanagerd.*"}[10m]) < 0.5)
+          count by (cluster, job) (up{job=~"assetmanagerd.*", job!~"assetmanagerd-agent.*"} == 0
+            or avg_over_time(up{job=~"assetmanagerd.*", job!~"assetmanagerd-agent.*"}[10m]) < 0.5)
         for: 5m
         labels:
           severity: warning
@@ -109,7 +111,7 @@ groups:
             and
             max by (cluster, job, follower) (delta(assetmanager_raft_follower_lag_entries[5m])) >= 0
           )
-          and on (cluster, job) min by (cluster, job) (up{job=~"assetmanagerd.*"}) == 1
+          and on (cluster, job) min by (cluster, job) (up{job=~"assetmanagerd.*", job!~"assetmanagerd-agent.*"}) == 1
         for: 15m
         labels:
           severity: warning
@@ -440,3 +442,62 @@ groups:
           summary: Files of backups of {{ or $labels.cluster $labels.job }} are gone
           description: 'Backups that the cluster keeps and whose files it does not find: {{ $value }}.'
           runbook_url: docs/runbooks/BackupFileMissing.md
+
+  # The alerts for disks, certificates, calls and copies above apply to agents, too.
+  - name: assetmanagerd-agents
+    rules:
+      # As in MembersDown, the average is for an agent that ends soon after each start.
+      - alert: AgentDown
+        expr: |
+          up{job=~"assetmanagerd-agent.*"} == 0 or avg_over_time(up{job=~"assetmanagerd-agent.*"}[10m]) < 0.5
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: The agent at {{ $labels.instance }} is down
+          description: Prometheus has not reached it for 5 minutes. No VM starts on a host without its agent.
+          runbook_url: docs/runbooks/AgentDown.md
+
+      - alert: AgentDisconnected
+        expr: assetmanager_agent_connected == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The agent at {{ $labels.instance }} is not connected to its cluster
+          description: For 5 minutes, no node with a leader has answered and accepted it. It learns of no new image, rollback or deletion.
+          runbook_url: docs/runbooks/AgentDisconnected.md
+
+      # A quarter of OFFLINE_STARTS. With 0, this fires for every agent that is not connected.
+      - alert: AgentOfflineTimeLow
+        expr: |
+          assetmanager_agent_offline_remaining_seconds <= assetmanager_agent_offline_limit_seconds / 4
+          and
+          assetmanager_agent_connected == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The offline time of the agent at {{ $labels.instance }} runs out
+          description: It has {{ $value | humanizeDuration }} left. After that, no VM starts on this host until the agent reaches the cluster.
+          runbook_url: docs/runbooks/AgentOfflineTimeLow.md
+
+      # Only info, because one slow election is enough for it.
+      - alert: AgentAnswersOffline
+        expr: increase(assetmanager_agent_offline_answers_total[15m]) > 0
+        labels:
+          severity: info
+        annotations:
+          summary: The agent at {{ $labels.instance }} answers without its cluster
+          description: It did so within the last 15 minutes. VMs may have started from an image that was rolled back or deleted.
+          runbook_url: docs/runbooks/AgentAnswersOffline.md
+
+      - alert: AgentStateFileFailing
+        expr: assetmanager_agent_state_file_failed == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The agent at {{ $labels.instance }} cannot use its state file
+          description: After a restart of the agent, no VM would start on this host without the cluster.
+          runbook_url: docs/runbooks/AgentStateFileFailing.md

@@ -2,6 +2,8 @@ package dev.assetmanagerd.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.collect.Maps;
+import com.google.common.collect.Sets;
 import com.google.gson.Gson;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.process.FailPoints;
@@ -18,15 +20,17 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.opentest4j.TestAbortedException;
 
-/** Compares the metrics that nodes show with the page that documents them. */
+/** Compares the metrics that nodes and agents show with the page that documents them. */
 @Tag("slow")
 class MetricsPageTest {
   private static final String PREFIX = "UNKEY_ASSETMANAGERD_";
@@ -42,6 +46,7 @@ class MetricsPageTest {
           "assetmanager_tls_certificate_expiry_timestamp_seconds",
           "assetmanager_tls_certificate_lifetime_seconds");
 
+  private static final String OF_AGENTS = "assetmanager_agent_";
   private static final int BEFORE = 5;
   private static final int MORE = 200;
   private static final int WAVE = 40;
@@ -74,6 +79,9 @@ class MetricsPageTest {
       register(node, BEFORE, MORE);
 
       Map<String, String> documented = documented();
+      Map<String, String> ofAgents =
+          new TreeMap<>(Maps.filterKeys(documented, name -> name.startsWith(OF_AGENTS)));
+      documented.keySet().removeAll(ofAgents.keySet());
       Awaitility.await("snapshot and disks")
           .atMost(Duration.ofSeconds(60))
           .untilAsserted(
@@ -92,7 +100,27 @@ class MetricsPageTest {
             .isPositive();
       }
       assertTheSixPromisedMetricsExist(node);
+      assertAnAgentShows(ofAgents, documented.keySet(), node);
       assertThat(server.terminated()).isNotDone();
+    }
+  }
+
+  private void assertAnAgentShows(Map<String, String> own, Set<String> ofNodes, TestNode node)
+      throws Exception {
+    try (TestAgent agent = new TestAgent(directory, "a1", node).start()) {
+      MetricsPage page = MetricsPage.of(agent.api);
+      assertThat(page.types()).containsAllEntriesOf(own);
+      assertThat(page.own()).isSubsetOf(Sets.union(own.keySet(), ofNodes));
+    }
+    Pattern name = Pattern.compile(OF_AGENTS + "\\w+");
+    for (String folder : List.of("deploy/prometheus", "deploy/grafana", "docs/runbooks")) {
+      try (Stream<Path> files = Files.list(Path.of("..", folder))) {
+        for (Path file : files.filter(Files::isRegularFile).toList()) {
+          assertThat(name.matcher(Files.readString(file)).results().map(MatchResult::group))
+              .as("%s", file)
+              .isSubsetOf(own.keySet());
+        }
+      }
     }
   }
 

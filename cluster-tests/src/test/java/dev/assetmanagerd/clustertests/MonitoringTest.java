@@ -60,6 +60,8 @@ final class MonitoringTest {
     addAll(used, "deploy/grafana", "*.json");
     addAll(used, "docs/runbooks", "*.md");
     assertThat(used).hasSizeGreaterThan(50);
+    // MetricsPageTest has an agent, and checks these.
+    used.keySet().removeIf(metric -> metric.startsWith("assetmanager_agent_"));
 
     // Certificates, a cache and snapshots are needed for some metrics.
     TestAuthority authority = new TestAuthority("one");

@@ -1,0 +1,173 @@
+rule_files:
+  - ../assetmanagerd.rules.yml
+
+evaluation_interval: 1m
+
+tests:
+  - name: AgentDown  # h2 restarts; n1 is a node
+    interval: 1m
+    input_series:
+      - series: 'up{cluster="a", job="assetmanagerd-agent", instance="h1"}'
+        values: '1x10 0x20'
+      - series: 'up{cluster="a", job="assetmanagerd-agent", instance="h2"}'
+        values: '1x10 0 0 1x20'
+      - series: 'up{cluster="a", job="assetmanagerd", instance="n1"}'
+        values: '0x30'
+    alert_rule_test:
+      - eval_time: 14m
+        alertname: AgentDown
+        exp_alerts: []
+      - eval_time: 17m
+        alertname: AgentDown
+        exp_alerts:
+          - exp_labels: {cluster: a, job: assetmanagerd-agent, instance: h1, severity: critical}
+            exp_annotations:
+              summary: The agent at h1 is down
+              description: Prometheus has not reached it for 5 minutes. No VM starts on a host without its agent.
+              runbook_url: docs/runbooks/AgentDown.md
+
+  - name: agents that are down are no members
+    interval: 1m
+    input_series:
+      - series: 'up{cluster="a", job="assetmanagerd-agent", instance="h1"}'
+        values: '0x30'
+      - series: 'up{cluster="a", job="assetmanagerd", instance="n1"}'
+        values: '1x30'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: MembersDown
+        exp_alerts: []
+      - eval_time: 20m
+        alertname: InsufficientMembers
+        exp_alerts: []
+
+  - name: agents do not count as scraped nodes
+    interval: 1m
+    input_series:
+      - series: 'up{cluster="a", job="assetmanagerd-agent", instance="h1"}'
+        values: '1x30'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: NotScraped
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: Prometheus scrapes no node of assetmanagerd
+              description: There is no target of a job named assetmanagerd…; no other alert of assetmanagerd can fire.
+              runbook_url: docs/runbooks/NotScraped.md
+
+  - name: the reports of agents do not hide errors
+    interval: 1m
+    input_series:
+      - series: 'assetmanager_rpc_duration_seconds_count{cluster="a", job="assetmanagerd", instance="n1", method="Report", code="ok"}'
+        values: '0+3000x30'
+      - series: 'assetmanager_rpc_duration_seconds_count{cluster="a", job="assetmanagerd", instance="n1", method="GetAsset", code="internal"}'
+        values: '0+60x30'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: ApiErrorsHigh
+        exp_alerts:
+          - exp_labels: {cluster: a, job: assetmanagerd, severity: critical}
+            exp_annotations:
+              summary: Calls to a fail
+              description: 100% of the calls end with an error that is the cluster's and not the caller's.
+              runbook_url: docs/runbooks/ApiErrorsHigh.md
+
+  - name: AgentDisconnected  # h2 is back within the time
+    interval: 1m
+    input_series:
+      - series: 'assetmanager_agent_connected{cluster="a", job="assetmanagerd-agent", instance="h1"}'
+        values: '1 0x20'
+      - series: 'assetmanager_agent_connected{cluster="a", job="assetmanagerd-agent", instance="h2"}'
+        values: '1 0 0 1x20'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: AgentDisconnected
+        exp_alerts: []
+      - eval_time: 7m
+        alertname: AgentDisconnected
+        exp_alerts:
+          - exp_labels: {cluster: a, job: assetmanagerd-agent, instance: h1, severity: warning}
+            exp_annotations:
+              summary: The agent at h1 is not connected to its cluster
+              description: For 5 minutes, no node with a leader has answered and accepted it. It learns of no new image, rollback or deletion.
+              runbook_url: docs/runbooks/AgentDisconnected.md
+
+  - name: AgentOfflineTimeLow  # h2 and h3 have OFFLINE_STARTS=0, and h3 is connected
+    interval: 1m
+    input_series:
+      - series: 'assetmanager_agent_connected{cluster="a", job="assetmanagerd-agent", instance="h1"}'
+        values: '0x60'
+      - series: 'assetmanager_agent_offline_limit_seconds{cluster="a", job="assetmanagerd-agent", instance="h1"}'
+        values: '3600x60'
+      - series: 'assetmanager_agent_offline_remaining_seconds{cluster="a", job="assetmanagerd-agent", instance="h1"}'
+        values: '3600-60x60'
+      - series: 'assetmanager_agent_connected{cluster="a", job="assetmanagerd-agent", instance="h2"}'
+        values: '1x44 0x15'
+      - series: 'assetmanager_agent_offline_limit_seconds{cluster="a", job="assetmanagerd-agent", instance="h2"}'
+        values: '0x60'
+      - series: 'assetmanager_agent_offline_remaining_seconds{cluster="a", job="assetmanagerd-agent", instance="h2"}'
+        values: '0x60'
+      - series: 'assetmanager_agent_connected{cluster="a", job="assetmanagerd-agent", instance="h3"}'
+        values: '1x60'
+      - series: 'assetmanager_agent_offline_limit_seconds{cluster="a", job="assetmanagerd-agent", instance="h3"}'
+        values: '0x60'
+      - series: 'assetmanager_agent_offline_remaining_seconds{cluster="a", job="assetmanagerd-agent", instance="h3"}'
+        values: '0x60'
+    alert_rule_test:
+      - eval_time: 44m
+        alertname: AgentOfflineTimeLow
+        exp_alerts: []
+      - eval_time: 50m
+        alertname: AgentOfflineTimeLow
+        exp_alerts:
+          - exp_labels: {cluster: a, job: assetmanagerd-agent, instance: h1, severity: critical}
+            exp_annotations:
+              summary: The offline time of the agent at h1 runs out
+              description: It has 10m 0s left. After that, no VM starts on this host until the agent reaches the cluster.
+              runbook_url: docs/runbooks/AgentOfflineTimeLow.md
+          - exp_labels: {cluster: a, job: assetmanagerd-agent, instance: h2, severity: critical}
+            exp_annotations:
+              summary: The offline time of the agent at h2 runs out
+              description: It has 0s left. After that, no VM starts on this host until the agent reaches the cluster.
+              runbook_url: docs/runbooks/AgentOfflineTimeLow.md
+
+  - name: AgentAnswersOffline  # h2 did so long ago
+    interval: 1m
+    input_series:
+      - series: 'assetmanager_agent_offline_answers_total{cluster="a", job="assetmanagerd-agent", instance="h1"}'
+        values: '0x4 3x40'
+      - series: 'assetmanager_agent_offline_answers_total{cluster="a", job="assetmanagerd-agent", instance="h2"}'
+        values: '7x45'
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: AgentAnswersOffline
+        exp_alerts:
+          - exp_labels: {cluster: a, job: assetmanagerd-agent, instance: h1, severity: info}
+            exp_annotations:
+              summary: The agent at h1 answers without its cluster
+              description: It did so within the last 15 minutes. VMs may have started from an image that was rolled back or deleted.
+              runbook_url: docs/runbooks/AgentAnswersOffline.md
+      - eval_time: 25m
+        alertname: AgentAnswersOffline
+        exp_alerts: []
+
+  - name: AgentStateFileFailing  # h2 replaces a damaged file
+    interval: 1m
+    input_series:
+      - series: 'assetmanager_agent_state_file_failed{cluster="a", job="assetmanagerd-agent", instance="h1"}'
+        values: '1x20'
+      - series: 'assetmanager_agent_state_file_failed{cluster="a", job="assetmanagerd-agent", instance="h2"}'
+        values: '1 0x20'
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: AgentStateFileFailing
+        exp_alerts: []
+      - eval_time: 6m
+        alertname: AgentStateFileFailing
+        exp_alerts:
+          - exp_labels: {cluster: a, job: assetmanagerd-agent, instance: h1, severity: warning}
+            exp_annotations:
+              summary: The agent at h1 cannot use its state file
+              description: After a restart of the agent, no VM would start on this host without the cluster.
+              runbook_url: docs/runbooks/AgentStateFileFailing.md
