@@ -227,6 +227,16 @@
                     <filemode>640</filemode>
                   </mapper>
                 </data>
+                <data>
+                  <type>file</type>
+                  <src>${root}/etc/assetmanagerd/agent.env</src>
+                  <dst>/etc/assetmanagerd/agent.env</dst>
+                  <conffile>true</conffile>
+                  <mapper>
+                    <type>perm</type>
+                    <filemode>640</filemode>
+                  </mapper>
+                </data>
               </dataSet>
             </configuration>
           </execution>
