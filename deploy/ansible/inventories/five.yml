@@ -1,7 +1,10 @@
 ---
-# Five hosts that vote and two that only follow and serve; blobs in S3, certificates from SPIFFE agents.
+# Agents on twenty VM hosts, and five nodes; blobs in S3, certificates from SPIFFE agents.
 all:
   children:
+    assetmanagerd_agent:
+      hosts:
+        vm[01:20].example:
     assetmanagerd:
       hosts:
         n1: {ansible_host: 10.0.0.1}
@@ -9,14 +12,11 @@ all:
         n3: {ansible_host: 10.0.0.3}
         n4: {ansible_host: 10.0.0.4}
         n5: {ansible_host: 10.0.0.5}
-      children:
-        assetmanagerd_listeners:
-          hosts:
-            n6: {ansible_host: 10.0.0.6}
-            n7: {ansible_host: 10.0.0.7}
   vars:
     assetmanagerd_cluster_id: prod
     assetmanagerd_tls_mode: spiffe
+    # The default policy gives the role host to spiffe://example/service/assetmanagerd-agent.
+    assetmanagerd_tls_peer_names: ["spiffe://example/service/assetmanagerd"]
     assetmanagerd_s3_access_key_id: "{{ vault_s3_access_key_id }}"
     assetmanagerd_s3_secret_access_key: "{{ vault_s3_secret_access_key }}"
     assetmanagerd_config:

@@ -1,23 +1,27 @@
 ---
-# Three hosts, blobs on NFS, certificates in files. Client hosts get the proxy, too.
+# Agents on two VM hosts, one of which is also among the three nodes; blobs on NFS, certificates in files.
 all:
   children:
+    assetmanagerd_agent:
+      hosts:
+        vm1: {ansible_host: 10.0.0.5}
+        n1:
     assetmanagerd:
       hosts:
         n1: {ansible_host: 10.0.0.1}
         n2: {ansible_host: 10.0.0.2}
         n3: {ansible_host: 10.0.0.3}
-    assetmanagerd_proxy:
-      children:
-        assetmanagerd:
   vars:
     assetmanagerd_cluster_id: prod
     assetmanagerd_package_file: files/assetmanagerd.deb
     assetmanagerd_tls_mode: file
     assetmanagerd_tls_peer_names: ["*.nodes.example"]
-    # For callers with certificates. metald and builderd may present none: see "TLS" in docs/operations/metald.md.
+    # metald presents no certificate in this mode, and builderd may not: see "TLS" in docs/operations/metald.md.
+    assetmanagerd_agent_config:
+      ALLOW_ANONYMOUS: true
     assetmanagerd_access_policy:
-      - "metald.example=consumer"
+      - "*.agents.example=host"
+      - "anonymous=consumer"
       - "builderd.example=producer"
       - "*.people.example=operator"
     assetmanagerd_config:

@@ -49,3 +49,10 @@
   gather_facts: false
   roles:
     - role: assetmanagerd.cluster.assetmanagerd_proxy
+
+- name: Install the agent
+  hosts: "{{ assetmanagerd_new_host | default('none') }}:&{{ assetmanagerd_agent_group | default('assetmanagerd_agent') }}"
+  become: true
+  gather_facts: false
+  roles:
+    - role: assetmanagerd.cluster.assetmanagerd_agent

@@ -65,6 +65,13 @@
   roles:
     - role: assetmanagerd.cluster.assetmanagerd_proxy
 
+- name: Install the agents on the hosts of nodes
+  hosts: "{{ assetmanagerd_group | default('assetmanagerd') }}:&{{ assetmanagerd_agent_group | default('assetmanagerd_agent') }}"
+  become: true
+  gather_facts: false
+  roles:
+    - role: assetmanagerd.cluster.assetmanagerd_agent
+
 - name: Say what is left to do
   hosts: "{{ assetmanagerd_group | default('assetmanagerd') }}"
   gather_facts: false

@@ -11,6 +11,20 @@
         tasks_from: certificates
       when: assetmanagerd_proxy_tls
 
+# Before the nodes for the same reason.
+- name: Replace the agents' certificates
+  hosts: "{{ assetmanagerd_agent_group | default('assetmanagerd_agent') }}"
+  become: true
+  serial: [1, 25%]
+  max_fail_percentage: 0
+  gather_facts: false
+  tasks:
+    - name: Replace the agent's certificates
+      ansible.builtin.import_role:
+        name: assetmanagerd.cluster.assetmanagerd_agent
+        tasks_from: rotate
+      when: assetmanagerd_tls_mode == 'file'
+
 # Nodes take up new certificates by themselves; no restart, no connection is cut. One at a time, so that a bad one does no harm.
 - name: Replace the certificates
   hosts: "{{ assetmanagerd_group | default('assetmanagerd') }}"

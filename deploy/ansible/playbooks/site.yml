@@ -1,5 +1,5 @@
 ---
-# Three or five hosts become a cluster; what is there already stays as it is. Never restarts a node that runs.
+# Three or five hosts become a cluster, and VM hosts get agents. What is there already stays as it is. Never restarts a node that runs.
 - name: Install the cluster
   hosts: "{{ assetmanagerd_group | default('assetmanagerd') }}"
   become: true
@@ -15,3 +15,10 @@
   gather_facts: false
   roles:
     - role: assetmanagerd.cluster.assetmanagerd_proxy
+
+- name: Install the agents
+  hosts: "{{ assetmanagerd_agent_group | default('assetmanagerd_agent') }}"
+  become: true
+  gather_facts: false
+  roles:
+    - role: assetmanagerd.cluster.assetmanagerd_agent

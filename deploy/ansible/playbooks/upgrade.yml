@@ -1,6 +1,6 @@
 ---
 # Gives each node the package and the configuration that are wanted, one at a time: those that are not ready first, the leader last.
-# Stops at the first that is not well.
+# Then the same for the agents. Stops at the first that is not well.
 - name: Put the nodes in order
   hosts: "{{ assetmanagerd_group | default('assetmanagerd') }}"
   become: true
@@ -31,10 +31,23 @@
         name: assetmanagerd.cluster.assetmanagerd
         tasks_from: upgrade
 
-# Last: the proxy leaves it to the nodes to send clients back to their own host, and nodes of 0.1 do not.
+# After the nodes: the proxy leaves it to the nodes to send clients back to their own host, and nodes of 0.1 do not.
 - name: Upgrade the proxy for clients
   hosts: "{{ assetmanagerd_proxy_group | default('assetmanagerd_proxy') }}"
   become: true
   gather_facts: false
   roles:
     - role: assetmanagerd.cluster.assetmanagerd_proxy
+
+# After the nodes, which have to know agents. One goes first, so that a bad package or option stops the VM starts of one host only.
+- name: Upgrade the agents
+  hosts: "{{ assetmanagerd_agent_group | default('assetmanagerd_agent') }}"
+  become: true
+  serial: [1, 25%]
+  max_fail_percentage: 0
+  gather_facts: false
+  tasks:
+    - name: Upgrade the agent
+      ansible.builtin.import_role:
+        name: assetmanagerd.cluster.assetmanagerd_agent
+        tasks_from: upgrade

@@ -1,10 +1,18 @@
 ---
-# What the test adds to the example inventories/three.yml: a listener, a store that is no NFS, and nothing from the network.
+# What the test adds to the example inventories/three.yml: a listener, proxies, a store that is no NFS, and nothing from the network.
 all:
   vars:
     ansible_user: root
     ansible_python_interpreter: /usr/bin/python3
   children:
+    assetmanagerd_proxy:
+      children:
+        assetmanagerd:
+    assetmanagerd_agent:
+      vars:
+        assetmanagerd_agent_config:
+          ALLOW_ANONYMOUS: true
+          OTEL_ENABLED: false
     assetmanagerd:
       children:
         assetmanagerd_listeners:

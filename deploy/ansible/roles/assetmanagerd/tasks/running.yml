@@ -1,10 +1,10 @@
 ---
-- name: Ask systemd for the node
+- name: Ask systemd for the service
   ansible.builtin.systemd:
-    name: assetmanagerd.service
+    name: "{{ assetmanagerd__unit }}"
   register: assetmanagerd__service
   check_mode: false
 
-- name: Keep whether the node runs
+- name: Keep whether it runs
   ansible.builtin.set_fact:
     assetmanagerd__running: "{{ assetmanagerd__service.status.ActiveState | default('') in ['active', 'activating', 'reloading'] }}"

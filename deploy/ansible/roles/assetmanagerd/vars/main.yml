@@ -26,6 +26,7 @@ assetmanagerd__other_endpoints: >-
 assetmanagerd__package_name: "assetmanagerd{{ (assetmanagerd_package_version | length > 0) | ternary('=' ~ assetmanagerd_package_version, '') }}"
 assetmanagerd__other_package: "{{ assetmanagerd__package is changed or assetmanagerd__contents is changed }}"
 
+assetmanagerd__unit: assetmanagerd.service
 assetmanagerd__etc: /etc/assetmanagerd
 assetmanagerd__env_file: "{{ assetmanagerd__etc }}/assetmanagerd.env"
 assetmanagerd__paths_file: /etc/systemd/system/assetmanagerd.service.d/paths.conf

@@ -1,0 +1,29 @@
+---
+- name: Look at the host
+  ansible.builtin.import_tasks: preflight.yml
+
+- name: Install the package on a host that is no node
+  ansible.builtin.import_tasks: install.yml
+  when: not assetmanagerd_agent__is_node
+
+- name: Look for the agent's service
+  ansible.builtin.stat:
+    path: /usr/lib/systemd/system/assetmanagerd-agent.service
+  register: assetmanagerd_agent__unit
+
+- name: See that the package has an agent
+  ansible.builtin.assert:
+    that: assetmanagerd_agent__unit.stat.exists or ansible_check_mode
+    fail_msg: >-
+      The package on {{ inventory_hostname }} has no agent. Run the playbook assetmanagerd.cluster.upgrade with a newer one.
+    quiet: true
+
+# A dry run has not installed the package.
+- name: Configure and start the agent
+  when: assetmanagerd_agent__unit.stat.exists
+  block:
+    - name: Configure the agent
+      ansible.builtin.import_tasks: configure.yml
+
+    - name: Start the agent
+      ansible.builtin.import_tasks: start.yml

@@ -1,0 +1,69 @@
+---
+- name: See that the cluster has a name
+  ansible.builtin.assert:
+    that: assetmanagerd_cluster_id | default('', true) | string | trim | length > 0
+    fail_msg: "assetmanagerd_cluster_id is empty on {{ inventory_hostname }}. Set the cluster's variables for agents too."
+    quiet: true
+
+- name: See that the agent does not have the id of a node
+  ansible.builtin.assert:
+    that: assetmanagerd_agent__options.HOST_ID | default('') | string not in assetmanagerd_agent__nodes.keys() | list + ['']
+    fail_msg: "The agent's id \"{{ assetmanagerd_agent__options.HOST_ID | default('') }}\" is empty or the id of a node. Set assetmanagerd_agent_host_id."
+    quiet: true
+
+- name: See that the proxy does not have the agent's port
+  ansible.builtin.assert:
+    that: >-
+      inventory_hostname not in groups[assetmanagerd_proxy_group | default('assetmanagerd_proxy')] | default([])
+      or assetmanagerd_proxy_port | default(8093) | int != assetmanagerd_agent_port | int
+    fail_msg: >-
+      The proxy on {{ inventory_hostname }} has port {{ assetmanagerd_agent_port }}. The agent replaces it: take the host out of
+      the group {{ assetmanagerd_proxy_group | default('assetmanagerd_proxy') }}, and run "systemctl disable --now assetmanagerd-proxy" there.
+      To keep both, set assetmanagerd_agent_port.
+    quiet: true
+
+- name: See that the agent can recognize nodes
+  ansible.builtin.assert:
+    that: assetmanagerd_tls_mode == 'disabled' or 'TLS_PEER_NAMES' in assetmanagerd_agent__options
+    fail_msg: "Set assetmanagerd_tls_peer_names to the names in the nodes' certificates, such as spiffe://example/service/assetmanagerd."
+    quiet: true
+
+# Only the cluster can say whether the name matches; start.yml waits for that.
+- name: See that the nodes' policy has a role for agents
+  ansible.builtin.assert:
+    that: assetmanagerd_tls_mode == 'disabled' or not policy or policy | select('search', '[=+] *host *([+,]|$)') | length > 0
+    fail_msg: >-
+      assetmanagerd_access_policy gives nobody the role host. Add the name in the agents' certificates, such as "*.agents.example=host",
+      and run the playbook assetmanagerd.cluster.upgrade.
+    quiet: true
+  vars:
+    policy: "{{ assetmanagerd_agent__first_node.assetmanagerd_access_policy | default([]) }}"
+
+- name: Ask whether the agent runs
+  ansible.builtin.import_role:
+    name: assetmanagerd.cluster.assetmanagerd
+    tasks_from: running
+  vars:
+    assetmanagerd__unit: assetmanagerd-agent.service
+
+- name: Ask who listens on the agent's port
+  ansible.builtin.shell: |
+    listen=$(systemctl show --value --property=Listen assetmanagerd-agent.socket)
+    taken=$(ss --no-header --listening --tcp --numeric --processes sport = :{{ assetmanagerd_agent_port | int }})
+    if [ -n "$taken" ] && [ "$listen" = "127.0.0.1:{{ assetmanagerd_agent_port | int }} (Stream)" ] &&
+      systemctl --quiet is-active assetmanagerd-agent.socket; then
+      echo listens
+    else
+      echo "$taken"
+    fi
+  register: assetmanagerd_agent__socket
+  changed_when: false
+  check_mode: false
+
+- name: See that the agent's port is free
+  ansible.builtin.assert:
+    that: assetmanagerd_agent__socket.stdout in ['', 'listens']
+    fail_msg: >-
+      Another program listens on the agent's port: {{ assetmanagerd_agent__socket.stdout | split | join(' ') }}.
+      If it is the proxy, run "systemctl disable --now assetmanagerd-proxy" on {{ inventory_hostname }}. Otherwise set assetmanagerd_agent_port.
+    quiet: true

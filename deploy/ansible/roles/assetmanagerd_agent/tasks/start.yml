@@ -1,0 +1,67 @@
+---
+- name: Look for what is newer than the agent's process
+  ansible.builtin.shell: |
+    started=$(LC_ALL=C TZ=UTC systemctl show --property ExecMainStartTimestamp --value assetmanagerd-agent.service)
+    seconds=$(date --date "${started:-1970-01-01}" +%s)
+    # A dry run may lack one of them.
+    find {{ assetmanagerd_agent__env_file | quote }} {{ assetmanagerd_agent__paths_file | quote }} /var/lib/dpkg/info/assetmanagerd.list \
+      -newermt "@$((seconds + 1))" || true
+  register: assetmanagerd_agent__newer
+  changed_when: false
+  check_mode: false
+  when: assetmanagerd__running
+
+- name: Say that a restart is due
+  ansible.builtin.debug:
+    msg: >-
+      {{ assetmanagerd_agent_host_id }} goes on with its former program or configuration.
+      The playbook assetmanagerd.cluster.upgrade restarts it.
+  when: assetmanagerd_agent__outdated and not assetmanagerd_agent__upgrade
+
+# Calls wait while the agent restarts, so its start has to be short. The second run is for a first one that began with the former program.
+- name: Have the class archive ready  # noqa: command-instead-of-module
+  ansible.builtin.command: systemctl start assetmanagerd-classes.service
+  loop: [1, 2]
+  changed_when: true
+  failed_when: false
+  when: assetmanagerd_agent__outdated and assetmanagerd_agent__upgrade
+
+- name: Start the agent
+  block:
+    # Only a new port restarts the socket, because that drops the calls that wait in it.
+    - name: Listen on the agent's port
+      ansible.builtin.systemd:
+        name: assetmanagerd-agent.socket
+        state: "{{ 'started' if assetmanagerd_agent__socket.stdout == 'listens' else 'restarted' }}"
+        enabled: true
+        daemon_reload: true
+
+    - name: Start the service, or restart it for an upgrade
+      ansible.builtin.systemd:
+        name: assetmanagerd-agent.service
+        state: "{{ 'restarted' if assetmanagerd_agent__outdated and assetmanagerd_agent__upgrade else 'started' }}"
+        enabled: true
+
+    # Not /readyz: an agent is also ready while it answers without the cluster.
+    - name: Wait until the cluster accepts the agent
+      ansible.builtin.uri:
+        url: "http://127.0.0.1:{{ assetmanagerd_agent_health_port }}/metrics"
+        return_content: true
+        use_proxy: false
+      register: assetmanagerd_agent__metrics
+      until: assetmanagerd_agent__metrics.content | default('') is search('(?m)^assetmanager_agent_connected[^ ]* 1')
+      retries: 30
+      delay: 2
+      # The page is long.
+      no_log: true
+      when: not ansible_check_mode
+  rescue:
+    - name: Read the agent's log
+      ansible.builtin.command: journalctl --unit assetmanagerd-agent.service --unit assetmanagerd-agent.socket --lines 20 --no-pager --output cat
+      register: assetmanagerd_agent__journal
+      changed_when: false
+      check_mode: false
+
+    - name: Say why the agent is not ready
+      ansible.builtin.fail:
+        msg: "{{ [assetmanagerd_agent_host_id ~ ' is not ready:'] + assetmanagerd_agent__journal.stdout_lines }}"
