@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.collect.Sets;
 import com.google.common.io.Resources;
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
@@ -51,9 +52,12 @@ class StoredFormatTest {
 
   @Test
   void everyStoredFieldIsListedWithItsLevel() throws IOException {
-    assertThat(stored())
-        .as("add new fields to %s with the newest level; never change a line", FILE)
-        .containsExactlyInAnyOrderElementsOf(levels().keySet());
+    assertThat(Sets.difference(stored(), levels().keySet()))
+        .as("add these lines to %s, each after the newest level", FILE)
+        .isEmpty();
+    assertThat(Sets.difference(levels().keySet(), stored()))
+        .as("these fields are stored format, and must not change")
+        .isEmpty();
     assertThat(levels().values()).allMatch(level -> level >= 3 && level <= FormatLevels.HIGHEST);
   }
 
@@ -65,7 +69,7 @@ class StoredFormatTest {
       command.setField(kind, command.newBuilderForField(kind).build());
 
       assertThat(FormatLevels.isKnown(command.build()))
-          .as("a handler declares " + kind.getName())
+          .as("RegistryFeatures lists a handler that declares " + kind.getName())
           .isTrue();
       assertThat(Math.max(3, FormatLevels.neededBy(command.build())))
           .as(kind.getName())
@@ -148,13 +152,14 @@ class StoredFormatTest {
       for (Table table : RegistryFeatures.TABLES) {
         sql.execute("CREATE TEMP VIEW hashed AS " + table.hashQuery());
         assertThat(table.hashColumns())
-            .as("one letter for each column of " + table.name())
+            .as("one letter for each column that the hash query of %s selects", table.name())
             .hasSize((int) sql.integer("SELECT count(*) FROM pragma_table_info('hashed')"));
         sql.execute("DROP VIEW hashed");
       }
     }
     assertThat(notHashed)
+        .filteredOn(column -> !column.matches(NOT_HASHED))
         .as("columns that no Table hashes")
-        .allMatch(column -> column.matches(NOT_HASHED));
+        .isEmpty();
   }
 }

@@ -18,6 +18,12 @@ public record Table(
   /** In a statement, the cluster clock at the command that raises the level. */
   public static final String CLOCK = "{clock}";
 
+  public Table {
+    if (!hashQuery.startsWith("SELECT ")) {
+      throw new IllegalArgumentException("the table " + name + " needs a query for the state hash");
+    }
+  }
+
   public static Table table(
       Feature since, String name, String hashQuery, String hashColumns, String... create) {
     return new Table(since, name, hashQuery, hashColumns, List.of(create));
