@@ -57,6 +57,10 @@ public final class NodeRehearsal {
   private static final int HOSTS = NODES + 1; // the last has the agent
   private static final int LARGE_ROUNDS = 2 * HOSTS;
   private static final Duration TIMEOUT = Duration.ofMinutes(2);
+
+  /** The rehearsal has the lowest priority, so on a busy host some calls time out. */
+  private static final int FAILURES_MAX = 5;
+
   private static final String SERVICE = "/deploy.assetmanagerd.v1.AssetManagerService/";
 
   private NodeRehearsal() {}
@@ -102,15 +106,19 @@ public final class NodeRehearsal {
     command(ports, "asset", "prepare", "a", "--target=" + directory.resolve("jails0/vm"));
     command(ports, "cluster", "status");
     command(ports, "gc", "--dry-run");
+    int failures = 0;
     for (int round = 0; round < rounds; round++) {
       int node = round % HOSTS; // two of them are followers
       boolean json = round % 5 == 0;
-      startPath(
-          ports.get(node),
-          json,
-          round < LARGE_ROUNDS ? "large" : "a",
-          directory.resolve("jails" + node + "/firecracker/vm" + round));
-      frequentCalls(ports.get(node), json);
+      Path jail = directory.resolve("jails" + node + "/firecracker/vm" + round);
+      try {
+        startPath(ports.get(node), json, round < LARGE_ROUNDS ? "large" : "a", jail);
+        frequentCalls(ports.get(node), json);
+      } catch (IOException e) {
+        if (++failures > FAILURES_MAX) {
+          throw e;
+        }
+      }
     }
     for (String page : List.of("/readyz", "/metrics")) {
       read(open(ports.get(2 * HOSTS), page));

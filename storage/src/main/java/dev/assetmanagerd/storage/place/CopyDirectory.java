@@ -91,11 +91,13 @@ final class CopyDirectory implements AutoCloseable {
   }
 
   private static @Nullable CopyDirectory claim(Path path) throws IOException {
-    make(path);
-    return LockFile.tryIn(path).map(lock -> new CopyDirectory(path, lock)).orElse(null);
+    return make(path)
+        ? LockFile.tryIn(path).map(lock -> new CopyDirectory(path, lock)).orElse(null)
+        : null;
   }
 
-  private static void make(Path path) throws IOException {
+  /** Returns false if the name is somebody else's, such as that of the node beside an agent. */
+  private static boolean make(Path path) throws IOException {
     try {
       Files.createDirectory(
           path, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
@@ -104,11 +106,12 @@ final class CopyDirectory implements AutoCloseable {
     }
     Inode inode = Inode.read(path, Set.of(LinkOption.NOFOLLOW_LINKS));
     if (!inode.attributes().isDirectory() || inode.uid() != Inode.ownUid()) {
-      throw new IOException(path + " is not a directory that this process's user owns");
+      return false;
     }
     if (!ContentStamp.isPossibleIn(path)) {
       throw new IOException("the file system has no extended attributes");
     }
+    return true;
   }
 
   /** Returns whether somebody has removed the directory. */

@@ -187,6 +187,17 @@ class ReadyCopiesTest {
   }
 
   @Test
+  void directoryOfSomebodyElseIsLeftAlone() throws IOException {
+    Path foreign = Files.createDirectories(vm("foreign"));
+    Files.createSymbolicLink(jails.resolve(CopyDirectory.PREFIX + 0), foreign);
+
+    copies.keep(1, vm("any"), image);
+
+    assertThat(copies.all()).hasSize(1);
+    assertThat(foreign).isEmptyDirectory();
+  }
+
+  @Test
   void directoryOfTheCopiesIsNoTarget() throws IOException {
     copies.keep(1, vm("any"), image);
     Path ours = copies.all().get(0).file().resolveSibling("");
