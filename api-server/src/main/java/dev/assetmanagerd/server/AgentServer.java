@@ -66,6 +66,8 @@ final class AgentServer implements DaemonCommand.Running {
   /** Clients that call now are told to close their connections, before those are cut. */
   private static final Duration QUIET_PERIOD = Duration.ofMillis(100);
 
+  private static final Duration LAST_DRAIN = Duration.ofSeconds(1);
+
   private final NodeConfig config;
   private final Closing parts = new Closing();
   private final Refusals refusals = new Refusals();
@@ -241,11 +243,15 @@ final class AgentServer implements DaemonCommand.Running {
       HttpServers.start(builder.build(), config.api(), "AGENT_PORT", parts);
       return config.api().toString();
     }
+    KeptConnections connections = new KeptConnections(builder);
     InheritedSocket socket = new InheritedSocket();
     socket.prepare(builder);
     Server server = builder.build();
     HttpServers.start(server, config.api(), "AGENT_PORT", parts);
+    // The first drain makes no new caller wait. The second is for those accepted meanwhile.
+    parts.add(() -> connections.drain(Comparators.min(LAST_DRAIN, config.shutdownTimeout())));
     InetSocketAddress address = parts.add(socket).serveWith(server);
+    parts.add(() -> connections.drain(config.shutdownTimeout()));
     return new HostPort(address.getHostString(), address.getPort()) + ", a socket from systemd";
   }
 
