@@ -1,5 +1,7 @@
 package dev.assetmanagerd.clustertests.chaos.run;
 
+import dev.assetmanagerd.clustertests.chaos.agent.AgentRuns;
+import dev.assetmanagerd.clustertests.chaos.agent.AgentScenario;
 import dev.assetmanagerd.clustertests.chaos.check.Verdict;
 import dev.assetmanagerd.clustertests.chaos.nemesis.Nemeses;
 import dev.assetmanagerd.clustertests.chaos.planted.PlantedBug;
@@ -18,6 +20,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -53,7 +56,7 @@ public final class Main implements Callable<Integer> {
       arity = "0..*",
       description =
           "Scenarios; 'mix': all of them taking turns, 'ci': those of CI, 'all', 'bugs': planted ones,"
-              + " 'list'.")
+              + " 'agent': those with an agent, 'list'.")
   private List<String> names = List.of();
 
   @Option(names = "--nodes", description = "3 or 5 (default ${DEFAULT-VALUE}).")
@@ -123,9 +126,47 @@ public final class Main implements Callable<Integer> {
   public Integer call() throws Exception {
     if (names.isEmpty() || names.contains("list")) {
       Nemeses.all().forEach(n -> System.out.printf("%-20s %s%n", n.id(), n.does()));
+      AgentScenario.named("agent").forEach(n -> System.out.printf("%-20s %s%n", n.id(), n.does()));
       return 0;
     }
-    return report(names.contains("bugs") ? bugs() : runs());
+    return names.contains("bugs") ? report(List.of(), bugs()) : all();
+  }
+
+  private int all() throws Exception {
+    List<Callable<Ended>> runs = runs(); // refuses unknown names before anything starts
+    return report(agentRuns(), runs);
+  }
+
+  /** These run first and alone, because their client's timeouts are real time. */
+  private List<Ended> agentRuns() {
+    List<Ended> ends = new ArrayList<>();
+    try (AgentRuns runs = new AgentRuns(nodes, target())) {
+      for (int round = 0; round < seeds; round++) {
+        for (String name : names) {
+          for (AgentScenario scenario : AgentScenario.named(name)) {
+            String title = "%s, %d nodes".formatted(scenario.id(), nodes);
+            ends.add(said(caught(title, () -> judge(title, runs, scenario))));
+          }
+        }
+      }
+    }
+    return ends;
+  }
+
+  private Ended judge(String name, AgentRuns runs, AgentScenario scenario) throws Exception {
+    Ended ended = ended(name, runs.run(scenario));
+    if (secondTry && ended.run().word().equals("UNDECIDED")) {
+      System.out.printf(
+          "AGAIN     %s; %s%s",
+          name, ended.run().remark(), Recap.of(ended.run(), ended.verdicts()));
+      return ended(name, runs.run(scenario));
+    }
+    return ended;
+  }
+
+  private static Ended ended(String name, AgentRuns.Result result) {
+    var run = new RunsReport.Run(result.word(), name, Optional.empty(), result.remark());
+    return new Ended(result.notKept().isEmpty(), run, result.notKept());
   }
 
   /**
@@ -193,6 +234,10 @@ public final class Main implements Callable<Integer> {
     if (Duration.ofNanos(System.nanoTime() - start).toMinutes() >= beginWithinMinutes) {
       return without(true, "LEFT OUT", name, "no time was left");
     }
+    return caught(name, run);
+  }
+
+  private static Ended caught(String name, Callable<Ended> run) {
     try {
       return run.call();
     } catch (Exception | AssertionError e) {
@@ -209,12 +254,12 @@ public final class Main implements Callable<Integer> {
    * Executes the runs, some of them in parallel. Prints each result when the run ends, and all
    * results at the end, followed by the findings of the runs that failed.
    */
-  private int report(List<Callable<Ended>> runs) throws Exception {
+  private int report(List<Ended> earlier, List<Callable<Ended>> runs) throws Exception {
     ExecutorService threads = Executors.newFixedThreadPool(atOnce);
     try {
       List<Future<Ended>> ends = new ArrayList<>();
       runs.forEach(run -> ends.add(threads.submit(() -> said(run.call()))));
-      List<Ended> all = new ArrayList<>();
+      List<Ended> all = new ArrayList<>(earlier);
       for (Future<Ended> end : ends) {
         all.add(end.get());
       }
@@ -284,7 +329,10 @@ public final class Main implements Callable<Integer> {
                 switch (name) {
                   case "ci" -> CI.stream().map(Scenario::named);
                   case "all" -> Nemeses.all().stream().map(Scenario::of);
-                  default -> java.util.stream.Stream.of(Scenario.named(name));
+                  default ->
+                      AgentScenario.named(name).isEmpty()
+                          ? Stream.of(Scenario.named(name))
+                          : Stream.<Scenario>empty();
                 })
         .toList();
   }

@@ -1,0 +1,126 @@
+package dev.assetmanagerd.clustertests.chaos.agent;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.awaitility.Awaitility.await;
+
+import com.google.common.io.Resources;
+import dev.assetmanagerd.clustertests.ChildProcess;
+import dev.assetmanagerd.clustertests.Node;
+import dev.assetmanagerd.clustertests.ProductProgram;
+import dev.assetmanagerd.clustertests.TestCluster;
+import dev.assetmanagerd.s3server.FreePorts;
+import java.io.IOException;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+
+/** An agent behind a supervisor that holds its socket and starts it again, as systemd does. */
+final class AgentProcess implements AutoCloseable {
+  private static final String PREFIX = "UNKEY_ASSETMANAGERD_";
+  private static final Duration WAIT_MAX = Duration.ofMinutes(2);
+  private static final Duration POLL = Duration.ofMillis(10);
+
+  private final FreePorts ports = new FreePorts();
+  private final int port = ports.next();
+  private final List<String> expectedExits = new ArrayList<>();
+  private final Path log;
+  private final ChildProcess supervisor;
+
+  /** The agent is told of one node, and has to learn the others. */
+  AgentProcess(TestCluster cluster, Path directory, Duration offlineStarts) throws IOException {
+    Node seed = cluster.nodes().get(0);
+    Map<String, String> environment = new TreeMap<>();
+    Map.of(
+            "AGENT_NODES",
+            seed.apiAddress(),
+            "CLUSTER_ID",
+            cluster.environment(seed).getOrDefault(PREFIX + "CLUSTER_ID", ""),
+            "HOST_ID",
+            "host",
+            "AGENT_DIR",
+            directory.toString(),
+            "PREPARE_ROOTS",
+            cluster.jailerDirectory().toString(),
+            "OFFLINE_STARTS",
+            offlineStarts.toSeconds() + "s",
+            "TLS_MODE",
+            "disabled",
+            "LOG_FORMAT",
+            "text",
+            "OTEL_ENABLED",
+            "false",
+            "OTEL_PROMETHEUS_PORT",
+            Integer.toString(ports.next()))
+        .forEach((name, value) -> environment.put(PREFIX + name, value));
+    String script = Resources.toString(Resources.getResource("hold-socket.py"), UTF_8);
+    List<String> command = new ArrayList<>(List.of("python3", "-c", script, "" + port));
+    command.addAll(ProductProgram.command(List.of("agent")));
+    log = directory.resolveSibling("agent.log");
+    supervisor = ChildProcess.start("agent", command, environment, log);
+  }
+
+  URI uri() {
+    return URI.create("http://127.0.0.1:" + port);
+  }
+
+  void awaitListening() {
+    await("the agent listens")
+        .atMost(WAIT_MAX)
+        .until(() -> !supervisor.isRunning() || Files.readString(log).contains(" listens on "));
+  }
+
+  /** Sends SIGTERM, and returns when the process is gone. */
+  void terminate() {
+    end(ProcessHandle::destroy, 0);
+  }
+
+  /** Sends SIGKILL, and returns when the process is gone. */
+  void kill() {
+    end(ProcessHandle::destroyForcibly, -9);
+  }
+
+  private void end(Consumer<ProcessHandle> signal, int exitCode) {
+    ProcessHandle agent = awaitProcess();
+    signal.accept(agent);
+    expectedExits.add("exit code " + exitCode);
+    await("the agent ends").atMost(WAIT_MAX).pollInterval(POLL).until(() -> !agent.isAlive());
+  }
+
+  private ProcessHandle awaitProcess() {
+    return await("the agent runs")
+        .atMost(WAIT_MAX)
+        .pollInterval(POLL)
+        .until(
+            () -> ProcessHandle.of(supervisor.pid()).flatMap(own -> own.children().findAny()),
+            Optional::isPresent)
+        .orElseThrow();
+  }
+
+  /** Fails if the agent has ended by itself, or not in order after SIGTERM. */
+  void assertNoCrash() throws IOException {
+    List<String> lines = Files.readAllLines(log);
+    List<String> exits = lines.stream().filter(line -> line.startsWith("exit code ")).toList();
+    if (!supervisor.isRunning() || !exits.equals(expectedExits)) {
+      throw new AssertionError(
+          "the agent has ended with %s instead of %s\n%s"
+              .formatted(
+                  exits,
+                  expectedExits,
+                  String.join("\n", lines.subList(Math.max(0, lines.size() - 20), lines.size()))));
+    }
+  }
+
+  /** The agent dies with its supervisor. */
+  @Override
+  public void close() {
+    supervisor.close();
+    ports.close();
+  }
+}
