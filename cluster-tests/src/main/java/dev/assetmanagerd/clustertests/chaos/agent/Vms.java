@@ -51,6 +51,9 @@ final class Vms {
   private static final int SOME = 5;
   private static final int CROWD = 12;
 
+  /** Without a limit, a slow machine would get slower with each VM that waits. */
+  private static final int AT_ONCE_MAX = 24;
+
   final Queue<Failure> failures = new ConcurrentLinkedQueue<>();
 
   /** Wrong bytes and wrong answers. */
@@ -80,7 +83,13 @@ final class Vms {
 
   /** Creates a few VMs a second, until {@link #finish}. */
   void begin(Pace pace) {
-    Threads.repeat(timer, Duration.ZERO, pace.stretch(INTERVAL), () -> live(() -> pause(BOOT)));
+    Threads.repeat(timer, Duration.ZERO, pace.stretch(INTERVAL), this::create);
+  }
+
+  private void create() {
+    if (lives.stream().filter(Thread::isAlive).count() < AT_ONCE_MAX) {
+      live(() -> pause(BOOT));
+    }
   }
 
   /** Waits until all VMs that exist and some new ones have ended, well or not. */
