@@ -144,7 +144,9 @@ class SignatureCommandsTest {
 
   @Test
   void repeatedUploadsTakeOneSlotSoThatTheKeyCanChange() throws Exception {
-    KeyPair former = KeyPairGenerator.getInstance("EC").generateKeyPair();
+    KeyPairGenerator keys = KeyPairGenerator.getInstance("EC");
+    keys.initialize(256); // the default depends on the JDK
+    KeyPair former = keys.generateKeyPair();
     String upload = "asset upload " + cli.image("a") + " --type rootfs --id a --signature ";
     for (int i = 0; i < 17; i++) {
       cli.ok(upload + bundle("a", former) + (i % 2 == 0 ? "" : " --resumable"));

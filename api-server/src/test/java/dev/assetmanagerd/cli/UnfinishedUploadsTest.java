@@ -74,7 +74,9 @@ class UnfinishedUploadsTest {
   }
 
   private static KeyPair newKey() throws Exception {
-    return KeyPairGenerator.getInstance("EC").generateKeyPair();
+    KeyPairGenerator keys = KeyPairGenerator.getInstance("EC");
+    keys.initialize(256); // the default depends on the JDK
+    return keys.generateKeyPair();
   }
 
   @Test
