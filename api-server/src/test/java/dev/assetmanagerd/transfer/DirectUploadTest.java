@@ -153,7 +153,7 @@ class DirectUploadTest {
       Status failure = failureOfComplete(node, opened);
 
       assertThat(failure.getCode()).isEqualTo(Status.Code.UNAVAILABLE);
-      assertThat(failure.getDescription()).contains("other bytes", "nothing was changed");
+      assertThat(failure.getDescription()).contains("different bytes", "nothing was changed");
       assertNothingButTheUpload(node, opened);
     }
   }
