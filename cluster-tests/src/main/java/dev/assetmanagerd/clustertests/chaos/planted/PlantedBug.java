@@ -128,7 +128,7 @@ public enum PlantedBug {
           ""),
       new Edit(
           "api-server/src/main/java/dev/assetmanagerd/prepare/CopiesAhead.java",
-          "() -> exists(checksum)",
+          "() -> assets.exist(checksum)",
           "() -> true"));
 
   /** A seed with which every bug has been found. */
