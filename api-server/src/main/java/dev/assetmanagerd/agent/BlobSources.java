@@ -32,6 +32,10 @@ import java.util.function.BooleanSupplier;
 final class BlobSources implements AutoCloseable {
   private static final Duration STREAM_TIMEOUT = Duration.ofSeconds(60);
   private static final Duration ANSWER_TIMEOUT = Duration.ofSeconds(3);
+
+  /** In a rollout all hosts are busy. Each that leaves its peer early adds to the load. */
+  private static final Duration PREFETCH_ANSWER_TIMEOUT = Duration.ofSeconds(10);
+
   private static final Duration CHANNEL_IDLE = Duration.ofMinutes(5);
   private static final long RANGE_MAX = 64L << 20;
 
@@ -84,7 +88,7 @@ final class BlobSources implements AutoCloseable {
             .reconnected()
             .newCall(BlobServiceGrpc.getReadBlobMethod(), options),
         range,
-        ANSWER_TIMEOUT);
+        range.getUrgent() ? ANSWER_TIMEOUT : PREFETCH_ANSWER_TIMEOUT);
   }
 
   /** Opens a range at a node, and changes the node if that one has failed. */
@@ -123,7 +127,11 @@ final class BlobSources implements AutoCloseable {
                 Deadlines.after(STREAM_TIMEOUT),
                 new SentTracer());
     // A node may have to wait for its store, and there is nobody else to ask.
-    return open(node, call, range, ANSWER_TIMEOUT.multipliedBy(2));
+    return open(
+        node,
+        call,
+        range,
+        range.getUrgent() ? ANSWER_TIMEOUT.multipliedBy(2) : PREFETCH_ANSWER_TIMEOUT);
   }
 
   private static PeerBlobStream open(

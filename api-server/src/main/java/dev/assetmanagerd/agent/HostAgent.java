@@ -120,6 +120,7 @@ public final class HostAgent {
         };
     knowledge.onLearned(wake);
     nodes.onMove(wake);
+    images.prefetcher().onEnd(reporter::wake);
 
     ThreadPoolExecutor fetchers = with.threads(Threads.unqueued("asset-fetch-%d", FETCH_THREADS));
     fetchers.setRejectedExecutionHandler(new ThreadPoolExecutor.CallerRunsPolicy());

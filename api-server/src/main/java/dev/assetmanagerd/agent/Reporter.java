@@ -25,6 +25,7 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -59,6 +60,7 @@ final class Reporter implements AutoCloseable {
   private final Supplier<Agent> status;
   private final CountDownLatch stopping = new CountDownLatch(1);
   private final Set<String> begun = new HashSet<>();
+  private final AtomicLong wakes = new AtomicLong();
   private volatile Future<?> waiting = new CompletableFuture<>();
   private volatile Deadline busyUntil = Deadlines.after(ANSWER_TIMEOUT);
   private volatile @Nullable String refusal;
@@ -77,6 +79,7 @@ final class Reporter implements AutoCloseable {
 
   /** Sends the next report now. */
   void wake() {
+    wakes.incrementAndGet();
     busyUntil = Deadlines.after(BUSY_WAIT.multipliedBy(4));
     waiting.cancel(false);
   }
@@ -117,6 +120,7 @@ final class Reporter implements AutoCloseable {
   }
 
   private void report(String node) throws IOException {
+    long wakesBefore = wakes.get();
     knowledge.forgetAbsent(ABSENT_KEPT, images::isHereOrComing);
     ReportRequest.Builder request =
         ReportRequest.newBuilder().setAgent(status.get()).addAllBegunOrderIds(begun);
@@ -134,10 +138,10 @@ final class Reporter implements AutoCloseable {
             AgentServiceGrpc.getReportMethod(),
             request.setWaitMillis((int) wait.toMillis()).build(),
             new Metadata(),
-            Deadlines.after(wait.plus(ANSWER_TIMEOUT)),
+            Deadlines.after(WAIT.plus(ANSWER_TIMEOUT)),
             new SentTracer());
     waiting = call;
-    if (!nodes.home().equals(node) || (!busy && !busyUntil.isExpired())) {
+    if (!nodes.home().equals(node) || wakes.get() != wakesBefore) {
       call.cancel(false); // it was woken meanwhile
     }
     take(Cluster.await(call).message());

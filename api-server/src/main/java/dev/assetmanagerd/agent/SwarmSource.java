@@ -1,6 +1,8 @@
 package dev.assetmanagerd.agent;
 
+import com.google.common.collect.Iterables;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.base.Backoff;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.cluster.blob.PeerBlobStream;
 import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
@@ -17,25 +19,33 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.CopyOnWriteArraySet;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One fetch of a blob from the other agents that have or fetch it. Each range comes from the first
- * of them at which it has arrived. A peer that fails or is slow is left, also within a range. The
- * node is asked only if there is no peer, or none gets the range for a while. Thread-safe.
+ * One fetch of a blob from the other agents that have or fetch it. A range comes from the parent,
+ * if it arrives there soon. Otherwise the first other peer that has it becomes the parent. A peer
+ * that fails or is slow is left, also within a range. The node is asked only if there is no peer,
+ * or none gets the range for long. Thread-safe.
  */
 final class SwarmSource implements BlobSource {
   private static final Logger log = LoggerFactory.getLogger(SwarmSource.class);
-  private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
 
-  /** How long peers may lack a range before others and the node are asked; less if a VM waits. */
-  private static final Duration PEER_WAIT = Duration.ofSeconds(3);
+  /** All hosts wait at once, so their polls must not keep those busy that have the bytes. */
+  private static final Backoff POLLS = Backoff.ofMillis(50, 1000);
+
+  private static final Backoff URGENT_POLLS = Backoff.ofMillis(25, 100);
+
+  /** How long the parent may lack a range before other peers are asked, unless a VM waits. */
+  private static final Duration PARENT_WAIT = Duration.ofSeconds(3);
+
+  /** How long all peers may lack it before the node is asked. A deep tree needs time to fill. */
+  private static final Duration PEER_WAIT = Duration.ofSeconds(20);
 
   private static final Duration URGENT_PEER_WAIT = Duration.ofMillis(500);
 
@@ -44,13 +54,20 @@ final class SwarmSource implements BlobSource {
 
   private static final double SLOW_BYTES_PER_SECOND = 2 << 20;
 
+  /** If more peers seem slow, it is this host or the network, and the node would be no faster. */
+  private static final int SLOW_PEERS_MAX = 2;
+
   private final String name;
   private final BlobSources sources;
   private final Asset asset;
   private final BooleanSupplier urgent;
   private final Supplier<List<String>> findPeers;
-  private final Set<String> peers = new CopyOnWriteArraySet<>();
+
+  /** The parent comes first. */
+  private volatile List<String> peers = List.of();
+
   private final Set<String> left = ConcurrentHashMap.newKeySet();
+  private final Set<String> slow = ConcurrentHashMap.newKeySet();
   private @Nullable Deadline nextSearch;
 
   SwarmSource(
@@ -81,16 +98,24 @@ final class SwarmSource implements BlobSource {
   /** Searches once, and again now and then while the peers are not enough. */
   private synchronized void search(boolean again) {
     if (nextSearch == null || (again && nextSearch.isExpired())) {
-      findPeers.get().stream().filter(peer -> !left.contains(peer)).forEach(peers::add);
-      nextSearch = Deadlines.after(PEER_WAIT);
+      setPeers(peers.stream().limit(1), findPeers.get());
+      nextSearch = Deadlines.after(PARENT_WAIT);
     }
+  }
+
+  private synchronized void setPeers(Stream<String> first, List<String> others) {
+    peers =
+        Stream.concat(first, others.stream())
+            .distinct()
+            .filter(peer -> !left.contains(peer))
+            .toList();
   }
 
   private void leave(String peer, String why) {
     if (left.add(peer)) {
       log.debug("asset {} is not read from {} any more: {}", asset.getId(), peer, why);
     }
-    peers.remove(peer);
+    setPeers(Stream.empty(), peers);
   }
 
   private final class Range implements ReadableByteChannel {
@@ -114,28 +139,32 @@ final class SwarmSource implements BlobSource {
     void connect() throws IOException {
       long begin = System.nanoTime();
       search(false);
-      while (position < end && !closed) {
-        Duration wait = urgent.getAsBoolean() ? URGENT_PEER_WAIT : PEER_WAIT;
-        if (fromPeer()) {
+      for (int polls = 0; position < end && !closed; polls++) {
+        boolean hurry = urgent.getAsBoolean();
+        long waited = System.nanoTime() - begin;
+        boolean parentIsLate = waited > PARENT_WAIT.toNanos();
+        if (fromPeer(hurry || parentIsLate ? peers : Iterables.limit(peers, 1))) {
           return;
         }
-        if (peers.isEmpty() || System.nanoTime() - begin > wait.toNanos()) {
-          if (fromNode()) {
-            return;
-          }
-          begin = System.nanoTime(); // the node lacks the range too, so the peers are not to blame
+        if (parentIsLate || peers.isEmpty()) {
+          search(true);
         }
-        LockSupport.parkNanos(POLL_INTERVAL.toNanos());
+        if ((peers.isEmpty() || waited > (hurry ? URGENT_PEER_WAIT : PEER_WAIT).toNanos())
+            && fromNode()) {
+          return;
+        }
+        LockSupport.parkNanos((hurry ? URGENT_POLLS : POLLS).pause(polls).toNanos());
         if (Thread.currentThread().isInterrupted()) {
           throw new ClosedByInterruptException();
         }
       }
     }
 
-    private boolean fromPeer() throws ClosedByInterruptException {
-      for (String address : peers) {
+    private boolean fromPeer(Iterable<String> candidates) throws ClosedByInterruptException {
+      for (String address : candidates) {
         try {
           if (use(sources.atPeer(address, request()), address)) {
+            setPeers(Stream.of(address), peers);
             return true;
           }
         } catch (ClosedByInterruptException e) {
@@ -150,7 +179,6 @@ final class SwarmSource implements BlobSource {
     }
 
     private boolean fromNode() throws IOException {
-      search(true);
       try {
         return use(sources.atNode(request()), null);
       } catch (PeerBlobStream.BusyException e) {
@@ -191,7 +219,7 @@ final class SwarmSource implements BlobSource {
           return advance(current.read(target));
         }
         try {
-          return readPeer(current, target);
+          return readPeer(from, current, target);
         } catch (ClosedByInterruptException e) {
           throw e;
         } catch (IOException e) {
@@ -203,9 +231,12 @@ final class SwarmSource implements BlobSource {
     }
 
     /** Only the wait for the peer counts, not the pauses of a prefetch. */
-    private int readPeer(PeerBlobStream current, ByteBuffer target) throws IOException {
+    private int readPeer(String from, PeerBlobStream current, ByteBuffer target)
+        throws IOException {
       if (waitedNanos > SLOW_AFTER.toNanos()
-          && bytesOfPeer < waitedNanos / 1e9 * SLOW_BYTES_PER_SECOND) {
+          && bytesOfPeer < waitedNanos / 1e9 * SLOW_BYTES_PER_SECOND
+          && (slow.size() < SLOW_PEERS_MAX || slow.contains(from))) {
+        slow.add(from);
         throw new IOException("it is slow");
       }
       long begin = System.nanoTime();

@@ -37,6 +37,7 @@ import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.Executor;
 
 /** Answers the calls that agents make for their own work. */
@@ -44,7 +45,10 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
   /** Keeps a response below the size that agents accept, even with many signatures. */
   private static final int DESCRIBED_MAX = 100;
 
-  private static final int RESOLVING_MAX = 128;
+  private static final int RESOLVING_MAX = 64;
+
+  /** In a rollout, all hosts ask at the same moment. */
+  private static final int QUEUED_MAX = 10_000;
 
   private final RegistryAccess registry;
   private final AssetSource assets;
@@ -59,7 +63,9 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
     this.directory = directory;
     this.raft = raft;
     // A store that hangs on metadata must not take the threads of all calls.
-    this.threads = node.threads(Threads.unqueued("agent-resolve-%d", RESOLVING_MAX));
+    this.threads =
+        node.threads(
+            Threads.pool("agent-resolve-%d", RESOLVING_MAX, new ArrayBlockingQueue<>(QUEUED_MAX)));
   }
 
   @Override

@@ -32,6 +32,10 @@ public final class AgentDirectory implements AutoCloseable {
   private static final Duration SWARM_IDLE = Duration.ofMinutes(10);
   private static final int AGENTS_MAX = 10_000;
   private static final int ORDERS_MAX = 64;
+
+  /** Agents that fetch want to report often. If there are many, they wait longer. */
+  private static final int REPORTS_PER_SECOND = 50;
+
   private static final int SWARMS_MAX = 1_000;
 
   private static final class Known {
@@ -82,8 +86,8 @@ public final class AgentDirectory implements AutoCloseable {
     known.reportedNanos = nanoClock.getAsLong();
     report.getBegunOrderIdsList().forEach(known.orders::remove);
     known.waiting = new CompletableFuture<>();
-    long waitMillis =
-        known.orders.isEmpty() ? Math.min(report.getWaitMillis(), WAIT_MAX.toMillis()) : 0;
+    long wanted = Math.max(report.getWaitMillis(), agents.size() * 1000L / REPORTS_PER_SECOND);
+    long waitMillis = known.orders.isEmpty() ? Math.min(wanted, WAIT_MAX.toMillis()) : 0;
     return known
         .waiting
         .completeOnTimeout(false, waitMillis, TimeUnit.MILLISECONDS)

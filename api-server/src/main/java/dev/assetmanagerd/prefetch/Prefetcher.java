@@ -68,6 +68,7 @@ public final class Prefetcher implements AutoCloseable {
   private final ExecutorService thread = Threads.pool("asset-prefetch-%d", 1);
   private final Counter completed;
   private final Counter failed;
+  private volatile Runnable ended = () -> {};
 
   /** By checksum, like the failures. */
   private final Map<String, Job> jobs = new ConcurrentHashMap<>();
@@ -97,13 +98,18 @@ public final class Prefetcher implements AutoCloseable {
                 ? Double.POSITIVE_INFINITY
                 : (double) options.bytesPerSecond());
 
-    String ended = "Prefetches to this host that have ended, by result";
-    this.completed = meters.counter("assetmanager_prefetches", ended, "result", "completed");
-    this.failed = meters.counter("assetmanager_prefetches", ended, "result", "failed");
+    String help = "Prefetches to this host that have ended, by result";
+    this.completed = meters.counter("assetmanager_prefetches", help, "result", "completed");
+    this.failed = meters.counter("assetmanager_prefetches", help, "result", "failed");
     meters.gauge(
         "assetmanager_prefetches_active",
         "Prefetches to this host that run or are queued",
         jobs::size);
+  }
+
+  /** Sets what to do whenever a prefetch has ended. */
+  public void onEnd(Runnable listener) {
+    ended = listener;
   }
 
   String nodeId() {
@@ -200,6 +206,7 @@ public final class Prefetcher implements AutoCloseable {
               + ApiErrors.of(e).getStatus().getDescription());
     } finally {
       jobs.remove(asset.getChecksum());
+      ended.run();
     }
   }
 

@@ -43,7 +43,10 @@ final class Swarm {
     if (usable.size() < CHILDREN_MAX && usable.stream().noneMatch(holders::contains)) {
       return List.of();
     }
-    // A host that asks again was not content, and the first choice would be the same.
+    // A host that asks again has waited in vain. It tries others, and holders if there are any.
+    if (again && usable.stream().anyMatch(holders::contains)) {
+      usable.retainAll(Set.copyOf(holders));
+    }
     String parent =
         usable.stream()
             .filter(id -> !again && children.count(id) < CHILDREN_MAX)

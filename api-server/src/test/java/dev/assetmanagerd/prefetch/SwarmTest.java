@@ -68,6 +68,13 @@ class SwarmTest {
   }
 
   @Test
+  void hostThatAsksAgainGetsHostsThatHaveTheBlobIfThereAreAny() {
+    var unused = join(50);
+
+    assertThat(swarm.join("h40", List.of("h1", "h45"), id -> true)).containsOnly("h1", "h45");
+  }
+
+  @Test
   void hostThatHasTheBlobIsPreferredToTheNodeIfItServesOthers() {
     assertThat(swarm.join("a", List.of("closed", "open"), "open"::equals)).containsExactly("open");
     assertThat(swarm.join("b", List.of("closed"), "open"::equals)).isEmpty();

@@ -4,8 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.google.common.base.Splitter;
+import com.google.common.util.concurrent.Futures;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
+import dev.assetmanagerd.agent.v1.ResolveAssetsRequest;
 import dev.assetmanagerd.registry.FormatLevels;
+import io.grpc.ManagedChannel;
+import io.grpc.netty.NettyChannelBuilder;
 import java.io.IOException;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
@@ -17,6 +22,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.awaitility.core.ThrowingRunnable;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
@@ -234,6 +240,22 @@ class AgentTest {
     // Without the store, the bytes can only come from the other agents.
     node.deleteBlobs(bytes.length);
     assertThat(other.kernel("kernel/warm")).isEqualTo(bytes);
+  }
+
+  @Test
+  void hostsThatAskForOneAssetAtTheSameMomentAreAllAnswered() throws Exception {
+    upload("wanted", 14);
+    ManagedChannel channel =
+        NettyChannelBuilder.forAddress("127.0.0.1", node.port).usePlaintext().build();
+    try {
+      var request = ResolveAssetsRequest.newBuilder().addAssetIds("wanted").build();
+      var stub = AgentServiceGrpc.newFutureStub(channel);
+      var answers = Stream.generate(() -> stub.resolveAssets(request)).limit(400).toList();
+
+      assertThat(Futures.allAsList(answers).get(30, TimeUnit.SECONDS)).hasSize(400);
+    } finally {
+      channel.shutdownNow();
+    }
   }
 
   @Test

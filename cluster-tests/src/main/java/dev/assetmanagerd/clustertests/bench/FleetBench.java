@@ -36,7 +36,8 @@ final class FleetBench {
     this.quick = quick;
   }
 
-  void run() throws Exception {
+  /** Runs all of "fleet", or only its part "swarm" or "agent". */
+  void run(String name) throws Exception {
     report.heading("A fleet of agents");
     if (!RealServer.MINIO.isInstalled()) {
       report.line("Left out: MinIO is not installed; see storage/s3-server/install.");
@@ -51,16 +52,22 @@ final class FleetBench {
     try (TestCluster cluster =
             TestCluster.start(nodes, Path.of(System.getProperty("bench.launcher.new")));
         Agents agents = new Agents(cluster, directory.resolve("agents"), quick ? 30 : 500)) {
-      agents.start();
       Awaitility.await("the format level is raised")
           .atMost(PATIENCE)
           .until(() -> cluster.statuses(false).get(0).getFormatLevel() >= 5);
-      new WarmMoves(cluster, agents, report).run();
-      new FleetWrites(cluster, agents, report).run(options.warmUp(), quick);
-      report.heading("One agent");
-      StartBench.uploadVm(cluster, StartBench.ext4Image(directory));
-      startPath(cluster, agents);
-      restarts(agents);
+      if (!name.equals("agent")) {
+        agents.start();
+        new WarmMoves(cluster, agents, report).run();
+      }
+      if (name.equals("fleet")) {
+        new FleetWrites(cluster, agents, report).run(options.warmUp(), quick);
+      }
+      if (!name.equals("swarm")) {
+        report.heading("One agent");
+        StartBench.uploadVm(cluster, StartBench.ext4Image(directory));
+        startPath(cluster, agents);
+        restarts(agents);
+      }
     }
   }
 

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.clustertests.bench;
 
+import com.google.common.collect.Iterables;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -30,6 +31,9 @@ public final class Main {
           "import",
           "footprint");
 
+  /** Parts of "cold" and "fleet". */
+  private static final List<String> PARTS = List.of("writes", "swarm", "agent");
+
   private Main() {}
 
   /** Runs benchmarks. The arguments are {@code all} or names of benchmarks, and {@code --quick}. */
@@ -39,9 +43,10 @@ public final class Main {
     if (names.contains("all")) {
       names = ALL;
     }
-    // "writes" is a part of "cold".
-    if (names.isEmpty() || !names.stream().allMatch(n -> ALL.contains(n) || n.equals("writes"))) {
-      System.err.println("usage: bench [--quick] all | writes | " + String.join(" | ", ALL));
+
+    if (names.isEmpty() || !names.stream().allMatch(n -> ALL.contains(n) || PARTS.contains(n))) {
+      System.err.println(
+          "usage: bench [--quick] all | " + String.join(" | ", Iterables.concat(ALL, PARTS)));
       System.exit(2);
     }
     Path target = Path.of(System.getProperty("bench.target", "target")).toAbsolutePath();
@@ -76,7 +81,7 @@ public final class Main {
       case "s3" -> new S3Bench(options, report).run();
       case "prepare" -> new PrepareBench(options, report).run();
       case "rollout" -> new RolloutBench(options, report).run();
-      case "fleet" -> new FleetBench(options, report, quick).run();
+      case "fleet", "swarm", "agent" -> new FleetBench(options, report, quick).run(name);
       case "import" -> new ImportBench(options, report).run();
       case "membership" -> new MembershipBench(options, report).run();
       case "join" -> new JoinBench(options, report).run();

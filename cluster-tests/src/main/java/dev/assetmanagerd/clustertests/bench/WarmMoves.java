@@ -28,13 +28,13 @@ import org.awaitility.core.ConditionFactory;
 
 /** Moves a channel once all agents have its image, and again with one agent that is very slow. */
 final class WarmMoves {
-  private static final long IMAGE_BYTES = 4 << 20;
+  private static final long IMAGE_BYTES = 1 << 20;
   private static final Duration PATIENCE = Duration.ofMinutes(3);
   private static final String CHANNEL = "bench/stable";
   private static final String SLOW = "slow";
 
   /** The slow agent needs over two minutes for the image. */
-  private static final int SLOW_BYTES_PER_SECOND = 32 << 10;
+  private static final int SLOW_BYTES_PER_SECOND = 8 << 10;
 
   /** Lets the channel move without the slow agent, also in a quick run. */
   private static final int WARM_PERCENT = 95;
@@ -59,6 +59,9 @@ final class WarmMoves {
     report.heading(
         "A warm move of %d MiB from MinIO to %d agents"
             .formatted(IMAGE_BYTES >> 20, agents.count()));
+    // The first move also starts thousands of threads in this process, and compiles its code.
+    List<String> first =
+        move("none, first move", image(0), 100, NodeMeters.bytesFromStore(cluster.nodes()));
     List<String> usual = move("none", image(1), 100, NodeMeters.bytesFromStore(cluster.nodes()));
     Asset image = image(2);
     long fromStore = NodeMeters.bytesFromStore(cluster.nodes());
@@ -75,7 +78,7 @@ final class WarmMoves {
               "most from one agent × image",
               "depth",
               "leader's CPU, s"),
-          List.of(usual, hindered));
+          List.of(first, usual, hindered));
       report.line(
           "The slow agent had %d %% of the image then.",
           100 * locate(image, SLOW).get(0).getPresentBytes() / IMAGE_BYTES);
@@ -86,7 +89,7 @@ final class WarmMoves {
     UploadAssetMetadata metadata =
         UploadAssetMetadata.newBuilder()
             .setName("image-" + number)
-            .setType(AssetType.ASSET_TYPE_ROOTFS)
+            .setType(AssetType.ASSET_TYPE_KERNEL)
             .build();
     return Uploads.overGrpc(
         leader.channel(), metadata, new RandomContent(number, IMAGE_BYTES).open(), PATIENCE);

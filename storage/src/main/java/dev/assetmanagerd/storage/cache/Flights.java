@@ -184,7 +184,9 @@ final class Flights implements AutoCloseable {
     long nanos = left(deadlineNanos);
     while (true) {
       try {
-        long step = Math.min(left(deadlineNanos), POLL_NANOS);
+        // A caller that has waited for seconds can wait a little longer to be noticed.
+        long poll = Math.min(10 * POLL_NANOS, POLL_NANOS + (nanos - left(deadlineNanos)) / 2);
+        long step = Math.min(left(deadlineNanos), poll);
         return flight.landed().get(step, TimeUnit.NANOSECONDS);
       } catch (TimeoutException e) {
         if (left(deadlineNanos) == 0) {
