@@ -100,6 +100,14 @@ final class AgentServer implements DaemonCommand.Running {
     lock(own.settings().directory());
     NodeSecurity security = parts.add(NodeSecurity.open(config));
     Metrics metrics = parts.add(new Metrics());
+    metrics
+        .meters()
+        .gauge(
+            "assetmanager_build.info", // Micrometer drops an ending "_info", and adds it for this
+            "The program that runs",
+            () -> 1,
+            "version",
+            ProgramVersion.text());
     security.identity().ifPresent(any -> metrics.certificate(security::identity));
     HostAgent agent = openAgent(own.settings(), security, metrics, failPoints);
     agent.start();

@@ -110,6 +110,7 @@ class MetricsPageTest {
     try (TestAgent agent = new TestAgent(directory, "a1", node).start()) {
       MetricsPage page = MetricsPage.of(agent.api);
       assertThat(page.types()).containsAllEntriesOf(own);
+      assertThat(page.value("assetmanager_build_info{version=\"development\"}")).isEqualTo(1);
       assertThat(page.own()).isSubsetOf(Sets.union(own.keySet(), ofNodes));
     }
     Pattern name = Pattern.compile(OF_AGENTS + "\\w+");
