@@ -76,6 +76,53 @@ class AgentTlsTest {
     }
   }
 
+  @Test
+  void agentTakesItsIdentityFromTheWorkloadApiAndStartsVmsWithoutTheNode() throws Exception {
+    TestNode node = new TestNode(directory.resolve("node"));
+    try (var ofNode = workloadApi("n", NODE);
+        var ofAgent = workloadApi("a", AGENT);
+        var ofMetald = workloadApi("m", METALD);
+        var ofOperator = workloadApi("o", OPERATOR);
+        TestAgent agent = new TestAgent(directory, "first", node)) {
+      String metald = "--spiffe-socket=" + ofMetald.socket();
+      String operator = "--spiffe-socket=" + ofOperator.socket();
+      Map<String, String> environment = new HashMap<>(node.environment());
+      environment.put("UNKEY_ASSETMANAGERD_TLS_MODE", "spiffe");
+      environment.put("UNKEY_ASSETMANAGERD_SPIFFE_SOCKET", ofNode.socket().toString());
+      agent.set("TLS_MODE", "spiffe").set("TLS_PEER_NAMES", "spiffe://example" + NODE);
+      agent.set("SPIFFE_SOCKET", ofNode.socket().toString());
+      assertThatThrownBy(agent::start).hasMessageContaining("it has the rights of a node");
+      agent.set("SPIFFE_SOCKET", ofAgent.socket().toString());
+
+      try (NodeServer server = NodeServer.start(NodeConfig.read(environment))) {
+        server.firstReady().get(60, TimeUnit.SECONDS);
+        agent.start();
+        String file = Files.writeString(directory.resolve("kernel"), "a kernel").toString();
+        soon(() -> node.run("audit", "list", operator));
+        node.run("asset", "upload", file, "--type=kernel", "--id=k", operator);
+        agent.api.run("asset", "prepare", "k", "--target=" + agent.lastVm(), metald);
+        agent.api.run("lease", "acquire", "k", "--by=vm", metald);
+
+        assertThat(node.run("audit", "list", "-o", "json", operator))
+            .contains("spiffe://example" + METALD + " via spiffe://example" + AGENT);
+        soon(() -> assertThat(agent.savedIds()).contains("k"));
+      }
+
+      agent.start();
+      Path offline = agent.lastVm().resolveSibling("offline");
+      agent.api.run("asset", "prepare", "k", "--target=" + offline, metald);
+      assertThat(offline.resolve("vmlinux")).hasContent("a kernel");
+    }
+  }
+
+  private dev.assetmanagerd.tls.TestAgent workloadApi(String folder, String name) throws Exception {
+    var api =
+        new dev.assetmanagerd.tls.TestAgent(
+            Files.createDirectory(directory.resolve(folder)), authority);
+    api.issue("spiffe://example" + name, Duration.ofHours(1));
+    return api.start();
+  }
+
   private TestAgent agent(String id, TestNode node, String name) throws Exception {
     TestAgent agent = new TestAgent(directory, id, node);
     tls(name).forEach(agent::set);
