@@ -71,7 +71,7 @@ public final class ConfigText {
     return text.toString();
   }
 
-  /** A sentence for each option that is set but has no effect. */
+  /** A sentence for each option that is set but has no effect, or not the one that was meant. */
   public static List<String> withoutEffect(Map<String, String> environment) {
     Values values = Values.read(environment, NodeConfig.GROUPS);
     List<String> sentences = new ArrayList<>(UnknownVariable.ignored(environment));
@@ -81,6 +81,12 @@ public final class ConfigText {
           .map(variable -> variable + " has no effect unless " + TlsOptions.TLS_MODE + " is file")
           .forEach(sentences::add);
     }
+    environment.keySet().stream()
+        .filter(variable -> variable.startsWith(Option.PREFIX))
+        .filter(variable -> environment.getOrDefault(variable, "").matches(".*\\s#.*"))
+        .sorted()
+        .map(variable -> variable + " includes the text after \"#\"; a comment needs its own line")
+        .forEach(sentences::add);
     return sentences;
   }
 

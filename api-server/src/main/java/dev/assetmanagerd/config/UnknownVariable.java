@@ -79,7 +79,8 @@ final class UnknownVariable {
       return variable + " was an option of the single-node daemon; here, " + instead;
     }
     if (isOf(AgentOptions.ALL, variable)) {
-      return variable + " is an option of agents; start one with `assetmanagerd agent`";
+      return "%s is an option of agents, which need %s and start with `assetmanagerd agent`"
+          .formatted(variable, AgentOptions.AGENT_NODES);
     }
     if (NodeConfig.GROUPS.stream().anyMatch(group -> isOf(group, variable))) {
       return variable + " is an option of nodes, not of agents";

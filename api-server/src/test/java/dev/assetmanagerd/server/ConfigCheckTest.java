@@ -106,6 +106,21 @@ class ConfigCheckTest {
     assertThat(run("check", empty + PREFIX + sharing).text()).contains("CLUSTER_ID is empty");
   }
 
+  @Test
+  void fileOfAnAgentWithoutNodesNamesWhatIsMissing() throws IOException {
+    ProgramRun ran = run("check", PREFIX + "HOST_ID=vm1");
+
+    assertThat(ran.exitCode()).isEqualTo(2);
+    assertThat(ran.text()).contains("which need " + PREFIX + "AGENT_NODES");
+  }
+
+  @Test
+  void commentAfterAValueGetsAWarning() throws IOException {
+    assertThat(run("check", PREFIX + "CACHE_DIR=/srv/cache  # fast disk").text())
+        .contains("warning: " + PREFIX + "CACHE_DIR includes the text after \"#\"");
+    assertThat(run("check", PREFIX + "CACHE_DIR=/srv/cache#2").text()).doesNotContain("warning");
+  }
+
   private static void assertHelp(CommandLine command) {
     assertThat(command.getCommandSpec().optionsMap())
         .as(command.getCommandName())
