@@ -1,11 +1,13 @@
 package dev.assetmanagerd.telemetry;
 
 import dev.assetmanagerd.access.Caller;
+import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
 import dev.assetmanagerd.connect.CallEnd;
 import dev.assetmanagerd.process.LineLimit;
 import dev.assetmanagerd.process.LogContext;
 import io.grpc.Context;
 import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
 import io.grpc.MethodDescriptor.MethodType;
 import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
@@ -83,7 +85,7 @@ public final class CallLog implements ServerInterceptor {
       Status status,
       long nanos) {
     String method = call.getMethodDescriptor().getFullMethodName();
-    boolean slow = nanos >= slowNanos && call.getMethodDescriptor().getType() == MethodType.UNARY;
+    boolean slow = nanos >= slowNanos && !waitsByDesign(call.getMethodDescriptor());
     Level level = Level.INFO;
     LineLimit limit;
     if (slow || isNotable(status.getCode())) {
@@ -118,6 +120,13 @@ public final class CallLog implements ServerInterceptor {
     } else { // the thread on which the call has ended may have another context
       context.attachTo(Context.current()).run(() -> whole.log("served"));
     }
+  }
+
+  static boolean waitsByDesign(MethodDescriptor<?, ?> method) {
+    return method.getType() != MethodType.UNARY
+        || method
+            .getFullMethodName()
+            .equals(AgentServiceGrpc.getReportMethod().getFullMethodName());
   }
 
   private static boolean isNotable(Status.Code code) {

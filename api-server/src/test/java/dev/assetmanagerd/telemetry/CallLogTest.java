@@ -7,6 +7,8 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.AppenderBase;
+import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
+import dev.assetmanagerd.agent.v1.BlobServiceGrpc;
 import dev.assetmanagerd.quota.v1.ListQuotasRequest;
 import dev.assetmanagerd.quota.v1.ListQuotasResponse;
 import dev.assetmanagerd.quota.v1.QuotaServiceGrpc;
@@ -63,6 +65,14 @@ class CallLogTest {
     LOGGER.detachAppender(appender);
     LOGGER.setAdditive(true);
     LOGGER.setLevel(null);
+  }
+
+  @Test
+  void streamsAndTheLongPollsOfAgentsAreNeverSlow() {
+    assertThat(AgentServiceGrpc.getServiceDescriptor().getMethods())
+        .filteredOn(CallLog::waitsByDesign)
+        .containsExactly(AgentServiceGrpc.getReportMethod());
+    assertThat(CallLog.waitsByDesign(BlobServiceGrpc.getReadBlobMethod())).isTrue();
   }
 
   @Test
