@@ -40,6 +40,7 @@
     <awaitility.version>4.3.0</awaitility.version>
     <bouncycastle.version>1.87</bouncycastle.version>
     <commons-compress.version>1.28.0</commons-compress.version>
+    <zstd.version>1.5.7-28</zstd.version>
     <commons-lang3.version>3.21.0</commons-lang3.version>
     <common-protos.version>2.81.0</common-protos.version>
     <errorprone.version>2.42.0</errorprone.version> <!-- 2.43 and newer need JDK 21 to run -->
@@ -222,6 +223,11 @@
         <groupId>org.apache.commons</groupId>
         <artifactId>commons-compress</artifactId>
         <version>${commons-compress.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>com.github.luben</groupId>
+        <artifactId>zstd-jni</artifactId>
+        <version>${zstd.version}</version>
       </dependency>
       <dependency> <!-- two libraries ask for different ones -->
         <groupId>org.apache.commons</groupId>

@@ -9,11 +9,16 @@ import dev.assetmanagerd.agent.v1.FindPeersRequest;
 import dev.assetmanagerd.agent.v1.PingRequest;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.call.Deadlines;
+import dev.assetmanagerd.channel.v1.Channel;
+import dev.assetmanagerd.channel.v1.ChannelServiceGrpc;
+import dev.assetmanagerd.channel.v1.GetChannelRequest;
+import dev.assetmanagerd.channel.v1.Move;
 import dev.assetmanagerd.cluster.blob.PeerBlobStream;
 import dev.assetmanagerd.cluster.peer.PeerChannel;
 import dev.assetmanagerd.cluster.peer.SentTracer;
 import dev.assetmanagerd.node.v1.ReadCachedBlobChunk;
 import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
+import dev.assetmanagerd.storage.cache.BlobPart;
 import dev.assetmanagerd.storage.cache.BlobSource;
 import dev.assetmanagerd.tls.ChannelSecurity;
 import io.grpc.CallOptions;
@@ -27,6 +32,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 
 /** Where an agent gets bytes: from other agents, and else from a node. Thread-safe. */
 final class BlobSources implements AutoCloseable {
@@ -37,7 +43,6 @@ final class BlobSources implements AutoCloseable {
   private static final Duration PREFETCH_ANSWER_TIMEOUT = Duration.ofSeconds(10);
 
   private static final Duration CHANNEL_IDLE = Duration.ofMinutes(5);
-  private static final long RANGE_MAX = 64L << 20;
 
   private final Cluster cluster;
   private final String hostId;
@@ -78,8 +83,37 @@ final class BlobSources implements AutoCloseable {
     }
   }
 
-  /** Opens a range at another agent. The stream is empty if the range has not arrived there. */
-  PeerBlobStream atPeer(String address, ReadCachedBlobRequest.Builder range) throws IOException {
+  /** Returns the checksums of the other targets of an asset's channels, the latest first. */
+  List<String> versionsOf(Asset asset, List<Channel> channels) {
+    try {
+      return channels.stream()
+          .filter(
+              channel ->
+                  channel.getCurrent().getAssetId().equals(asset.getId())
+                      || channel.getWarming().getAssetId().equals(asset.getId()))
+          .limit(1)
+          .map(channel -> GetChannelRequest.newBuilder().setName(channel.getName()).build())
+          .flatMap(
+              request ->
+                  cluster
+                      .ask(ChannelServiceGrpc.getGetChannelMethod(), request)
+                      .getHistoryList()
+                      .stream())
+          .map(Move::getChecksum)
+          .toList();
+    } catch (StatusRuntimeException e) {
+      return List.of(); // the cache has its own guess
+    }
+  }
+
+  /**
+   * Opens a part at another agent. The stream is empty if the part has not arrived there.
+   *
+   * @param part null for the block index
+   */
+  PeerBlobStream atPeer(
+      String address, ReadCachedBlobRequest.Builder request, @Nullable BlobPart part)
+      throws IOException {
     CallOptions options = CallOptions.DEFAULT.withDeadline(Deadlines.after(STREAM_TIMEOUT));
     return open(
         address,
@@ -87,14 +121,16 @@ final class BlobSources implements AutoCloseable {
             .getUnchecked(address)
             .reconnected()
             .newCall(BlobServiceGrpc.getReadBlobMethod(), options),
-        range,
-        range.getUrgent() ? ANSWER_TIMEOUT : PREFETCH_ANSWER_TIMEOUT);
+        request,
+        part,
+        request.getUrgent() ? ANSWER_TIMEOUT : PREFETCH_ANSWER_TIMEOUT);
   }
 
   /** Opens a range at a node, and changes the node if that one has failed. */
-  PeerBlobStream atNode(ReadCachedBlobRequest.Builder range) throws IOException {
+  PeerBlobStream atNode(ReadCachedBlobRequest.Builder request, @Nullable BlobPart part)
+      throws IOException {
     try {
-      return atNode(cluster.nodes().home(), range);
+      return atNode(cluster.nodes().home(), request, part);
     } catch (NoSuchFileException | PeerBlobStream.BusyException | ClosedByInterruptException e) {
       throw e;
     } catch (IOException e) {
@@ -110,13 +146,15 @@ final class BlobSources implements AutoCloseable {
                       PingRequest.getDefaultInstance(),
                       new Metadata()))
               .node(),
-          range);
+          request,
+          part);
     } catch (StatusRuntimeException e) {
       throw new IOException(e.getMessage(), e);
     }
   }
 
-  private PeerBlobStream atNode(String node, ReadCachedBlobRequest.Builder range)
+  private PeerBlobStream atNode(
+      String node, ReadCachedBlobRequest.Builder request, @Nullable BlobPart part)
       throws IOException {
     var call =
         cluster
@@ -130,19 +168,20 @@ final class BlobSources implements AutoCloseable {
     return open(
         node,
         call,
-        range,
-        range.getUrgent() ? ANSWER_TIMEOUT.multipliedBy(2) : PREFETCH_ANSWER_TIMEOUT);
+        request,
+        part,
+        request.getUrgent() ? ANSWER_TIMEOUT.multipliedBy(2) : PREFETCH_ANSWER_TIMEOUT);
   }
 
   private static PeerBlobStream open(
       String address,
       ClientCall<ReadCachedBlobRequest, ReadCachedBlobChunk> call,
-      ReadCachedBlobRequest.Builder range,
+      ReadCachedBlobRequest.Builder request,
+      @Nullable BlobPart part,
       Duration timeout)
       throws IOException {
     PeerBlobStream stream = new PeerBlobStream(address, call, timeout);
-    stream.begin(
-        range.setArriving(true).setLength(Math.min(range.getLength(), RANGE_MAX)).build(), timeout);
+    stream.begin(request.setArriving(true), part, timeout);
     return stream;
   }
 

@@ -99,7 +99,11 @@ public final class HostAgent {
         with.closed(
             new BlobSources(
                 cluster, settings.hostId(), settings.prefetch().fromPeers(), with.toPeers()));
-    this.files = new AssetFiles(cache, asset -> sources.of(asset, () -> isAwaited(asset)));
+    this.files =
+        new AssetFiles(
+            cache,
+            asset -> sources.of(asset, () -> isAwaited(asset)),
+            asset -> sources.versionsOf(asset, knowledge.channels()));
     this.offline = new OfflineAnswers(cluster, knowledge, file, files, settings.offlineStarts());
     ClusterAssets assets = new ClusterAssets(cluster, knowledge, offline);
     this.images =

@@ -6,6 +6,7 @@ import dev.assetmanagerd.base.Backoff;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.cluster.blob.PeerBlobStream;
 import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
+import dev.assetmanagerd.storage.cache.BlobPart;
 import dev.assetmanagerd.storage.cache.BlobSource;
 import io.grpc.Deadline;
 import java.io.EOFException;
@@ -14,6 +15,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.ClosedByInterruptException;
 import java.nio.channels.ClosedChannelException;
 import java.nio.channels.ReadableByteChannel;
+import java.nio.file.NoSuchFileException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -21,6 +23,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
+import java.util.function.IntConsumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -90,9 +93,36 @@ final class SwarmSource implements BlobSource {
 
   @Override
   public ReadableByteChannel open(long offset, long length) throws IOException {
-    Range range = new Range(offset, offset + length);
+    return open(BlobPart.whole(offset, length));
+  }
+
+  @Override
+  public ReadableByteChannel open(BlobPart part) throws IOException {
+    Range range = new Range(part);
     range.connect();
     return range;
+  }
+
+  /** Asks the parent, or the node if there is none. */
+  @Override
+  public Optional<ReadableByteChannel> openIndex() throws IOException {
+    search(false);
+    Optional<String> parent = peers.stream().findFirst();
+    try {
+      return (parent.isPresent()
+              ? sources.atPeer(parent.get(), request(), null)
+              : sources.atNode(request(), null))
+          .unlessEmpty();
+    } catch (NoSuchFileException e) {
+      return Optional.empty(); // other peers may have the blob
+    }
+  }
+
+  private ReadCachedBlobRequest.Builder request() {
+    return ReadCachedBlobRequest.newBuilder()
+        .setAssetId(asset.getId())
+        .setChecksum(asset.getChecksum())
+        .setUrgent(urgent.getAsBoolean());
   }
 
   /** Searches once, and again now and then while the peers are not enough. */
@@ -119,6 +149,7 @@ final class SwarmSource implements BlobSource {
   }
 
   private final class Range implements ReadableByteChannel {
+    private final BlobPart part;
     private final long end;
     private long position;
     private volatile @Nullable PeerBlobStream stream;
@@ -128,11 +159,13 @@ final class SwarmSource implements BlobSource {
     private @Nullable String peer;
 
     private long waitedNanos;
+    private long pausedNanos;
     private long bytesOfPeer;
 
-    Range(long start, long end) {
-      this.position = start;
-      this.end = end;
+    Range(BlobPart part) {
+      this.part = part;
+      this.position = part.offset();
+      this.end = part.end();
     }
 
     /** The cache interrupts this if no bytes come for too long. */
@@ -163,7 +196,7 @@ final class SwarmSource implements BlobSource {
     private boolean fromPeer(Iterable<String> candidates) throws ClosedByInterruptException {
       for (String address : candidates) {
         try {
-          if (use(sources.atPeer(address, request()), address)) {
+          if (use(sources.atPeer(address, request(), rest()), address)) {
             setPeers(Stream.of(address), peers);
             return true;
           }
@@ -180,19 +213,22 @@ final class SwarmSource implements BlobSource {
 
     private boolean fromNode() throws IOException {
       try {
-        return use(sources.atNode(request()), null);
+        return use(sources.atNode(request(), rest()), null);
       } catch (PeerBlobStream.BusyException e) {
         return false;
       }
     }
 
-    private ReadCachedBlobRequest.Builder request() {
-      return ReadCachedBlobRequest.newBuilder()
-          .setAssetId(asset.getId())
-          .setChecksum(asset.getChecksum())
-          .setOffset(position)
-          .setLength(end - position)
-          .setUrgent(urgent.getAsBoolean());
+    /** The pauses of a prefetch are not the peer's fault. */
+    private BlobPart rest() {
+      IntConsumer timed =
+          bytes -> {
+            long begin = System.nanoTime();
+            part.moved().accept(bytes);
+            pausedNanos += System.nanoTime() - begin;
+          };
+      BlobPart rest = part.from(position);
+      return new BlobPart(rest.offset(), rest.length(), rest.wanted(), timed, rest.skipped());
     }
 
     private boolean use(PeerBlobStream opened, @Nullable String from) {
@@ -230,7 +266,6 @@ final class SwarmSource implements BlobSource {
       }
     }
 
-    /** Only the wait for the peer counts, not the pauses of a prefetch. */
     private int readPeer(String from, PeerBlobStream current, ByteBuffer target)
         throws IOException {
       if (waitedNanos > SLOW_AFTER.toNanos()
@@ -240,11 +275,12 @@ final class SwarmSource implements BlobSource {
         throw new IOException("it is slow");
       }
       long begin = System.nanoTime();
+      pausedNanos = 0;
       int bytes = current.read(target);
       if (bytes < 0) {
         throw new EOFException("it has sent too few bytes");
       }
-      waitedNanos += System.nanoTime() - begin;
+      waitedNanos += System.nanoTime() - begin - pausedNanos;
       bytesOfPeer += bytes;
       return advance(bytes);
     }

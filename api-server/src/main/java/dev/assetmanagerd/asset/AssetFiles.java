@@ -15,9 +15,11 @@ import dev.assetmanagerd.storage.cache.LocalBlobs;
 import dev.assetmanagerd.storage.cache.WantedBlob;
 import dev.assetmanagerd.storage.cache.WrongBytesException;
 import dev.assetmanagerd.storage.http.HttpSourceException;
+import dev.assetmanagerd.storage.index.ByteCounts;
 import io.grpc.Context;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
+import java.nio.channels.ReadableByteChannel;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -46,6 +48,9 @@ public final class AssetFiles {
   /** The sources of an agent, which has no store. Null on a node. */
   private final @Nullable Function<Asset, List<BlobSource>> remote;
 
+  /** Names the checksums of an asset's other versions, the closest first. */
+  private final Function<Asset, List<String>> versions;
+
   private final VerifiedFiles verified = new VerifiedFiles();
 
   /** The checksums of the blobs that calls are waiting for. */
@@ -56,13 +61,27 @@ public final class AssetFiles {
    * @param store the configured store
    */
   public AssetFiles(StorageBackend configured, BlobReader store, LocalCopies copies) {
+    this(configured, store, copies, asset -> List.of());
+  }
+
+  /** For files whose fetches prefer the blocks of an asset's other versions. */
+  public AssetFiles(
+      StorageBackend configured,
+      BlobReader store,
+      LocalCopies copies,
+      Function<Asset, List<String>> versions) {
+    this.versions = versions;
     this.readers = copies.readers(configured, store);
     this.copies = copies;
     this.remote = null;
   }
 
   /** For an agent, which keeps the bytes of all backends in its cache. */
-  public AssetFiles(LocalBlobs cache, Function<Asset, List<BlobSource>> remote) {
+  public AssetFiles(
+      LocalBlobs cache,
+      Function<Asset, List<BlobSource>> remote,
+      Function<Asset, List<String>> versions) {
+    this.versions = versions;
     this.readers = Map.of();
     this.copies = new LocalCopies(Optional.of(cache), Map.of(), digest -> List.of());
     this.remote = remote;
@@ -102,7 +121,12 @@ public final class AssetFiles {
     }
     List<BlobSource> sources =
         new ArrayList<>(copies.peers().apply(new Sha256(asset.getChecksum())));
-    sources.add(new StoreSource(backendName(asset), reader(asset), asset.getLocation()));
+    sources.add(
+        new StoreSource(
+            backendName(asset),
+            reader(asset),
+            asset.getLocation(),
+            new Sha256(asset.getChecksum())));
     return sources;
   }
 
@@ -217,6 +241,15 @@ public final class AssetFiles {
         .orElse(OptionalLong.empty());
   }
 
+  /** How the asset's bytes have come so far; empty if they are not being fetched. */
+  public Optional<ByteCounts> fetchCounts(Asset asset) {
+    return cacheFor(asset).flatMap(cache -> cache.fetchCounts(new Sha256(asset.getChecksum())));
+  }
+
+  Optional<ReadableByteChannel> cachedIndex(Sha256 digest) throws IOException {
+    return copies.cache().isEmpty() ? Optional.empty() : copies.cache().get().openIndex(digest);
+  }
+
   /** Returns the file if it is in the cache. Fetches nothing. */
   public Optional<LocalBlob> cached(Asset asset) throws IOException {
     Optional<LocalBlobs> cache = cacheFor(asset);
@@ -256,7 +289,15 @@ public final class AssetFiles {
 
     try {
       return cache.hold(
-          new WantedBlob(digest, asset.getSizeBytes(), sources),
+          new WantedBlob(
+              digest,
+              asset.getSizeBytes(),
+              sources,
+              () ->
+                  versions.apply(asset).stream()
+                      .filter(Sha256::isDigest)
+                      .map(Sha256::new)
+                      .toList()),
           timeout,
           Context.current()::isCancelled);
     } catch (NoSuchFileException e) {

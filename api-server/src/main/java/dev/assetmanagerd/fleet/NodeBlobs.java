@@ -3,6 +3,7 @@ package dev.assetmanagerd.fleet;
 import dev.assetmanagerd.agent.v1.BlobServiceGrpc;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.asset.AssetFiles;
+import dev.assetmanagerd.asset.AssetIndexes;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
@@ -13,11 +14,11 @@ import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.CachedBlob;
 import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.storage.file.SparseReader;
 import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
 import java.io.InterruptedIOException;
-import java.nio.channels.FileChannel;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.function.Function;
@@ -32,6 +33,7 @@ import java.util.function.Predicate;
 public record NodeBlobs(
     RegistryAccess registry,
     AssetFiles files,
+    AssetIndexes indexes,
     CachedBlobStreams streams,
     Predicate<Sha256> expected)
     implements BlobServiceGrpc.AsyncService {
@@ -46,6 +48,9 @@ public record NodeBlobs(
   }
 
   private Optional<CachedBlob> fetch(ReadCachedBlobRequest request) {
+    if (request.getIndex()) {
+      return indexes.open(asset(request)).map(index -> new CachedBlob(0, index, () -> {}));
+    }
     if (!request.getUrgent() && expected.test(new Sha256(request.getChecksum()))) {
       return Optional.empty(); // the prefetch reads from the node before it, not from the store
     }
@@ -75,7 +80,7 @@ public record NodeBlobs(
   private static CachedBlob opened(Asset asset, LocalBlob file, long offset) throws IOException {
     try {
       return new CachedBlob(
-          asset.getSizeBytes(), FileChannel.open(file.path()).position(offset), file::close);
+          asset.getSizeBytes(), SparseReader.open(file.path(), offset), file::close);
     } catch (IOException e) {
       file.close();
       throw e;

@@ -56,7 +56,8 @@ public final class GarbageFeature {
             new OrphanBlobs(registry, backend, blobs, reaper::wake, node.failPoints()),
             new MissingBlobs(registry, backend, blobs, blobs),
             blobs,
-            partSweep);
+            partSweep,
+            new IndexSweep(registry, blobs));
     node.serve(
         GarbageServiceGrpc.bindService(
             new GarbageService(

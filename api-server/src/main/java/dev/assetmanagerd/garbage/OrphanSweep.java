@@ -41,6 +41,7 @@ final class OrphanSweep {
   private final MissingBlobs missing;
   private final BlobCleaner cleaner;
   private final PartSweep parts;
+  private final IndexSweep indexes;
   private final Counter condemned;
   private final Counter refused;
   private final AtomicBoolean running = new AtomicBoolean();
@@ -51,7 +52,9 @@ final class OrphanSweep {
       OrphanBlobs orphans,
       MissingBlobs missing,
       BlobCleaner cleaner,
-      PartSweep parts) {
+      PartSweep parts,
+      IndexSweep indexes) {
+    this.indexes = indexes;
     this.registry = node.registry();
     this.leader = node.leader();
     this.options = options;
@@ -137,6 +140,7 @@ final class OrphanSweep {
       lookForOrphans(plan, report, check);
       if (!plan.dryRun()) {
         report.uploads(parts.run(check));
+        indexes.run(check);
         int leftovers = cleaner.cleanUp(LEFTOVER_AGE);
         log.debug("deleted {} leftover files of uploads", leftovers);
       }

@@ -1,9 +1,11 @@
 package dev.assetmanagerd.prefetch;
 
+import dev.assetmanagerd.storage.cache.BlobPart;
 import dev.assetmanagerd.storage.cache.BlobSource;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.channels.ReadableByteChannel;
+import java.nio.file.Path;
+import java.util.Optional;
 import java.util.function.IntConsumer;
 
 /**
@@ -24,26 +26,21 @@ record PacedSource(BlobSource source, IntConsumer pace) implements BlobSource {
 
   @Override
   public ReadableByteChannel open(long offset, long length) throws IOException {
-    ReadableByteChannel channel = source.open(offset, length);
-    return new ReadableByteChannel() {
-      @Override
-      public int read(ByteBuffer target) throws IOException {
-        int bytes = channel.read(target);
-        if (bytes > 0) {
-          pace.accept(bytes);
-        }
-        return bytes;
-      }
+    return open(BlobPart.whole(offset, length));
+  }
 
-      @Override
-      public boolean isOpen() {
-        return channel.isOpen();
-      }
+  @Override
+  public ReadableByteChannel open(BlobPart part) throws IOException {
+    return source.open(part.alsoTelling(pace));
+  }
 
-      @Override
-      public void close() throws IOException {
-        channel.close();
-      }
-    };
+  @Override
+  public Optional<ReadableByteChannel> openIndex() throws IOException {
+    return source.openIndex();
+  }
+
+  @Override
+  public void keepIndex(Path index) throws IOException {
+    source.keepIndex(index);
   }
 }

@@ -135,6 +135,13 @@ public final class Prefetcher implements AutoCloseable {
             .putAllLabels(options.hostLabels())
             .setPresentBytes(here ? asset.getSizeBytes() : arrived.orElse(0))
             .setReadyCopies(copies.count(asset));
+    files
+        .fetchCounts(asset)
+        .ifPresent(
+            counts ->
+                host.setMovedBytes(counts.moved())
+                    .setSkippedBytes(counts.skipped())
+                    .setReusedBytes(counts.reused()));
     if (job != null) {
       host.setState(job.state);
     } else if (here) {
@@ -223,7 +230,8 @@ public final class Prefetcher implements AutoCloseable {
 
   /** A call that needs the bytes joins this fetch, and must not be slowed down. */
   private void pace(Asset asset, int bytes) {
-    while (!files.isAwaited(asset)
+    while (bytes > 0
+        && !files.isAwaited(asset)
         && !Thread.currentThread().isInterrupted()
         && !rate.tryAcquire(bytes, POLL_INTERVAL)) {
       LockSupport.parkNanos(POLL_INTERVAL.toNanos());

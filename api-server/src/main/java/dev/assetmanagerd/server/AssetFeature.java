@@ -2,6 +2,7 @@ package dev.assetmanagerd.server;
 
 import dev.assetmanagerd.asset.AccessTracker;
 import dev.assetmanagerd.asset.AssetFiles;
+import dev.assetmanagerd.asset.AssetIndexes;
 import dev.assetmanagerd.asset.AssetQueries;
 import dev.assetmanagerd.asset.AssetReads;
 import dev.assetmanagerd.asset.AssetSettings;
@@ -41,6 +42,7 @@ import java.util.concurrent.ThreadPoolExecutor;
 /** The asset API, with the uploads, garbage collection and VM directories behind its calls. */
 record AssetFeature(
     AssetFiles files,
+    AssetIndexes indexes,
     StoredContent content,
     AccessTracker access,
     TransferModule transfers,
@@ -86,7 +88,13 @@ record AssetFeature(
     FailPoints failPoints = node.failPoints();
     BlobStore blobs = in.blobs();
     AssetSettings assets = config.storage().assets();
-    AssetFiles files = new AssetFiles(assets.backend(), blobs, in.copies());
+    AssetFiles files =
+        new AssetFiles(
+            assets.backend(),
+            blobs,
+            in.copies(),
+            asset -> calls.readLocal(view -> view.channels().otherTargets(asset.getId())));
+    AssetIndexes indexes = new AssetIndexes(files);
     StoredContent content = new StoredContent(in.copies().cache(), assets.fetchTimeout());
     Optional<ReadyCopies> ready = in.placement().copies();
     node.closeAtStop(new CacheCleanup(in.copies().cache(), ready, calls));
@@ -102,6 +110,7 @@ record AssetFeature(
                 in.transfers(),
                 blobs,
                 files,
+                indexes,
                 in.signatures(),
                 new CallReads(closers),
                 timer,
@@ -150,6 +159,7 @@ record AssetFeature(
     node.serve(dev.assetmanagerd.api.v1.AssetManagerServiceGrpc.bindService(service));
     node.serve(dev.assetmanagerd.api.deploy.v1.AssetManagerServiceGrpc.bindService(service));
     transfers.services().forEach(node::serve);
-    return new AssetFeature(files, content, access, transfers, ahead, source, preparation);
+    transfers.registerMetrics(node.meters());
+    return new AssetFeature(files, indexes, content, access, transfers, ahead, source, preparation);
   }
 }

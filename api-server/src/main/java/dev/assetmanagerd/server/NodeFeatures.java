@@ -140,6 +140,7 @@ record NodeFeatures(
             new NodeBlobs(
                 node.registry(),
                 forAssets.assets().files(),
+                forAssets.assets().indexes(),
                 cache.streamsForAgents(prefetcher),
                 prefetcher::expects)));
     cache.scrub(node, config, blobs, copies);

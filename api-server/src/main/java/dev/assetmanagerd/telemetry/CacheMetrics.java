@@ -41,6 +41,14 @@ public final class CacheMetrics {
         "Bytes of the files evicted",
         counters.evictedBytes::sum);
     meters.counter("assetmanager_cache_corrupt", "Files with wrong bytes", counters.corrupt::sum);
+    meters.counter(
+        "assetmanager_cache_skipped_bytes",
+        "Zeros that fetches have left out",
+        counters.skippedBytes::sum);
+    meters.counter(
+        "assetmanager_cache_reused_bytes",
+        "Bytes that fetches have taken from other files of the cache",
+        counters.reusedBytes::sum);
     for (String source : sources) {
       meters.counter(
           "assetmanager_cache_received_bytes",

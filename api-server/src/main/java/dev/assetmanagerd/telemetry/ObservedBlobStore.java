@@ -1,6 +1,7 @@
 package dev.assetmanagerd.telemetry;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.storage.blob.BlobIndexes;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.Sha256;
@@ -29,6 +30,11 @@ final class ObservedBlobStore implements BlobStore {
   @CanIgnoreReturnValue
   private <T> T observe(String operation, BlobTimers.Call<T> call) throws IOException {
     return CallTrace.current().during("blob." + operation, () -> timers.time(operation, call));
+  }
+
+  @Override
+  public BlobIndexes indexes() {
+    return store.indexes();
   }
 
   @Override

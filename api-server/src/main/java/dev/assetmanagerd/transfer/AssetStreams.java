@@ -5,12 +5,11 @@ import dev.assetmanagerd.asset.AssetFiles;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.storage.file.SparseReader;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.file.NoSuchFileException;
-import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.Optional;
 import org.slf4j.Logger;
@@ -94,8 +93,7 @@ final class AssetStreams {
   private static ReadableByteChannel ofFile(LocalBlob file, long offset) throws IOException {
     boolean opened = false;
     try {
-      FileChannel channel = FileChannel.open(file.path(), StandardOpenOption.READ);
-      ReadableByteChannel held = new HeldFile(channel.position(offset), file);
+      ReadableByteChannel held = new HeldFile(SparseReader.open(file.path(), offset), file);
       opened = true;
       return held;
     } finally {
@@ -106,7 +104,7 @@ final class AssetStreams {
   }
 
   /** An open file that is not evicted until this is closed. */
-  private record HeldFile(FileChannel channel, LocalBlob file) implements ReadableByteChannel {
+  private record HeldFile(SparseReader channel, LocalBlob file) implements ReadableByteChannel {
     @Override
     public int read(ByteBuffer target) throws IOException {
       return channel.read(target);

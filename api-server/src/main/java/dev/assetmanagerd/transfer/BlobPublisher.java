@@ -146,6 +146,13 @@ final class BlobPublisher {
       @Override
       public void put(String location) throws IOException {
         writer.put(file.duplicate(writer.steps()), location, file.digest(), file.sizeBytes());
+        try {
+          if (file.index().isPresent()) {
+            writer.indexes().put(file.digest(), file.index().get());
+          }
+        } catch (IOException e) {
+          log.warn("the blob {} is stored without its block index: {}", location, e.toString());
+        }
       }
     };
   }

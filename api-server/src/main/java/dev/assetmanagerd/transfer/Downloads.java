@@ -1,7 +1,5 @@
 package dev.assetmanagerd.transfer;
 
-import com.google.protobuf.ByteString;
-import com.google.protobuf.UnsafeByteOperations;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.asset.AssetFiles;
 import dev.assetmanagerd.call.ApiErrors;
@@ -10,7 +8,10 @@ import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.PacedStream;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.lease.WorkingLeases;
+import dev.assetmanagerd.packing.Packer;
+import dev.assetmanagerd.packing.v1.PackedChunk;
 import dev.assetmanagerd.storage.blob.Hashing;
+import dev.assetmanagerd.storage.index.ByteCounts;
 import dev.assetmanagerd.transfer.v1.DownloadAssetRequest;
 import dev.assetmanagerd.transfer.v1.DownloadAssetResponse;
 import dev.assetmanagerd.transfer.v1.DownloadHeader;
@@ -33,12 +34,15 @@ import java.util.concurrent.TimeUnit;
  * so that the asset is not deleted before its last byte is sent. Thread-safe.
  */
 final class Downloads {
-  /** Keeps messages below 256 KiB, including their headers. */
-  private static final int CHUNK_BYTES = (256 << 10) - 64;
+  /** Sends all messages of a stream. */
+  interface Work<S> {
+    void send(PacedStream<S> stream) throws IOException;
+  }
 
   private final RegistryAccess registry;
   private final WorkingLeases working;
   private final AssetStreams streams;
+  private final ByteCounts counts;
   private final Executor threads;
   private final int maxRunning;
   private final Duration idleTimeout;
@@ -56,6 +60,7 @@ final class Downloads {
       RegistryAccess registry,
       WorkingLeases working,
       AssetStreams streams,
+      ByteCounts counts,
       Executor threads,
       int maxRunning,
       Duration idleTimeout,
@@ -63,6 +68,7 @@ final class Downloads {
     this.registry = registry;
     this.working = working;
     this.streams = streams;
+    this.counts = counts;
     this.threads = threads;
     this.maxRunning = maxRunning;
     this.idleTimeout = idleTimeout;
@@ -96,14 +102,19 @@ final class Downloads {
     String id = Fields.idOrChannel("id", request.getId());
     notNegative("offset", request.getOffset());
     notNegative("length", request.getLength());
+    start(response, stream -> serve(scope, id, request, stream));
+  }
+
+  /** Runs any stream with the threads and limits of a download. */
+  <S> void start(ServerCallStreamObserver<S> response, Work<S> work) {
     if (!permits.tryAcquire()) {
       throw ApiErrors.resourceExhausted(
           maxRunning + " downloads run on this node already; try another one, or later");
     }
     boolean started = false;
     try {
-      PacedStream<DownloadAssetResponse> stream = new PacedStream<>(response, idleTimeout);
-      threads.execute(Context.current().wrap(() -> run(scope, id, request, stream)));
+      PacedStream<S> stream = new PacedStream<>(response, idleTimeout);
+      threads.execute(Context.current().wrap(() -> run(work, stream)));
       started = true;
     } catch (RejectedExecutionException e) {
       throw ApiErrors.unavailable("this node is stopping; ask another one");
@@ -125,14 +136,10 @@ final class Downloads {
     }
   }
 
-  private void run(
-      CallScope scope,
-      String id,
-      DownloadAssetRequest request,
-      PacedStream<DownloadAssetResponse> stream) {
+  private <S> void run(Work<S> work, PacedStream<S> stream) {
     Optional<Exception> failure = Optional.empty();
     try {
-      serve(scope, id, request, stream);
+      work.send(stream);
     } catch (IOException | RuntimeException e) {
       failure = Optional.of(e);
     } finally {
@@ -162,7 +169,14 @@ final class Downloads {
       try (ReadableByteChannel bytes =
           streams.open(asset, range.offset(), range.length(), fetchTimeout())) {
         stream.send(header(asset, range));
-        copy(asset, range, bytes, stream);
+        Packer packer =
+            new Packer(
+                request.getAccept(),
+                range.offset(),
+                Packer.CHUNK_BYTES,
+                (position, block) -> Packer.Sources.DATA,
+                counts);
+        copy(asset, range, bytes, packer, stream);
       }
     }
   }
@@ -195,34 +209,34 @@ final class Downloads {
       Asset asset,
       Range range,
       ReadableByteChannel bytes,
+      Packer packer,
       PacedStream<DownloadAssetResponse> stream)
       throws IOException {
     Hashing.Digester digest = Hashing.newDigester();
     boolean hashed = range.isAllOf(asset) && !asset.getChecksum().isEmpty();
     long left = range.length();
     while (left > 0) {
-      ByteBuffer buffer = ByteBuffer.allocate((int) Math.min(left, CHUNK_BYTES));
-      fill(asset, bytes, buffer);
-      left -= buffer.flip().remaining();
+      ByteBuffer buffer = packer.read(bytes, left);
+      if (!buffer.hasRemaining()) {
+        throw ApiErrors.dataLoss(
+            "asset " + asset.getId() + ": storage has fewer bytes of it than were registered");
+      }
+      left -= buffer.remaining();
       if (hashed) {
-        digest.update(buffer.duplicate());
+        digest.update(buffer);
         if (left == 0 && !digest.finish().hex().equals(asset.getChecksum())) {
           streams.recheck(asset, fetchTimeout());
           throw AssetFiles.wrong(asset);
         }
       }
-      // The buffer is not touched again, so it need not be copied.
-      ByteString chunk = UnsafeByteOperations.unsafeWrap(buffer);
-      stream.send(DownloadAssetResponse.newBuilder().setChunk(chunk).build());
-    }
-  }
-
-  private static void fill(Asset asset, ReadableByteChannel bytes, ByteBuffer buffer)
-      throws IOException {
-    while (buffer.hasRemaining()) {
-      if (bytes.read(buffer) < 0) {
-        throw ApiErrors.dataLoss(
-            "asset " + asset.getId() + ": storage has fewer bytes of it than were registered");
+      PackedChunk chunk = packer.pack(left == 0);
+      if (chunk != null) {
+        DownloadAssetResponse.Builder message = DownloadAssetResponse.newBuilder();
+        stream.send(
+            (chunk.getRunsCount() == 0
+                    ? message.setChunk(chunk.getData())
+                    : message.setPacked(chunk))
+                .build());
       }
     }
   }

@@ -2,6 +2,7 @@ package dev.assetmanagerd.transfer;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.packing.BadChunkException;
 import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
@@ -142,7 +143,10 @@ final class InboundStream<Q, S> implements StreamObserver<Q> {
   @GuardedBy("lock")
   private void fail(Exception failure) {
     end();
-    response.onError(handler.told(failure));
+    response.onError(
+        failure instanceof BadChunkException
+            ? ApiErrors.invalid("packed", String.valueOf(failure.getMessage()))
+            : handler.told(failure));
   }
 
   @GuardedBy("lock")

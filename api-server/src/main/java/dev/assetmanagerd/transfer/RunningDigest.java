@@ -1,6 +1,7 @@
 package dev.assetmanagerd.transfer;
 
 import com.google.protobuf.ByteString;
+import java.nio.ByteBuffer;
 import java.util.HexFormat;
 import org.bouncycastle.crypto.digests.SHA256Digest;
 
@@ -26,15 +27,11 @@ final class RunningDigest {
     return new RunningDigest(new SHA256Digest(state.toByteArray()));
   }
 
-  void update(ByteString bytes) {
-    bytes
-        .asReadOnlyByteBufferList()
-        .forEach(
-            buffer -> {
-              byte[] copy = new byte[buffer.remaining()];
-              buffer.get(copy);
-              digest.update(copy, 0, copy.length);
-            });
+  /** Consumes the remaining bytes of a buffer. */
+  void update(ByteBuffer bytes) {
+    byte[] copy = new byte[bytes.remaining()];
+    bytes.get(copy);
+    digest.update(copy, 0, copy.length);
   }
 
   /** Returns the state, which has at most 117 bytes. */

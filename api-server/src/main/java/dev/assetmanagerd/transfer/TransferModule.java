@@ -3,6 +3,7 @@ package dev.assetmanagerd.transfer;
 import dev.assetmanagerd.api.v1.UploadAssetRequest;
 import dev.assetmanagerd.api.v1.UploadAssetResponse;
 import dev.assetmanagerd.asset.AssetFiles;
+import dev.assetmanagerd.asset.AssetIndexes;
 import dev.assetmanagerd.asset.AssetSettings;
 import dev.assetmanagerd.asset.SignatureCheck;
 import dev.assetmanagerd.base.Threads;
@@ -14,12 +15,15 @@ import dev.assetmanagerd.quota.v1.QuotaServiceGrpc;
 import dev.assetmanagerd.raft.Ulids;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.Spool;
+import dev.assetmanagerd.storage.index.ByteCounts;
+import dev.assetmanagerd.telemetry.Meters;
 import dev.assetmanagerd.transfer.v1.TransferServiceGrpc;
 import io.grpc.ServerServiceDefinition;
 import io.grpc.stub.StreamObserver;
 import java.security.SecureRandom;
 import java.time.Clock;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.ScheduledExecutorService;
 
@@ -31,6 +35,8 @@ public final class TransferModule implements AutoCloseable {
   private final ExecutorService partThreads;
   private final ExecutorService downloadThreads;
   private final ExecutorService completing;
+  private final UploadChunks.Shared chunks;
+  private final ByteCounts downloaded = new ByteCounts();
   private final Uploads uploads;
   private final UploadWrites writes;
   private final Downloads downloads;
@@ -51,12 +57,14 @@ public final class TransferModule implements AutoCloseable {
       TransferSettings settings,
       BlobStore blobs,
       AssetFiles files,
+      AssetIndexes indexes,
       SignatureCheck signatures,
       CallReads reads,
       ScheduledExecutorService timer,
       Clock clock,
       FailPoints failPoints) {
     UploadLimits limits = settings.limits();
+    this.chunks = new UploadChunks.Shared(registry, files, assets.fetchTimeout(), new ByteCounts());
     this.spoolWriters = Threads.pool("asset-spool-%d", limits.maxRunning());
     this.partThreads = Threads.pool("asset-part-%d", limits.maxRunning());
     this.downloadThreads = Threads.pool("asset-download-%d", MAX_DOWNLOADS);
@@ -78,17 +86,32 @@ public final class TransferModule implements AutoCloseable {
             registry,
             new WorkingLeases(registry, timer, "download:" + nodeId + ":", WorkingLeases.TTL),
             new AssetStreams(files),
+            downloaded,
             downloadThreads,
             MAX_DOWNLOADS,
             limits.idleTimeout(),
             assets.fetchTimeout());
     UploadCompletion completion =
         new UploadCompletion(
-            registry, assets, settings, openUploads, publisher, spools, reads, failPoints);
+            registry,
+            assets,
+            settings,
+            openUploads,
+            publisher,
+            limit -> Spool.openIndexing(blobs, nodeId, limit, spoolWriters),
+            reads,
+            failPoints);
     this.services =
         List.of(
             TransferServiceGrpc.bindService(
-                new TransferService(downloads, openUploads, writes, completion, completing)),
+                new TransferService(
+                    downloads,
+                    new BaseSearch(registry, files, indexes, assets.fetchTimeout()),
+                    chunks,
+                    openUploads,
+                    writes,
+                    completion,
+                    completing)),
             QuotaServiceGrpc.bindService(new QuotaService(registry)));
   }
 
@@ -97,9 +120,23 @@ public final class TransferModule implements AutoCloseable {
     return services;
   }
 
+  public void registerMetrics(Meters meters) {
+    String name = "assetmanager_transfer_bytes";
+    String help =
+        "Bytes of uploads and downloads: moved over the network, skipped zeros, or reused from a base";
+    Map.of("upload", chunks.counts(), "download", downloaded)
+        .forEach(
+            (direction, counts) -> {
+              meters.counter(name, help, counts::moved, "direction", direction, "kind", "moved");
+              meters.counter(
+                  name, help, counts::skipped, "direction", direction, "kind", "skipped");
+              meters.counter(name, help, counts::reused, "direction", direction, "kind", "reused");
+            });
+  }
+
   /** Starts an upload in one stream. */
   public StreamObserver<UploadAssetRequest> upload(StreamObserver<UploadAssetResponse> response) {
-    return uploads.start(response);
+    return uploads.start(response, new UploadChunks(chunks));
   }
 
   /** Number of running uploads on this node. */

@@ -9,6 +9,8 @@ import dev.assetmanagerd.transfer.v1.CompleteUploadRequest;
 import dev.assetmanagerd.transfer.v1.CompleteUploadResponse;
 import dev.assetmanagerd.transfer.v1.DownloadAssetRequest;
 import dev.assetmanagerd.transfer.v1.DownloadAssetResponse;
+import dev.assetmanagerd.transfer.v1.FindBaseRequest;
+import dev.assetmanagerd.transfer.v1.FindBaseResponse;
 import dev.assetmanagerd.transfer.v1.GetUploadRequest;
 import dev.assetmanagerd.transfer.v1.GetUploadResponse;
 import dev.assetmanagerd.transfer.v1.ListUploadsRequest;
@@ -28,6 +30,8 @@ import java.util.concurrent.Executor;
  */
 final class TransferService implements TransferServiceGrpc.AsyncService {
   private final Downloads downloads;
+  private final BaseSearch bases;
+  private final UploadChunks.Shared chunks;
   private final OpenUploads uploads;
   private final UploadWrites writes;
   private final UploadCompletion completion;
@@ -38,11 +42,15 @@ final class TransferService implements TransferServiceGrpc.AsyncService {
    */
   TransferService(
       Downloads downloads,
+      BaseSearch bases,
+      UploadChunks.Shared chunks,
       OpenUploads uploads,
       UploadWrites writes,
       UploadCompletion completion,
       Executor completing) {
     this.downloads = downloads;
+    this.bases = bases;
+    this.chunks = chunks;
     this.uploads = uploads;
     this.writes = writes;
     this.completion = completion;
@@ -61,6 +69,17 @@ final class TransferService implements TransferServiceGrpc.AsyncService {
   }
 
   @Override
+  public void findBase(FindBaseRequest request, StreamObserver<FindBaseResponse> response) {
+    try {
+      downloads.start(
+          (ServerCallStreamObserver<FindBaseResponse>) response,
+          stream -> bases.answer(request, stream));
+    } catch (RuntimeException e) {
+      response.onError(ApiErrors.of(e));
+    }
+  }
+
+  @Override
   public void openUpload(OpenUploadRequest request, StreamObserver<OpenUploadResponse> response) {
     Answers.answerBlocking(response, () -> uploads.open(CallScope.current(), request));
   }
@@ -70,7 +89,9 @@ final class TransferService implements TransferServiceGrpc.AsyncService {
       StreamObserver<WriteUploadResponse> response) {
     try {
       return writes.start(
-          CallScope.current(), (ServerCallStreamObserver<WriteUploadResponse>) response);
+          CallScope.current(),
+          new UploadChunks(chunks),
+          (ServerCallStreamObserver<WriteUploadResponse>) response);
     } catch (RuntimeException e) {
       response.onError(ApiErrors.of(e));
       return new IgnoredStream<>();

@@ -8,11 +8,11 @@ import dev.assetmanagerd.api.v1.UploadAssetResponse;
 import dev.assetmanagerd.asset.AssetRequests;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.packing.Unpacker;
 import dev.assetmanagerd.storage.blob.BlobTooLargeException;
 import dev.assetmanagerd.storage.blob.Spool;
 import dev.assetmanagerd.storage.blob.SpooledFile;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -23,12 +23,14 @@ import org.jspecify.annotations.Nullable;
 final class UploadCall implements InboundStream.Handler<UploadAssetRequest, UploadAssetResponse> {
   private final Uploads uploads;
   private final CallScope scope;
+  private final UploadChunks chunks;
   private @Nullable Asset wanted;
   private List<ByteString> signatures = List.of();
   private @Nullable Spool spool;
   private QuotaReservation room = QuotaReservation.UNLIMITED;
 
-  UploadCall(Uploads uploads, CallScope scope) {
+  UploadCall(Uploads uploads, CallScope scope, UploadChunks chunks) {
+    this.chunks = chunks;
     this.uploads = uploads;
     this.scope = scope;
   }
@@ -37,7 +39,8 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
   public void take(UploadAssetRequest message) throws IOException {
     switch (message.getDataCase()) {
       case METADATA -> begin(message.getMetadata());
-      case CHUNK -> append(message.getChunk());
+      case CHUNK -> append(chunks.plain(message.getChunk()));
+      case PACKED -> append(chunks.packed(message.getPacked(), scope.expectedChecksum()));
       case DATA_NOT_SET -> throw ApiErrors.invalid("data", "has neither metadata nor a chunk");
     }
   }
@@ -52,22 +55,25 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
     spool = uploads.openSpool();
   }
 
-  private void append(ByteString chunk) throws IOException {
+  private void append(Unpacker chunk) throws IOException {
     if (wanted == null || spool == null) {
       throw ApiErrors.invalid("metadata", "must be the first message of the stream");
     }
     long announced = wanted.getSizeBytes();
-    if (announced > 0 && spool.sizeBytes() + chunk.size() > announced) {
+    if (announced > 0 && spool.sizeBytes() + chunk.length() > announced) {
       throw ApiErrors.invalid(
           "size_bytes",
           "is "
               + announced
               + ", but the stream has at least "
-              + (spool.sizeBytes() + chunk.size())
+              + (spool.sizeBytes() + chunk.length())
               + " bytes");
     }
-    room.extendTo(spool.sizeBytes() + chunk.size());
-    spool.write(chunk.asReadOnlyByteBufferList().toArray(new ByteBuffer[0]));
+    room.extendTo(spool.sizeBytes() + chunk.length());
+    spool.requireRoom(chunk.length());
+    while (chunk.hasNext()) {
+      spool.write(chunk.next());
+    }
   }
 
   @Override
@@ -107,7 +113,7 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
 
   @Override
   public void close() throws IOException {
-    try {
+    try (chunks) {
       if (spool != null) {
         spool.close();
       }

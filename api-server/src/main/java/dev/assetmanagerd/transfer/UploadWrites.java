@@ -68,8 +68,10 @@ final class UploadWrites implements AutoCloseable {
   }
 
   StreamObserver<WriteUploadRequest> start(
-      CallScope scope, ServerCallStreamObserver<WriteUploadResponse> response) {
-    return streams.start(new WriteCall(this, scope, settings.partBytes()), response);
+      CallScope scope,
+      UploadChunks chunks,
+      ServerCallStreamObserver<WriteUploadResponse> response) {
+    return streams.start(new WriteCall(this, scope, chunks, settings.partBytes()), response);
   }
 
   /** Number of running streams. */

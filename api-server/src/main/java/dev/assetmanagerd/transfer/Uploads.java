@@ -56,10 +56,11 @@ final class Uploads implements AutoCloseable {
             "uploads", limits.maxRunning(), limits.idleTimeout(), executor, scheduler);
   }
 
-  StreamObserver<UploadAssetRequest> start(StreamObserver<UploadAssetResponse> response) {
+  StreamObserver<UploadAssetRequest> start(
+      StreamObserver<UploadAssetResponse> response, UploadChunks chunks) {
     try {
       return streams.start(
-          new UploadCall(this, CallScope.current()),
+          new UploadCall(this, CallScope.current(), chunks),
           (ServerCallStreamObserver<UploadAssetResponse>) response);
     } catch (RuntimeException e) {
       response.onError(ApiErrors.of(e));
@@ -80,7 +81,7 @@ final class Uploads implements AutoCloseable {
   }
 
   Spool openSpool() throws IOException {
-    return Spool.open(blobs, nodeId, settings.maxBytes(), executor);
+    return Spool.openIndexing(blobs, nodeId, settings.maxBytes(), executor);
   }
 
   /** Stores complete, verified bytes as a blob and registers the asset. Blocks. */

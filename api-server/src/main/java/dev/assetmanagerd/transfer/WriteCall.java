@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.log.v1.UploadState;
+import dev.assetmanagerd.packing.Unpacker;
 import dev.assetmanagerd.storage.blob.Spool;
 import dev.assetmanagerd.storage.blob.SpooledFile;
 import dev.assetmanagerd.transfer.v1.WriteUploadHeader;
@@ -31,6 +32,7 @@ final class WriteCall implements InboundStream.Handler<WriteUploadRequest, Write
 
   private final UploadWrites writes;
   private final CallScope scope;
+  private final UploadChunks chunks;
   private long partBytes;
   private @Nullable UploadState upload;
   private @Nullable RunningDigest digest;
@@ -45,7 +47,8 @@ final class WriteCall implements InboundStream.Handler<WriteUploadRequest, Write
   /**
    * @param partBytes smallest size of a full part; large uploads have larger ones
    */
-  WriteCall(UploadWrites writes, CallScope scope, int partBytes) {
+  WriteCall(UploadWrites writes, CallScope scope, UploadChunks chunks, int partBytes) {
+    this.chunks = chunks;
     this.writes = writes;
     this.scope = scope;
     this.partBytes = partBytes;
@@ -55,7 +58,9 @@ final class WriteCall implements InboundStream.Handler<WriteUploadRequest, Write
   public void take(WriteUploadRequest message) throws IOException {
     switch (message.getDataCase()) {
       case HEADER -> begin(message.getHeader());
-      case CHUNK -> take(message.getChunk());
+      case CHUNK -> take(chunks.plain(message.getChunk()));
+      case PACKED ->
+          take(chunks.packed(message.getPacked(), upload == null ? "" : upload.getChecksum()));
       case DATA_NOT_SET -> throw ApiErrors.invalid("data", "has neither a header nor a chunk");
     }
   }
@@ -71,28 +76,32 @@ final class WriteCall implements InboundStream.Handler<WriteUploadRequest, Write
     partBytes = Math.max(partBytes, begun.getMaxBytes() / WHOLE_PARTS_MAX + 1);
   }
 
-  private void take(ByteString chunk) throws IOException {
+  private void take(Unpacker chunk) throws IOException {
     if (upload == null || digest == null) {
       throw ApiErrors.invalid("header", "must be the first message of the stream");
     }
-    if (chunk.size() > upload.getMaxBytes() - taken) {
+    if (chunk.length() > upload.getMaxBytes() - taken) {
       throw ApiErrors.invalid(
           "chunk",
           "the upload may have %d bytes; this one ends at %d"
-              .formatted(upload.getMaxBytes(), taken + chunk.size()));
+              .formatted(upload.getMaxBytes(), taken + chunk.length()));
     }
-    int from = 0;
-    while (from < chunk.size()) {
+    while (chunk.hasNext()) {
+      append(chunk.next(), digest);
+    }
+  }
+
+  private void append(ByteBuffer bytes, RunningDigest running) throws IOException {
+    while (bytes.hasRemaining()) {
       Spool part = spool == null ? writes.openSpool(partBytes) : spool;
       spool = part;
-      int to = (int) Math.min(chunk.size(), from + (partBytes - part.sizeBytes()));
-      ByteString piece = chunk.substring(from, to);
-      part.write(piece.asReadOnlyByteBufferList().toArray(new ByteBuffer[0]));
-      digest.update(piece);
-      taken += piece.size();
-      from = to;
+      int length = (int) Math.min(bytes.remaining(), partBytes - part.sizeBytes());
+      part.write(bytes.slice(bytes.position(), length));
+      running.update(bytes.slice(bytes.position(), length));
+      bytes.position(bytes.position() + length);
+      taken += length;
       if (part.sizeBytes() == partBytes) {
-        keep(part, digest.state());
+        keep(part, running.state());
       }
     }
   }
@@ -141,5 +150,6 @@ final class WriteCall implements InboundStream.Handler<WriteUploadRequest, Write
     if (spool != null) {
       spool.close();
     }
+    chunks.close();
   }
 }

@@ -154,7 +154,15 @@ class BoundariesTest {
   @Test
   void theCommandLineClientKnowsOnlyTheProtocols() {
     Set<String> own =
-        Set.of("cli..", "client", "importer.olddaemon", "storage.file", "text", "tls");
+        Set.of(
+            "cli..",
+            "client",
+            "importer.olddaemon",
+            "packing",
+            "storage.file",
+            "storage.index",
+            "text",
+            "tls");
     check(
         noClasses()
             .that()

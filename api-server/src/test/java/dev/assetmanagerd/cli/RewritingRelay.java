@@ -10,6 +10,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
+import java.util.Random;
 import java.util.concurrent.Callable;
 import java.util.concurrent.FutureTask;
 
@@ -17,6 +18,8 @@ import java.util.concurrent.FutureTask;
 final class RewritingRelay {
   /** More than the buffers between the command and the relay hold. */
   private static final int SIZE = 12 << 20;
+
+  private static final Random NOISE = new Random(1);
 
   enum Change {
     REWRITTEN,
@@ -45,7 +48,9 @@ final class RewritingRelay {
   /** Fills the file and uploads it. Changes it once the command has sent so many bytes. */
   static CliRun upload(int nodePort, Path file, Change change, int afterBytes, String options)
       throws IOException {
-    Files.writeString(file, "A".repeat(SIZE));
+    byte[] noise = new byte[SIZE]; // does not shrink on the way, and is new to the node
+    NOISE.nextBytes(noise);
+    Files.write(file, noise);
     InetAddress loopback = InetAddress.getLoopbackAddress();
     try (ServerSocket relay = new ServerSocket(0, 1, loopback);
         Socket node = new Socket(loopback, nodePort)) {

@@ -31,8 +31,14 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.URI;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse.BodyHandlers;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.List;
@@ -383,8 +389,12 @@ class ConsoleTest {
     try (InputStream bytes = new RandomContent(1, 100 << 20).open()) {
       Files.copy(bytes, file);
     }
+    try (FileChannel open = FileChannel.open(file, StandardOpenOption.WRITE)) {
+      open.write(ByteBuffer.allocate(20 << 20), (70 << 20) + 5000);
+    }
     Node leader = cluster.leader();
-    browser.open(cluster.follower(), "assets");
+    Node follower = cluster.follower();
+    browser.open(follower, "assets");
     browser.press("Upload");
     browser.type("[type=file]", file.toString());
     ChromiumNetworkConditions slow = new ChromiumNetworkConditions();
@@ -398,6 +408,12 @@ class ConsoleTest {
       assertThat(browser.texts("dialog progress")).as("still uploading").hasSize(1);
       browser.driver.deleteNetworkConditions();
       browser.awaitText("main", Hashing.sha256(file).digest().hex());
+      var metrics =
+          HttpRequest.newBuilder(
+              URI.create("http://127.0.0.1:" + follower.metricsPort() + "/metrics"));
+      assertThat(follower.http().send(metrics.build(), BodyHandlers.ofString()).body())
+          .as("zeros do not travel")
+          .containsPattern("direction=\"upload\",kind=\"skipped\"} 2\\.\\d+E7");
     } finally {
       cluster.start(leader);
       cluster.awaitReady();

@@ -2,6 +2,7 @@ package dev.assetmanagerd.registry;
 
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.log.v1.Backup;
 import dev.assetmanagerd.log.v1.IdempotencyKey;
 import dev.assetmanagerd.log.v1.ImportAssets;
@@ -72,6 +73,8 @@ public final class RegistryView {
       WHERE id >= ?1 AND id < ?1 || char(127) AND substr(id, -length(?2)) = ?2 LIMIT ?3
       """;
   private static final String CHECKSUM = "SELECT 1 FROM assets WHERE checksum = ? LIMIT 1";
+  private static final String AVAILABLE =
+      "SELECT id FROM assets INDEXED BY assets_by_checksum WHERE checksum = ? AND status = ? LIMIT 1";
   private static final String DEADLINE =
       "SELECT 1 WHERE EXISTS (SELECT 1 FROM leases WHERE expires_at IS NOT NULL)"
           + " OR EXISTS (SELECT 1 FROM sessions)";
@@ -250,6 +253,13 @@ public final class RegistryView {
   /** Whether there is an asset with these bytes. */
   public boolean hasContent(String checksum) {
     return open().first(CHECKSUM, row -> true, checksum).isPresent();
+  }
+
+  /** An AVAILABLE asset with these bytes. */
+  public Optional<Asset> availableWith(String checksum) {
+    return open()
+        .first(AVAILABLE, row -> row.text(1), checksum, AssetStatus.ASSET_STATUS_AVAILABLE_VALUE)
+        .flatMap(this::asset);
   }
 
   /** Whether anything can expire, so that the cluster clock must advance. */

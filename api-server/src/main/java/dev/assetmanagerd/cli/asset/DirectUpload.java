@@ -38,12 +38,8 @@ final class DirectUpload {
     this.calls = new UploadCalls(client);
   }
 
-  /**
-   * @param checksum SHA-256 of the file
-   */
-  Asset upload(
-      UploadAssetMetadata metadata, String checksum, UploadedFile file, Progress progress) {
-    OpenUploadResponse opened = calls.open(metadata, checksum, true);
+  Asset upload(UploadAssetMetadata metadata, UploadedFile file, Progress progress) {
+    OpenUploadResponse opened = calls.open(metadata, file.sha256(), true);
     String id = opened.getUpload().getId();
     return calls.finish(
         id,

@@ -8,6 +8,9 @@ import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.packing.BadChunkException;
+import dev.assetmanagerd.packing.Packer;
+import dev.assetmanagerd.packing.Unpacker;
 import dev.assetmanagerd.text.FileText;
 import dev.assetmanagerd.transfer.v1.DownloadAssetRequest;
 import dev.assetmanagerd.transfer.v1.DownloadAssetResponse;
@@ -17,7 +20,6 @@ import io.grpc.Channel;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -179,6 +181,7 @@ final class DownloadCommand extends RemoteCommand {
       var request =
           DownloadAssetRequest.newBuilder()
               .setId(asset == null ? id : asset.getId()) // a channel may have moved since
+              .setAccept(Packer.accepted())
               .setOffset(offset + sink.receivedBytes())
               .setLength(length == 0 ? 0 : length - sink.receivedBytes())
               .build();
@@ -190,10 +193,27 @@ final class DownloadCommand extends RemoteCommand {
           progress.start(header.getAsset().getName(), done + header.getLength(), err())) {
         shown.restart(done);
         while (messages.hasNext()) {
-          ByteBuffer chunk = messages.next().getChunk().asReadOnlyByteBuffer();
-          shown.sent(chunk.remaining());
-          sink.write(chunk);
+          DownloadAssetResponse message = messages.next();
+          Unpacker chunk =
+              message.hasPacked()
+                  ? new Unpacker(message.getPacked(), null)
+                  : new Unpacker(message.getChunk());
+          if (chunk.length() > done + header.getLength() - sink.receivedBytes()) {
+            throw new CallFailedException(
+                Status.Code.DATA_LOSS,
+                "the node sends more than the "
+                    + header.getLength()
+                    + " bytes that it has announced");
+          }
+          while (chunk.hasNext()) {
+            sink.write(chunk.next());
+          }
+          shown.counts().add(chunk.movedBytes(), chunk.zeroBytes(), 0);
+          shown.sent(chunk.length());
         }
+      } catch (BadChunkException e) {
+        throw new CallFailedException(
+            Status.Code.DATA_LOSS, "the node sent a bad chunk: " + e.getMessage());
       } catch (IOException e) {
         throw cannotWrite(e);
       }

@@ -1,28 +1,25 @@
 package dev.assetmanagerd.cli.asset;
 
-import com.google.common.hash.Hasher;
-import com.google.common.hash.Hashing;
 import com.google.protobuf.ByteString;
-import com.google.protobuf.UnsafeByteOperations;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.cli.base.Progress;
 import dev.assetmanagerd.client.CallFailedException;
+import dev.assetmanagerd.packing.Packer;
+import dev.assetmanagerd.packing.v1.PackedChunk;
+import dev.assetmanagerd.storage.file.SparseReader;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.ClientCallStreamObserver;
 import io.grpc.stub.ClientResponseObserver;
 import java.io.IOException;
-import java.io.InputStream;
-import java.nio.file.Files;
-import java.util.OptionalLong;
+import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.zip.CRC32C;
 
 /**
- * Streams a file, or the rest of it, to one node. Reads the file as fast as the node takes it, and
- * hashes it on the way.
+ * Streams a file, or the rest of it, to one node. Reads the file as fast as the node takes it.
  *
  * @param <Q> a message to the node
  * @param <S> the answer
@@ -31,33 +28,33 @@ final class FileStream<Q, S> implements ClientResponseObserver<Q, S> {
   /**
    * The messages to send.
    *
-   * @param crc32c that the sent bytes must have, from an earlier reading of the file
    * @param offset of the first byte to send
    * @param first message, sent before the bytes
-   * @param chunk makes a message of bytes
+   * @param plain makes a message of bytes
+   * @param packed makes a message of a packed chunk
    * @param chunkBytes bytes in a message
    */
   record Source<Q>(
       UploadedFile file,
-      OptionalLong crc32c,
+      UploadPacking packing,
       long offset,
       Q first,
-      Function<ByteString, Q> chunk,
+      Function<ByteString, Q> plain,
+      Function<PackedChunk, Q> packed,
       int chunkBytes) {}
 
-  /** The node's answer, and the SHA-256 of the sent bytes, in lower-case hexadecimal. */
-  record Result<S>(S response, String checksum) {}
-
   private final Source<Q> source;
-  private final InputStream input;
+  private final SparseReader input;
+  private final Packer packer;
   private final Progress progress;
-  private final Hasher digest = Hashing.sha256().newHasher();
+
   private final CRC32C crc = new CRC32C();
   private final CompletableFuture<S> response = new CompletableFuture<>();
   private boolean firstSent;
   private boolean allSent;
 
-  private FileStream(Source<Q> source, InputStream input, Progress progress) {
+  private FileStream(Source<Q> source, SparseReader input, Progress progress) {
+    this.packer = source.packing().packer(source.offset(), source.chunkBytes(), progress.counts());
     this.source = source;
     this.input = input;
     this.progress = progress;
@@ -70,14 +67,13 @@ final class FileStream<Q, S> implements ClientResponseObserver<Q, S> {
    * @throws StatusRuntimeException when the call fails
    * @throws CallFailedException when the file cannot be read, or has changed
    */
-  static <Q, S> Result<S> send(
+  static <Q, S> S send(
       Source<Q> source, Progress progress, Consumer<ClientResponseObserver<Q, S>> call) {
     progress.restart(source.offset());
-    try (InputStream input = Files.newInputStream(source.file().path())) {
-      input.skipNBytes(source.offset());
+    try (SparseReader input = SparseReader.open(source.file().path(), source.offset())) {
       FileStream<Q, S> stream = new FileStream<>(source, input, progress);
       call.accept(stream);
-      return new Result<>(stream.await(), stream.digest.hash().toString());
+      return stream.await();
     } catch (IOException e) {
       throw new CallFailedException(Status.Code.INTERNAL, "cannot read the file: " + e);
     }
@@ -102,7 +98,7 @@ final class FileStream<Q, S> implements ClientResponseObserver<Q, S> {
 
   private void send(ClientCallStreamObserver<Q> requests) {
     try {
-      while (requests.isReady() && !allSent) {
+      while (requests.isReady() && !allSent && !response.isDone()) {
         sendNext(requests);
       }
     } catch (IOException e) {
@@ -116,22 +112,30 @@ final class FileStream<Q, S> implements ClientResponseObserver<Q, S> {
       requests.onNext(source.first());
       return;
     }
-    byte[] chunk = input.readNBytes(source.chunkBytes());
-    if (chunk.length == 0) {
-      allSent = true;
-      end(requests);
-      return;
+    ByteBuffer bytes = packer.read(input, Long.MAX_VALUE);
+    int length = bytes.remaining();
+    crc.update(bytes);
+    allSent = length == 0;
+    PackedChunk chunk = packer.pack(allSent);
+    if (chunk != null) {
+      requests.onNext(
+          chunk.getRunsCount() == 0
+              ? source.plain().apply(chunk.getData())
+              : source
+                  .packed()
+                  .apply(chunk.toBuilder().setBaseId(source.packing().baseId()).build()));
     }
-    digest.putBytes(chunk);
-    crc.update(chunk);
-    // Nobody changes the array any more, so it need not be copied.
-    requests.onNext(source.chunk().apply(UnsafeByteOperations.unsafeWrap(chunk)));
-    progress.sent(chunk.length);
+    if (allSent) {
+      end(requests);
+    } else {
+      progress.sent(length);
+    }
   }
 
   /** The node makes an asset of a stream that ends, so that of a changed file is cancelled. */
   private void end(ClientCallStreamObserver<Q> requests) {
-    if (source.file().wasWritten() || source.crc32c().orElse(crc.getValue()) != crc.getValue()) {
+    if (source.file().wasWritten()
+        || (source.offset() == 0 && source.file().crc32c() != crc.getValue())) {
       response.completeExceptionally(source.file().changed());
       requests.cancel("the file has changed", null);
     } else {

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.cli.asset;
 
+import dev.assetmanagerd.cli.base.Progress;
 import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.client.NodeClient;
@@ -68,7 +69,10 @@ final class HostProgress {
                 + "%";
       }
       if (!line.equals(shown.put(host.getNodeId(), line))) {
-        err.println(Table.shown((host.getNodeId() + ": " + line + " " + host.getError()).strip()));
+        String parts =
+            Progress.parts(host.getMovedBytes(), host.getSkippedBytes(), host.getReusedBytes());
+        err.println(
+            Table.shown((host.getNodeId() + ": " + line + parts + " " + host.getError()).strip()));
       }
     }
     if (many && !sums(now).equals(shownSums)) {

@@ -20,7 +20,6 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,6 +32,7 @@ final class ResumableUpload {
   private final NodeClient client;
   private final UploadCalls calls;
   private final UploadedFile file;
+  private final UploadPacking packing;
   private final Path state;
   private final int chunkBytes;
   private final Progress progress;
@@ -41,20 +41,23 @@ final class ResumableUpload {
    * @param state file that holds the id of the upload until it is complete
    */
   ResumableUpload(
-      NodeClient client, UploadedFile file, Path state, int chunkBytes, Progress progress) {
+      NodeClient client,
+      UploadedFile file,
+      UploadPacking packing,
+      Path state,
+      int chunkBytes,
+      Progress progress) {
     this.client = client;
     this.calls = new UploadCalls(client);
     this.file = file;
+    this.packing = packing;
     this.state = state;
     this.chunkBytes = chunkBytes;
     this.progress = progress;
   }
 
-  /**
-   * @param checksum SHA-256 of the file
-   */
-  Asset upload(UploadAssetMetadata metadata, String checksum) throws IOException {
-    String id = open(metadata, checksum);
+  Asset upload(UploadAssetMetadata metadata) throws IOException {
+    String id = open(metadata, file.sha256());
     // May be repeated at the next node, because bytes are written at an offset.
     Asset asset =
         calls.finish(
@@ -174,13 +177,14 @@ final class ResumableUpload {
     FileStream.Source<WriteUploadRequest> source =
         new FileStream.Source<>(
             file,
-            OptionalLong.empty(), // the node compares the SHA-256
+            packing,
             upload.getOffset(),
             WriteUploadRequest.newBuilder().setHeader(header).build(),
             bytes -> WriteUploadRequest.newBuilder().setChunk(bytes).build(),
+            chunk -> WriteUploadRequest.newBuilder().setPacked(chunk).build(),
             chunkBytes);
-    FileStream.Result<WriteUploadResponse> result =
+    WriteUploadResponse response =
         FileStream.send(source, progress, TransferServiceGrpc.newStub(channel)::writeUpload);
-    return result.response().getUpload();
+    return response.getUpload();
   }
 }

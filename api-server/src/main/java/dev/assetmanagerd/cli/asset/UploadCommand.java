@@ -10,13 +10,13 @@ import dev.assetmanagerd.cli.base.Progress;
 import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
+import io.grpc.Channel;
 import io.grpc.Status;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -28,6 +28,7 @@ import picocli.CommandLine.Parameters;
     name = "upload",
     description = {
       "Stores a file as a new asset. The exit code is 5 if the file changes meanwhile, and 8 if the stored bytes differ from it.",
+      "Zeros are not sent, and nothing is if the cluster has the same bytes.",
       "With --resumable, an interrupted upload continues at the next node, or when the command is"
           + " run again.",
       "With --direct, the bytes go straight to a store such as S3 instead of through a node."
@@ -72,6 +73,12 @@ final class UploadCommand extends ChangeCommand {
   @Option(names = "--direct", description = "Sends the bytes to the store, not through a node.")
   private boolean direct;
 
+  @Option(
+      names = "--base",
+      paramLabel = "ID|CHANNEL",
+      description = "A similar asset, such as the last version. Blocks that it has are not sent.")
+  private String base = "";
+
   @Override
   public Duration defaultTimeout() {
     return Duration.ofHours(24);
@@ -80,24 +87,15 @@ final class UploadCommand extends ChangeCommand {
   @Override
   protected int run(NodeClient client) throws IOException {
     checkOptions();
-    UploadedFile source = UploadedFile.at(file);
-    long size = source.before().size();
-    UploadAssetMetadata metadata = metadata(size);
-    String checksum;
+    UploadAssetMetadata.Builder details = metadata();
+    UploadedFile source = UploadedFile.read(file);
+    UploadAssetMetadata metadata = details.setSizeBytes(source.before().size()).build();
+    String checksum = source.sha256();
     Asset stored;
-    try (Progress shown = progress.start(metadata.getName(), size, err())) {
-      if (direct || resumable) {
-        checksum = source.sha256();
-        stored =
-            direct
-                ? new DirectUpload(client).upload(metadata, checksum, source, shown)
-                : new ResumableUpload(client, source, state(), (int) chunkBytes, shown)
-                    .upload(metadata, checksum);
-      } else {
-        FileStream.Result<UploadAssetResponse> result = stream(client, source, metadata, shown);
-        checksum = result.checksum();
-        stored = result.response().getAsset();
-      }
+    try (UploadPacking packing = new UploadPacking(err());
+        Progress shown = progress.start(metadata.getName(), metadata.getSizeBytes(), err())) {
+      packing.ask(client, base, checksum, metadata.getSizeBytes());
+      stored = upload(client, source, metadata, packing, shown);
     }
     if (!stored.getChecksum().equals(checksum)) {
       throw new CallFailedException(
@@ -110,6 +108,34 @@ final class UploadCommand extends ChangeCommand {
         AssetCommands.table(List.of(stored)));
   }
 
+  private Asset upload(
+      NodeClient client,
+      UploadedFile source,
+      UploadAssetMetadata metadata,
+      UploadPacking packing,
+      Progress shown)
+      throws IOException {
+    while (true) {
+      try {
+        if (resumable) {
+          return new ResumableUpload(client, source, packing, state(), (int) chunkBytes, shown)
+              .upload(metadata);
+        }
+        return direct && packing.baseId().isEmpty()
+            ? new DirectUpload(client).upload(metadata, source, shown)
+            : stream(client, source, metadata, packing, shown);
+      } catch (CallFailedException e) {
+        // The node refuses a file that has grown before the stream ends.
+        if (e.code() == Status.Code.INVALID_ARGUMENT && source.wasWritten()) {
+          throw source.changed();
+        }
+        if (!packing.retreat(e)) {
+          throw e;
+        }
+      }
+    }
+  }
+
   private void checkOptions() {
     require(
         chunkBytes >= MIN_CHUNK_BYTES && chunkBytes <= MAX_CHUNK_BYTES,
@@ -120,6 +146,7 @@ final class UploadCommand extends ChangeCommand {
         "FILE: %s is not a readable file",
         file);
     require(!(resumable && direct), "--resumable and --direct exclude each other");
+    require(base.isEmpty() || !direct, "--base and --direct exclude each other");
     require(state == null || resumable, "--state needs --resumable");
     require(
         !(hasIdempotencyKey() && (resumable || direct)),
@@ -130,44 +157,46 @@ final class UploadCommand extends ChangeCommand {
     return state == null ? file.resolveSibling(file.getFileName() + ".upload") : state;
   }
 
-  private UploadAssetMetadata metadata(long size) {
+  private UploadAssetMetadata.Builder metadata() {
     return UploadAssetMetadata.newBuilder()
         .setName(name.isEmpty() ? String.valueOf(file.getFileName()) : name)
         .setType(asset.type)
-        .setSizeBytes(size)
         .putAllLabels(Values.Label.map(asset.labels))
         .setCreatedBy(asset.createdBy)
         .setBuildId(asset.buildId)
         .setSourceImage(asset.sourceImage)
         .setId(asset.id)
         .setSignature(asset.signature())
-        .addAllMoreSignatures(asset.moreSignatures())
-        .build();
+        .addAllMoreSignatures(asset.moreSignatures());
   }
 
   /** Uploads in one stream to one node. The next node gets the whole file again. */
-  private FileStream.Result<UploadAssetResponse> stream(
-      NodeClient client, UploadedFile uploaded, UploadAssetMetadata metadata, Progress shown)
-      throws IOException {
+  private Asset stream(
+      NodeClient client,
+      UploadedFile uploaded,
+      UploadAssetMetadata metadata,
+      UploadPacking packing,
+      Progress shown) {
     FileStream.Source<UploadAssetRequest> source =
         new FileStream.Source<>(
             uploaded,
-            OptionalLong.of(uploaded.crc32c()),
+            packing,
             0,
             UploadAssetRequest.newBuilder().setMetadata(metadata).build(),
             bytes -> UploadAssetRequest.newBuilder().setChunk(bytes).build(),
+            chunk -> UploadAssetRequest.newBuilder().setPacked(chunk).build(),
             (int) chunkBytes);
-    try {
-      return change(
-          client,
-          channel ->
-              FileStream.send(
-                  source, shown, AssetManagerServiceGrpc.newStub(channel)::uploadAsset));
-    } catch (CallFailedException e) {
-      // The node refuses a file that has grown before the stream ends.
-      throw e.code() == Status.Code.INVALID_ARGUMENT && uploaded.wasWritten()
-          ? uploaded.changed()
-          : e;
-    }
+    UploadAssetResponse response =
+        change(
+            client,
+            channel -> {
+              Channel checked =
+                  packing.baseId().isEmpty()
+                      ? channel
+                      : NodeClient.withHeader(channel, "assetmanager-checksum", uploaded.sha256());
+              return FileStream.send(
+                  source, shown, AssetManagerServiceGrpc.newStub(checked)::uploadAsset);
+            });
+    return response.getAsset();
   }
 }

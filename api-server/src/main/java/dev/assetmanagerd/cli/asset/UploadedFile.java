@@ -1,12 +1,12 @@
 package dev.assetmanagerd.cli.asset;
 
+import com.google.common.hash.Hasher;
 import com.google.common.hash.Hashing;
-import com.google.common.io.MoreFiles;
 import dev.assetmanagerd.client.CallFailedException;
+import dev.assetmanagerd.storage.file.SparseReader;
 import io.grpc.Status;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
@@ -15,31 +15,27 @@ import java.util.zip.CRC32C;
 
 /**
  * A file that must not be written while it is uploaded. Writes through a mapping may leave its time
- * as it is, so every upload also compares what it sends with an earlier reading of the file.
+ * as it is, so every upload also compares what it sends with a first reading of the file.
  *
- * @param before its attributes before the first reading
+ * @param before its attributes before that reading
+ * @param sha256 of that reading, in lower-case hexadecimal
+ * @param crc32c of that reading; many times faster to compute again, and enough to notice a change
  */
-record UploadedFile(Path path, BasicFileAttributes before) {
-  private static final int BUFFER_BYTES = 1 << 20;
+record UploadedFile(Path path, BasicFileAttributes before, String sha256, long crc32c) {
+  private static final int BUFFER_BYTES = 256 << 10;
 
-  static UploadedFile at(Path path) throws IOException {
-    return new UploadedFile(path, Files.readAttributes(path, BasicFileAttributes.class));
-  }
-
-  String sha256() throws IOException {
-    return MoreFiles.asByteSource(path).hash(Hashing.sha256()).toString();
-  }
-
-  /** Many times faster than the SHA-256, and enough to notice a change. */
-  long crc32c() throws IOException {
+  static UploadedFile read(Path path) throws IOException {
+    BasicFileAttributes before = Files.readAttributes(path, BasicFileAttributes.class);
+    Hasher digest = Hashing.sha256().newHasher();
     CRC32C crc = new CRC32C();
-    ByteBuffer buffer = ByteBuffer.allocateDirect(BUFFER_BYTES);
-    try (FileChannel channel = FileChannel.open(path)) {
+    ByteBuffer buffer = ByteBuffer.allocate(BUFFER_BYTES);
+    try (SparseReader channel = SparseReader.open(path, 0)) {
       while (channel.read(buffer.clear()) >= 0) {
+        digest.putBytes(buffer.array(), 0, buffer.position());
         crc.update(buffer.flip());
       }
     }
-    return crc.getValue();
+    return new UploadedFile(path, before, digest.hash().toString(), crc.getValue());
   }
 
   /** False if the file was deleted or replaced: that changes nothing for those who have it open. */

@@ -1,5 +1,7 @@
 package dev.assetmanagerd.cli.base;
 
+import com.google.common.base.Strings;
+import dev.assetmanagerd.storage.index.ByteCounts;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
@@ -48,8 +50,9 @@ public final class Progress implements AutoCloseable {
   private long startNanos;
   private long shownNanos;
   private long sentBytes;
-  private long skippedBytes;
-  private boolean drawn;
+  private long earlierBytes;
+  private ByteCounts counts = new ByteCounts();
+  private int drawnChars;
 
   Progress(Style style, String name, long totalBytes, PrintWriter err, LongSupplier nanoTime) {
     this.style = style;
@@ -78,7 +81,24 @@ public final class Progress implements AutoCloseable {
     startNanos = nanoTime.getAsLong();
     shownNanos = startNanos;
     sentBytes = doneBytes;
-    skippedBytes = doneBytes;
+    earlierBytes = doneBytes;
+    counts = new ByteCounts();
+  }
+
+  /** How the bytes since the last restart have come. Add to them before {@link #sent}. */
+  public ByteCounts counts() {
+    return counts;
+  }
+
+  /** Tells bytes apart, unless all were moved. */
+  public static String parts(long moved, long skipped, long reused) {
+    return skipped + reused == 0
+        ? ""
+        : " (%s moved%s%s)"
+            .formatted(
+                Table.size(moved),
+                skipped == 0 ? "" : ", " + Table.size(skipped) + " skipped",
+                reused == 0 ? "" : ", " + Table.size(reused) + " reused");
   }
 
   public void sent(long bytes) {
@@ -91,8 +111,9 @@ public final class Progress implements AutoCloseable {
     }
     shownNanos = now;
     if (style == Style.tty) {
-      err.print("\r" + name + " " + bar() + " " + figures(now) + " ");
-      drawn = true;
+      String line = name + " " + bar() + " " + figures(now) + " ";
+      drawnChars = Math.max(drawnChars, line.length());
+      err.print("\r" + Strings.padEnd(line, drawnChars, ' '));
     } else {
       err.println(name + " " + figures(now));
     }
@@ -108,11 +129,12 @@ public final class Progress implements AutoCloseable {
     double seconds = Math.max(1e-3, (now - startNanos) / 1e9);
     return String.format(
         Locale.ROOT,
-        "%3d%% %s of %s, %s/s",
+        "%3d%% %s of %s, %s/s%s",
         (int) (100 * fraction()),
         Table.size(sentBytes),
         Table.size(totalBytes),
-        Table.size((long) ((sentBytes - skippedBytes) / seconds)));
+        Table.size((long) ((sentBytes - earlierBytes) / seconds)),
+        parts(counts.moved(), counts.skipped(), counts.reused()));
   }
 
   private double fraction() {
@@ -122,7 +144,7 @@ public final class Progress implements AutoCloseable {
   /** Ends the line of the bar. */
   @Override
   public void close() {
-    if (drawn) {
+    if (drawnChars > 0) {
       err.println();
       err.flush();
     }

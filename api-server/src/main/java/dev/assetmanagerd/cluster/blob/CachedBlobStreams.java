@@ -1,20 +1,24 @@
 package dev.assetmanagerd.cluster.blob;
 
-import com.google.protobuf.ByteString;
-import com.google.protobuf.UnsafeByteOperations;
+import static dev.assetmanagerd.storage.file.SparseFiles.BLOCK_BYTES;
+
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.node.v1.ReadCachedBlobChunk;
 import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
+import dev.assetmanagerd.packing.Packer;
+import dev.assetmanagerd.packing.v1.PackedChunk;
+import dev.assetmanagerd.packing.v1.Packing;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.CachedBlob;
+import dev.assetmanagerd.storage.index.ByteCounts;
 import io.grpc.Context;
 import io.grpc.Deadline;
 import io.grpc.Status;
 import io.grpc.stub.ServerCallStreamObserver;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.BitSet;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -30,9 +34,6 @@ import org.slf4j.LoggerFactory;
  */
 public final class CachedBlobStreams {
   private static final Logger log = LoggerFactory.getLogger(CachedBlobStreams.class);
-
-  /** Keeps messages, with their headers, below 256 KiB. */
-  private static final int CHUNK_BYTES = (256 << 10) - 64;
 
   private static final long MAX_LENGTH = 64L << 20;
   private static final int MAX_STREAMS = 32;
@@ -104,10 +105,17 @@ public final class CachedBlobStreams {
       // Asked first, so that a fetch that ends just now is found in the cache.
       if (request.getArriving() && isArriving(digest)) {
         status = Status.OK;
-        blob = cache.orElseThrow().openArriving(digest, request.getOffset(), request.getLength());
       }
-      if (blob.isEmpty() && cache.isPresent()) {
-        blob = cache.get().openCached(digest, request.getOffset());
+      if (cache.isPresent() && request.getIndex()) {
+        status = cache.get().has(digest) ? Status.OK : status;
+        blob = cache.get().openIndex(digest).map(index -> new CachedBlob(0, index, () -> {}));
+      } else if (cache.isPresent()) {
+        if (status.isOk()) {
+          blob = cache.get().openArriving(digest, request.getOffset(), request.getLength());
+        }
+        if (blob.isEmpty()) {
+          blob = cache.get().openCached(digest, request.getOffset());
+        }
       }
       if (blob.isEmpty() && fetch != null) {
         status = Status.OK;
@@ -128,7 +136,7 @@ public final class CachedBlobStreams {
       }
       return;
     }
-    new Stream(blob.get(), request.getLength(), response).begin();
+    new Stream(blob.get(), request, response).begin();
   }
 
   private boolean isArriving(Sha256 digest) {
@@ -157,13 +165,31 @@ public final class CachedBlobStreams {
   private final class Stream {
     private final CachedBlob blob;
     private final ServerCallStreamObserver<ReadCachedBlobChunk> response;
+    private final boolean isIndex;
+    private final Packer packer;
     private long left;
     private boolean ended;
     private long takenNanos = System.nanoTime();
 
-    Stream(CachedBlob blob, long length, ServerCallStreamObserver<ReadCachedBlobChunk> response) {
+    Stream(
+        CachedBlob blob,
+        ReadCachedBlobRequest request,
+        ServerCallStreamObserver<ReadCachedBlobChunk> response) {
       this.blob = blob;
-      this.left = length;
+      this.isIndex = request.getIndex();
+      this.left = isIndex ? Long.MAX_VALUE : request.getLength();
+      BitSet wanted = BitSet.valueOf(request.getWantedBlocks().asReadOnlyByteBuffer());
+      long first = request.getOffset() / BLOCK_BYTES;
+      this.packer =
+          new Packer(
+              isIndex ? Packing.PACKING_UNSPECIFIED : request.getAccept(),
+              request.getOffset(),
+              Packer.CHUNK_BYTES,
+              (position, block) ->
+                  wanted.isEmpty() || wanted.get((int) (position / BLOCK_BYTES - first))
+                      ? Packer.Sources.DATA
+                      : Packer.Sources.ZEROS,
+              new ByteCounts());
       this.response = response;
     }
 
@@ -199,14 +225,13 @@ public final class CachedBlobStreams {
       try {
         while (!ended && response.isReady()) {
           takenNanos = System.nanoTime();
-          ByteBuffer buffer = ByteBuffer.allocate((int) Math.min(left, CHUNK_BYTES));
-          int n = blob.channel().read(buffer);
-          if (n > 0) {
-            left -= n;
-            ByteString bytes = UnsafeByteOperations.unsafeWrap(buffer.flip());
-            response.onNext(ReadCachedBlobChunk.newBuilder().setBytes(bytes).build());
+          int n = packer.read(blob.channel(), left).remaining();
+          left = n == 0 ? 0 : left - n;
+          PackedChunk chunk = packer.pack(left == 0);
+          if (chunk != null) {
+            response.onNext(message(chunk).build());
           }
-          if (n <= 0 || left == 0) {
+          if (left == 0) {
             end();
             response.onCompleted();
           }
@@ -216,6 +241,16 @@ public final class CachedBlobStreams {
         log.warn("cannot read from the cache: {}", e.toString());
         response.onError(Status.UNAVAILABLE.withDescription("reading failed").asRuntimeException());
       }
+    }
+
+    private ReadCachedBlobChunk.Builder message(PackedChunk chunk) {
+      ReadCachedBlobChunk.Builder message = ReadCachedBlobChunk.newBuilder();
+      if (isIndex) {
+        return message.setIndex(chunk.getData());
+      }
+      return chunk.getRunsCount() == 0
+          ? message.setBytes(chunk.getData())
+          : message.setPacked(chunk);
     }
 
     private synchronized void end() {

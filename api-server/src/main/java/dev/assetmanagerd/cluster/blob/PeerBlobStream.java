@@ -1,7 +1,11 @@
 package dev.assetmanagerd.cluster.blob;
 
+import com.google.protobuf.ByteString;
 import dev.assetmanagerd.node.v1.ReadCachedBlobChunk;
 import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
+import dev.assetmanagerd.packing.Packer;
+import dev.assetmanagerd.packing.Unpacker;
+import dev.assetmanagerd.storage.cache.BlobPart;
 import io.grpc.ClientCall;
 import io.grpc.Metadata;
 import io.grpc.Status;
@@ -13,9 +17,11 @@ import java.nio.channels.ClosedChannelException;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.file.NoSuchFileException;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A blob that another node sends. Read by one thread; any thread may close it. Buffers a few
@@ -24,6 +30,7 @@ import java.util.concurrent.TimeUnit;
 public final class PeerBlobStream implements ReadableByteChannel {
   private static final Duration NEXT_ANSWER = Duration.ofSeconds(20);
   private static final int AHEAD = 4;
+  private static final long LENGTH_MAX = 64L << 20;
 
   private final String nodeId;
   private final Duration nextAnswer;
@@ -32,6 +39,10 @@ public final class PeerBlobStream implements ReadableByteChannel {
   /** Bounded by the number of requested messages, plus one for the end. */
   private final BlockingQueue<Event> events = new LinkedBlockingQueue<>();
 
+  private BlobPart part = BlobPart.whole(0, 0);
+  private boolean isIndex;
+  private long leftBytes;
+  private Unpacker chunk = new Unpacker(ByteString.EMPTY);
   private ByteBuffer current = ByteBuffer.allocate(0);
   private boolean ended;
   private volatile boolean closed;
@@ -47,7 +58,7 @@ public final class PeerBlobStream implements ReadableByteChannel {
 
   /** A received message: bytes, or the end of the stream. */
   private sealed interface Event {
-    record Bytes(ByteBuffer bytes) implements Event {}
+    record Bytes(ReadCachedBlobChunk chunk) implements Event {}
 
     record End(Status status) implements Event {}
   }
@@ -71,15 +82,30 @@ public final class PeerBlobStream implements ReadableByteChannel {
   /**
    * Sends the request and waits for the first bytes.
    *
+   * @param request names the blob
+   * @param wanted null to read the index
    * @throws NoSuchFileException if the node does not have the blob
    * @throws BusyException if the node sends too many files already
    * @throws ClosedByInterruptException if the waiting thread is interrupted
    */
-  public void begin(ReadCachedBlobRequest request, Duration timeout) throws IOException {
+  public void begin(
+      ReadCachedBlobRequest.Builder request, @Nullable BlobPart wanted, Duration timeout)
+      throws IOException {
+    if (wanted == null) {
+      isIndex = true;
+      request.setIndex(true).setLength(1); // older nodes send that byte of the blob
+    } else {
+      part = wanted;
+      leftBytes = Math.min(wanted.length(), LENGTH_MAX);
+      request.setOffset(wanted.offset()).setLength(leftBytes).setAccept(Packer.accepted());
+      if (wanted.wanted() != null) {
+        request.setWantedBlocks(ByteString.copyFrom(wanted.wanted().toByteArray()));
+      }
+    }
     boolean begun = false;
     try {
       call.start(new Answers(), new Metadata());
-      call.sendMessage(request);
+      call.sendMessage(request.build());
       call.halfClose();
       call.request(AHEAD);
       next(timeout);
@@ -102,10 +128,13 @@ public final class PeerBlobStream implements ReadableByteChannel {
       if (closed) {
         throw new ClosedChannelException();
       }
-      if (ended) {
+      if (chunk.hasNext()) {
+        current = chunk.next();
+      } else if (ended) {
         return -1;
+      } else {
+        next(nextAnswer);
       }
-      next(nextAnswer);
     }
     int n = Math.min(current.remaining(), target.remaining());
     target.put(current.slice().limit(n));
@@ -125,7 +154,7 @@ public final class PeerBlobStream implements ReadableByteChannel {
       throw new InterruptedIOException(nodeId + " sent nothing for " + timeout.toMillis() + " ms");
     }
     if (event instanceof Event.Bytes bytes) {
-      current = bytes.bytes();
+      take(bytes.chunk());
       call.request(1);
     } else if (event instanceof Event.End end) {
       ended = true;
@@ -139,6 +168,34 @@ public final class PeerBlobStream implements ReadableByteChannel {
         throw new IOException(nodeId + ": " + end.status(), end.status().asRuntimeException());
       }
     }
+  }
+
+  private void take(ReadCachedBlobChunk message) throws IOException {
+    if (isIndex) {
+      chunk = new Unpacker(message.getIndex());
+      ended = !chunk.hasNext();
+      return;
+    }
+    chunk =
+        message.hasPacked()
+            ? new Unpacker(message.getPacked(), null)
+            : new Unpacker(message.getBytes());
+    if (!chunk.hasNext() || chunk.length() > leftBytes) {
+      throw new IOException(
+          "%s sent a chunk of %d bytes when %d were left"
+              .formatted(nodeId, chunk.length(), leftBytes));
+    }
+    leftBytes -= chunk.length();
+    part.skipped().accept(chunk.zeroBytes());
+    part.moved().accept(chunk.movedBytes());
+  }
+
+  /** Returns the stream, or closes it if it is empty. Call this before the first read. */
+  public Optional<ReadableByteChannel> unlessEmpty() {
+    if (ended) {
+      close();
+    }
+    return ended ? Optional.empty() : Optional.of(this);
   }
 
   @Override
@@ -157,7 +214,7 @@ public final class PeerBlobStream implements ReadableByteChannel {
   private final class Answers extends ClientCall.Listener<ReadCachedBlobChunk> {
     @Override
     public void onMessage(ReadCachedBlobChunk chunk) {
-      events.add(new Event.Bytes(chunk.getBytes().asReadOnlyByteBuffer()));
+      events.add(new Event.Bytes(chunk));
     }
 
     @Override

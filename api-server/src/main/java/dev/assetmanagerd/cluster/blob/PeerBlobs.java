@@ -7,6 +7,7 @@ import dev.assetmanagerd.node.v1.NodeServiceGrpc;
 import dev.assetmanagerd.node.v1.ReadCachedBlobChunk;
 import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.cache.BlobPart;
 import dev.assetmanagerd.storage.cache.BlobSource;
 import io.grpc.ClientCall;
 import java.io.IOException;
@@ -16,10 +17,12 @@ import java.nio.file.NoSuchFileException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Uses the caches of the other nodes as sources of blobs. A node that does not answer quickly
@@ -31,7 +34,6 @@ public final class PeerBlobs {
   private static final Duration STREAM_TIMEOUT = Duration.ofSeconds(60);
   private static final Duration PAUSE = Duration.ofSeconds(30);
   private static final Duration ARRIVAL_PAUSE = Duration.ofMillis(100);
-  private static final long MAX_LENGTH = 64L << 20;
 
   private final NodeLinks links;
   private final LongSupplier nanoClock;
@@ -75,21 +77,31 @@ public final class PeerBlobs {
 
     @Override
     public ReadableByteChannel open(long offset, long length) throws IOException {
-      PeerBlobStream stream = peers.open(nodeId, digest, offset, length, arriving);
+      return open(BlobPart.whole(offset, length));
+    }
+
+    @Override
+    public Optional<ReadableByteChannel> openIndex() throws IOException {
+      return peers.open(nodeId, digest, null, arriving).unlessEmpty();
+    }
+
+    @Override
+    public ReadableByteChannel open(BlobPart part) throws IOException {
+      PeerBlobStream stream = peers.open(nodeId, digest, part, arriving);
       // The cache interrupts this if no bytes come for too long.
-      while (arriving && length > 0 && stream.isEmpty()) {
+      while (arriving && part.length() > 0 && stream.isEmpty()) {
         if (!patient.getAsBoolean()) {
           throw new NoSuchFileException(digest + " at " + nodeId);
         }
         LockSupport.parkNanos(ARRIVAL_PAUSE.toNanos());
-        stream = peers.open(nodeId, digest, offset, length, true);
+        stream = peers.open(nodeId, digest, part, true);
       }
       return stream;
     }
   }
 
   private PeerBlobStream open(
-      String nodeId, Sha256 digest, long offset, long length, boolean arriving) throws IOException {
+      String nodeId, Sha256 digest, @Nullable BlobPart part, boolean arriving) throws IOException {
     ClientCall<ReadCachedBlobRequest, ReadCachedBlobChunk> call;
     try {
       call =
@@ -104,12 +116,8 @@ public final class PeerBlobs {
     PeerBlobStream stream = new PeerBlobStream(nodeId, call);
     try {
       stream.begin(
-          ReadCachedBlobRequest.newBuilder()
-              .setChecksum(digest.hex())
-              .setOffset(offset)
-              .setArriving(arriving)
-              .setLength(Math.min(length, MAX_LENGTH))
-              .build(),
+          ReadCachedBlobRequest.newBuilder().setChecksum(digest.hex()).setArriving(arriving),
+          part,
           FIRST_ANSWER);
       return stream;
     } catch (NoSuchFileException | ClosedByInterruptException e) {

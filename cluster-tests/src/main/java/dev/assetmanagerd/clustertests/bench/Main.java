@@ -16,6 +16,7 @@ public final class Main {
           "gc",
           "keepalive",
           "upload",
+          "transfer",
           "list",
           "failover",
           "pauses",
@@ -80,6 +81,7 @@ public final class Main {
       case "list" -> new ListBench(options, report).run();
       case "s3" -> new S3Bench(options, report).run();
       case "prepare" -> new PrepareBench(options, report).run();
+      case "transfer" -> new TransferBench(options, report, quick).run();
       case "rollout" -> new RolloutBench(options, report).run();
       case "fleet", "swarm", "agent" -> new FleetBench(options, report, quick).run(name);
       case "import" -> new ImportBench(options, report).run();

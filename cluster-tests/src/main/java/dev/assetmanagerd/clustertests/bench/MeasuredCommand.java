@@ -33,10 +33,16 @@ final class MeasuredCommand {
       Map<String, String> environment, Path log, Duration atMost, List<String> arguments) {
     List<String> command = new ArrayList<>(ProductProgram.command(arguments));
     command.addAll(1, LAUNCHER);
+    return of(command, environment, log, atMost);
+  }
+
+  /** Runs any program in the same way. */
+  static Result of(
+      List<String> command, Map<String, String> environment, Path log, Duration atMost) {
     long begin = System.nanoTime();
     long[] peak = {0};
     try (ChildProcess process = ChildProcess.start("command", command, environment, log)) {
-      Awaitility.await(arguments + " ends")
+      Awaitility.await(command + " ends")
           .atMost(atMost)
           .pollInterval(POLL)
           .until(() -> hasEnded(process, peak));
@@ -44,7 +50,7 @@ final class MeasuredCommand {
       String output = Files.readString(log);
       if (process.exitCode() != 0) {
         throw new IllegalStateException(
-            arguments + " ended with " + process.exitCode() + ": " + output);
+            command + " ended with " + process.exitCode() + ": " + output);
       }
       return new Result(output, seconds, peak[0]);
     } catch (IOException e) {

@@ -140,6 +140,17 @@ public final class ChannelRows {
         : List.of();
   }
 
+  /**
+   * The checksums of all targets of the channels that keep an asset, each channel's latest first.
+   */
+  public List<String> otherTargets(String assetId) {
+    return holders(assetId).stream()
+        .flatMap(holder -> history(holder.channel()).stream())
+        .filter(move -> !move.getAssetId().equals(assetId))
+        .map(Move::getChecksum)
+        .toList();
+  }
+
   /** The type of a channel's assets. */
   public Optional<Integer> type(String name) {
     return sql.first(TYPE, row -> row.small(1), name);

@@ -5,7 +5,7 @@ import java.io.IOException;
 /** The right to delete blobs. Thread-safe; blocks for I/O. */
 public interface BlobDeleter {
   /**
-   * Deletes the blob and its companion. The deletion is durable when this returns.
+   * Deletes the blob, its companion and its index. The deletion is durable when this returns.
    *
    * @return false if there was no blob
    * @throws InvalidLocationException if the location is not valid in this store

@@ -54,4 +54,9 @@ public interface BlobReader {
   default boolean hasRanges(String location) throws IOException {
     return true;
   }
+
+  /** Returns the block indexes of the blobs. */
+  default BlobIndexes indexes() {
+    return BlobIndexes.NONE;
+  }
 }

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.storage.blob;
 
 import java.util.HexFormat;
+import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
@@ -21,6 +22,18 @@ public record Sha256(String hex) {
     if (!SYNTAX.matcher(hex).matches()) {
       throw new IllegalArgumentException("not 64 lower-case hexadecimal digits: " + hex);
     }
+  }
+
+  /** Returns whether a text is a digest. */
+  public static boolean isDigest(String text) {
+    return SYNTAX.matcher(text).matches();
+  }
+
+  /** Returns the digest that a location belongs to, if there is one. */
+  public static Optional<Sha256> ofLocation(String location) {
+    return isLocationOfAny(location)
+        ? Optional.of(new Sha256(location.substring(3, 67)))
+        : Optional.empty();
   }
 
   /** The digest of these 32 bytes. */

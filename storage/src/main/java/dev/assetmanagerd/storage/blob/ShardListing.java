@@ -27,7 +27,7 @@ final class ShardListing {
         .filter(shard -> SHARD.matcher(name(shard)).matches())
         .filter(shard -> Files.isDirectory(shard, LinkOption.NOFOLLOW_LINKS))
         .flatMap(ShardListing::files)
-        .flatMap(file -> stat(file).stream());
+        .flatMap(file -> stat(file, name(file).substring(0, 2) + "/" + name(file)).stream());
   }
 
   @SuppressWarnings("StreamResourceLeak") // flatMap closes it
@@ -43,15 +43,12 @@ final class ShardListing {
     }
   }
 
-  private static Optional<BlobStat> stat(Path file) {
+  static Optional<BlobStat> stat(Path file, String location) {
     try {
       BasicFileAttributes attributes = StaleHandles.retrying(() -> lstat(file));
       return attributes.isRegularFile()
           ? Optional.of(
-              new BlobStat(
-                  name(file).substring(0, 2) + "/" + name(file),
-                  attributes.size(),
-                  attributes.lastModifiedTime().toInstant()))
+              new BlobStat(location, attributes.size(), attributes.lastModifiedTime().toInstant()))
           : Optional.empty();
     } catch (NoSuchFileException e) {
       return Optional.empty(); // deleted since it was listed

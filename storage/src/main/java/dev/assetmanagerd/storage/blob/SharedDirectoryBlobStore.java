@@ -6,6 +6,7 @@ import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.blob.ConfinedDirectory.Found;
 import dev.assetmanagerd.storage.file.FileModes;
 import dev.assetmanagerd.storage.file.PageCache;
+import dev.assetmanagerd.storage.file.SparseReader;
 import dev.assetmanagerd.storage.file.StaleHandles;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -150,6 +151,11 @@ public final class SharedDirectoryBlobStore implements BlobStore {
   }
 
   @Override
+  public BlobIndexes indexes() {
+    return new DirectoryIndexes(root.resolve(BlobIndexes.DIRECTORY), staging);
+  }
+
+  @Override
   public Path stagingDirectory() {
     return staging.directory();
   }
@@ -176,7 +182,8 @@ public final class SharedDirectoryBlobStore implements BlobStore {
     if (offset < 0) {
       throw new IllegalArgumentException("offset " + offset);
     }
-    return StaleHandles.retrying(() -> openFile(require(location)).position(offset));
+    return StaleHandles.retrying(
+        () -> SparseReader.open(require(location), offset, LinkOption.NOFOLLOW_LINKS));
   }
 
   @Override
@@ -226,6 +233,10 @@ public final class SharedDirectoryBlobStore implements BlobStore {
     // again.
     if (!Files.isDirectory(companion, LinkOption.NOFOLLOW_LINKS)) {
       StaleHandles.retrying(() -> Files.deleteIfExists(companion));
+    }
+    Optional<Sha256> digest = Sha256.ofLocation(relative);
+    if (digest.isPresent()) {
+      StaleHandles.retryingAction(() -> indexes().delete(digest.get()));
     }
     boolean deleted = existed && StaleHandles.retrying(() -> Files.deleteIfExists(file));
     StaleHandles.retryingAction(() -> DurableFiles.syncDirectory(parent.get().path()));

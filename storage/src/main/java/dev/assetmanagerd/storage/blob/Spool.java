@@ -1,11 +1,14 @@
 package dev.assetmanagerd.storage.blob;
 
 import dev.assetmanagerd.storage.file.IoSteps;
+import dev.assetmanagerd.storage.index.BlockIndex;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.security.MessageDigest;
+import java.util.Optional;
 import java.util.concurrent.Executor;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Receives an upload: counts, hashes and writes its bytes to a file in one pass, in constant
@@ -23,6 +26,7 @@ public final class Spool implements AutoCloseable {
   private final MessageDigest digest = Hashing.newSha256();
   private long sizeBytes;
   private boolean finished;
+  private @Nullable StagedIndex index;
 
   private Spool(SteppedFile file, long limitBytes, Executor executor) {
     this.file = file;
@@ -49,6 +53,16 @@ public final class Spool implements AutoCloseable {
   public static Spool open(BlobWriter store, String nodeId, long limitBytes, Executor executor)
       throws IOException {
     return open(store.steps(), store.stagingDirectory(), nodeId, limitBytes, executor);
+  }
+
+  /** Opens such a spool for a whole blob, which also makes its block index. */
+  public static Spool openIndexing(
+      BlobWriter store, String nodeId, long limitBytes, Executor executor) throws IOException {
+    StagedIndex index =
+        new StagedIndex(store.steps(), store.stagingDirectory().resolve(StagedName.next(nodeId)));
+    Spool spool = open(store, nodeId, limitBytes, executor);
+    spool.index = index;
+    return spool;
   }
 
   /** Opens a spool in an existing directory on a local disk. */
@@ -80,13 +94,25 @@ public final class Spool implements AutoCloseable {
     for (ByteBuffer buffer : data) {
       more += buffer.remaining();
     }
-    if (more > limitBytes - sizeBytes) {
-      throw new BlobTooLargeException(limitBytes);
-    }
+    requireRoom(more);
     for (ByteBuffer buffer : data) {
-      writer.append(buffer, digest);
+      writer.append(buffer, this::digest);
     }
     sizeBytes += more;
+  }
+
+  /** Throws if this many more bytes would exceed the limit. */
+  public void requireRoom(long moreBytes) throws BlobTooLargeException {
+    if (moreBytes > limitBytes - sizeBytes) {
+      throw new BlobTooLargeException(limitBytes);
+    }
+  }
+
+  private void digest(ByteBuffer bytes) throws IOException {
+    digest.update(bytes.duplicate());
+    if (index != null) {
+      index.add(bytes);
+    }
   }
 
   /** Number of bytes received so far. */
@@ -108,7 +134,9 @@ public final class Spool implements AutoCloseable {
       throw new IOException(
           file.path() + " has " + found + " bytes after writing " + sizeBytes + " to it");
     }
-    return new SpooledFile(file.path(), sizeBytes, Hashing.finish(digest));
+    Path blocks = index != null && sizeBytes >= BlockIndex.MIN_BLOB_BYTES ? index.finish() : null;
+    return new SpooledFile(
+        file.path(), sizeBytes, Hashing.finish(digest), Optional.ofNullable(blocks));
   }
 
   /**
@@ -118,6 +146,9 @@ public final class Spool implements AutoCloseable {
   @Override
   public void close() {
     finished = true;
+    if (index != null) {
+      index.delete();
+    }
     file.delete(); // a write in another thread fails, which nobody notices
   }
 }

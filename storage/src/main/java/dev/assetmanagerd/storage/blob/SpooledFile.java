@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Optional;
 
 /**
  * A complete, flushed file that is ready for {@link BlobWriter#put}.
@@ -14,8 +15,9 @@ import java.nio.file.Path;
  * @param path where the file is. Closing the {@link Spool} deletes it, unless it was put
  * @param sizeBytes its size
  * @param digest of its content
+ * @param index its block index, if the spool has made one
  */
-public record SpooledFile(Path path, long sizeBytes, Sha256 digest) {
+public record SpooledFile(Path path, long sizeBytes, Sha256 digest, Optional<Path> index) {
   /**
    * Creates a second staged file with the same bytes. Putting that one leaves this file in place,
    * in case the bytes must be put again. It is a hard link if the file system supports them, else a

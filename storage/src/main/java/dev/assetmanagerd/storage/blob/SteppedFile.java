@@ -2,6 +2,7 @@ package dev.assetmanagerd.storage.blob;
 
 import dev.assetmanagerd.storage.file.IoSteps;
 import dev.assetmanagerd.storage.file.SparseAppender;
+import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.file.StepGuard;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -61,6 +62,11 @@ public final class SteppedFile {
    */
   public void write(ByteBuffer data) throws IOException {
     long more = data.remaining();
+    if (SparseFiles.isZero(data)) {
+      appender.skip(more);
+      data.position(data.limit());
+      return;
+    }
     guard.stepAction("write", () -> appender.append(data));
     unflushedBytes += more;
     if (unflushedBytes >= maxUnflushedBytes) {

@@ -4,7 +4,6 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.assetmanagerd.base.Await;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.security.MessageDigest;
 import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.concurrent.Executor;
@@ -25,6 +24,11 @@ final class WriteBehind {
 
   /** If the disk accepts no data for this long, the upload fails instead of hanging. */
   private static final long STALL_LIMIT_SECONDS = 120;
+
+  /** Sees all bytes, in the appending thread. */
+  interface Digests {
+    void update(ByteBuffer bytes) throws IOException;
+  }
 
   /** A buffer, which either the appending thread, a queue or the writing task owns. */
   private static final class Block {
@@ -63,13 +67,13 @@ final class WriteBehind {
   /**
    * Appends the remaining bytes of the buffer. They are digested while they are in the CPU's cache.
    */
-  void append(ByteBuffer data, MessageDigest digest) throws IOException {
+  void append(ByteBuffer data, Digests digests) throws IOException {
     while (data.hasRemaining()) {
       Block block = current != null ? current : takeFree();
       current = block;
       int length = Math.min(BUFFER_BYTES - block.used, data.remaining());
       data.get(block.bytes, block.used, length);
-      digest.update(block.bytes, block.used, length);
+      digests.update(ByteBuffer.wrap(block.bytes, block.used, length));
       block.used += length;
       if (block.used == BUFFER_BYTES) {
         handOver(block);

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.storage.bounded;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.assetmanagerd.storage.blob.BlobIndexes;
 import dev.assetmanagerd.storage.blob.BlobParts;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.BlobStore;
@@ -58,6 +59,11 @@ public final class BoundedBlobStore implements BlobStore {
   /** Returns the parts of uploads, with the same time limits. */
   public BlobParts parts() {
     return parts;
+  }
+
+  @Override
+  public BlobIndexes indexes() {
+    return new BoundedIndexes(store.indexes(), steps);
   }
 
   @Override

@@ -3,12 +3,15 @@ package dev.assetmanagerd.storage.cache;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.file.SparseReader;
+import dev.assetmanagerd.storage.index.ByteCounts;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
+import java.nio.channels.ReadableByteChannel;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.HashSet;
@@ -161,7 +164,7 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     }
     LocalBlob held = held(there.get());
     try {
-      FileChannel channel = files.openToRead(digest).position(offset);
+      SparseReader channel = SparseReader.open(held.path(), offset, LinkOption.NOFOLLOW_LINKS);
       return Optional.of(new CachedBlob(there.get().sizeBytes, channel, held::close));
     } catch (NoSuchFileException e) {
       held.close();
@@ -186,12 +189,25 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
       return Optional.empty();
     }
     try {
-      FileChannel channel =
-          FileChannel.open(partial.path(), StandardOpenOption.READ).position(offset);
+      SparseReader channel = SparseReader.open(partial.path(), offset);
       return Optional.of(new CachedBlob(partial.sizeBytes(), channel, () -> {}));
     } catch (NoSuchFileException e) {
       return Optional.empty(); // the fetch has just ended
     }
+  }
+
+  @Override
+  public Optional<ReadableByteChannel> openIndex(Sha256 digest) throws IOException {
+    try {
+      return Optional.of(FileChannel.open(new IndexFiles(files).path(digest)));
+    } catch (NoSuchFileException e) {
+      return Optional.empty();
+    }
+  }
+
+  @Override
+  public Optional<ByteCounts> fetchCounts(Sha256 digest) {
+    return flights.of(digest).map(flight -> flight.counts);
   }
 
   @Override
@@ -315,6 +331,8 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
       }
       files.restore();
       room.trim();
+      // In this order, a fetch that ends meanwhile is not missed.
+      new IndexFiles(files).deleteUnless(digest -> flights.of(digest).isPresent() || has(digest));
       contents.saveIndex();
     } catch (IOException | RuntimeException e) {
       log.warn("Cannot trim the cache {} or save its index: {}", files.directory(), e.toString());

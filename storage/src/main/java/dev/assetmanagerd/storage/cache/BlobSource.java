@@ -2,6 +2,8 @@ package dev.assetmanagerd.storage.cache;
 
 import java.io.IOException;
 import java.nio.channels.ReadableByteChannel;
+import java.nio.file.Path;
+import java.util.Optional;
 
 /** A place to fetch one blob from. The caller verifies the bytes. Thread-safe. */
 public interface BlobSource {
@@ -19,6 +21,26 @@ public interface BlobSource {
    * @throws java.nio.file.NoSuchFileException if it does not have the blob
    */
   ReadableByteChannel open(long offset, long length) throws IOException;
+
+  /**
+   * Opens a part whose reader has some blocks already. The channel passes over the whole range, but
+   * blocks that are not wanted may have any content.
+   */
+  default ReadableByteChannel open(BlobPart part) throws IOException {
+    return new GatheredRanges(this, part);
+  }
+
+  /**
+   * Opens the block index of the blob; empty if the source has none. The caller closes it.
+   *
+   * @throws java.nio.file.NoSuchFileException if the source knows that it lacks the blob
+   */
+  default Optional<ReadableByteChannel> openIndex() throws IOException {
+    return Optional.empty();
+  }
+
+  /** Offers the source a block index that was made from the verified blob. */
+  default void keepIndex(Path index) throws IOException {}
 
   /** Whether a part can be read without the bytes before it. If not, the blob is read in one go. */
   default boolean hasRanges() throws IOException {

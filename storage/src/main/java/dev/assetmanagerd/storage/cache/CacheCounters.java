@@ -34,6 +34,12 @@ public final class CacheCounters {
   /** Files in the cache that were damaged or unreadable. */
   public final LongAdder corrupt = new LongAdder();
 
+  /** Zeros that were not fetched. */
+  public final LongAdder skippedBytes = new LongAdder();
+
+  /** Bytes that were not fetched, because other files of the cache had them. */
+  public final LongAdder reusedBytes = new LongAdder();
+
   private final Map<String, LongAdder> received = new ConcurrentHashMap<>();
   private final Map<String, LongAdder> failures = new ConcurrentHashMap<>();
 

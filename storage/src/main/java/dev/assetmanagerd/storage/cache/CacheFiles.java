@@ -34,6 +34,7 @@ import org.slf4j.LoggerFactory;
  *
  * <pre>
  *   ab/abcd…            verified blobs, mode 0444
+ *   blocks/             their block indexes, see {@link IndexFiles}
  *   partial/            files that are being fetched or deleted; the next start deletes them
  *   quarantine/         damaged files, for people to look at
  *   index               see {@link CacheIndex}

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.storage.cache;
 
 import java.io.IOException;
-import java.nio.channels.FileChannel;
+import java.nio.channels.ReadableByteChannel;
 
 /**
  * A file of a cache, opened for reading. It is not evicted until this is closed. Closing twice does
@@ -9,10 +9,10 @@ import java.nio.channels.FileChannel;
  */
 public final class CachedBlob implements AutoCloseable {
   private final long sizeBytes;
-  private final FileChannel channel;
+  private final ReadableByteChannel channel;
   private final Runnable release;
 
-  public CachedBlob(long sizeBytes, FileChannel channel, Runnable release) {
+  public CachedBlob(long sizeBytes, ReadableByteChannel channel, Runnable release) {
     this.sizeBytes = sizeBytes;
     this.channel = channel;
     this.release = release;
@@ -24,7 +24,7 @@ public final class CachedBlob implements AutoCloseable {
   }
 
   /** Returns the open file, positioned at the requested offset. */
-  public FileChannel channel() {
+  public ReadableByteChannel channel() {
     return channel;
   }
 

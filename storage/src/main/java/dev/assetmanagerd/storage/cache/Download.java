@@ -5,6 +5,7 @@ import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.CacheFullException.Reason;
 import dev.assetmanagerd.storage.file.DiskFailure;
 import dev.assetmanagerd.storage.file.DiskStat;
+import dev.assetmanagerd.storage.file.SparseFiles;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.channels.FileChannel;
@@ -12,6 +13,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.concurrent.ExecutorService;
+import java.util.concurrent.atomic.LongAdder;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -27,6 +29,7 @@ final class Download {
   private static final Logger log = LoggerFactory.getLogger(Download.class);
 
   private final Flight flight;
+  private final FetchHints hints;
   private final CacheFiles files;
   private final Room room;
   private final BlobCacheOptions options;
@@ -47,6 +50,7 @@ final class Download {
    */
   Download(
       Flight flight,
+      FetchHints hints,
       CacheFiles files,
       Room room,
       BlobCacheOptions options,
@@ -54,6 +58,7 @@ final class Download {
       ExecutorService ranges,
       LongSupplier nanoClock) {
     this.flight = flight;
+    this.hints = hints;
     this.files = files;
     this.room = room;
     this.options = options;
@@ -82,6 +87,8 @@ final class Download {
         Next next = tryOnce(source, flight.isLastSource(number));
         if (next == Next.DONE && partial != null) {
           Path whole = partial.path();
+          partial.finishIndex().ifPresent(hints::keep);
+          partial.discardIndex();
           partial = null;
           return whole;
         }
@@ -102,6 +109,10 @@ final class Download {
       return Next.SAME_SOURCE;
     } catch (WrongBytesException e) {
       discard();
+      if (hints.distrust()) {
+        log.warn("{}, but a block index was used; starting again without it", e.getMessage());
+        return Next.SAME_SOURCE;
+      }
       if (goesOn) {
         log.warn(
             "{}, but other sources had sent a part of them; starting again from the beginning",
@@ -126,7 +137,7 @@ final class Download {
   private void transfer(BlobSource source) throws IOException, InterruptedException {
     PartialBlob blob = partial;
     if (blob == null) {
-      blob = new PartialBlob(files.newPartial(flight.sizeBytes), flight.sizeBytes);
+      blob = new PartialBlob(files, flight.sizeBytes);
       partial = blob;
       flight.partial = blob;
     }
@@ -134,9 +145,11 @@ final class Download {
       throw new InterruptedException(); // system calls may have lost the interrupt
     }
     // Each source writes through its own channel, so that closing it ends all of its writes.
-    try (FileChannel file = open(blob.path())) {
-      new RangedTransfer(source, blob, file, ranges, options, counters, nanoClock)
-          .run(deadlineNanos);
+    try (BlockPlan plan =
+            options.rangeBytes() % SparseFiles.BLOCK_BYTES == 0 ? hints.plan(source) : null;
+        FileChannel file = open(blob.path())) {
+      new RangedTransfer(source, blob, file, ranges, options, tally(source), nanoClock)
+          .run(plan, deadlineNanos);
     }
     Sha256 found = blob.finish();
     if (!found.equals(flight.digest)) {
@@ -149,6 +162,16 @@ final class Download {
     } catch (IOException e) {
       throw new CacheDiskException("cannot finish a file of the cache", e);
     }
+  }
+
+  private RangedTransfer.Tally tally(BlobSource source) {
+    LongAdder ofSource = counters.received(source.name());
+    return (moved, skipped, reused) -> {
+      flight.counts.add(moved, skipped, reused);
+      ofSource.add(moved);
+      counters.skippedBytes.add(skipped);
+      counters.reusedBytes.add(reused);
+    };
   }
 
   private static FileChannel open(Path file) throws CacheDiskException {
@@ -171,6 +194,9 @@ final class Download {
     }
     IOException cause = e.getCause() instanceof IOException io ? io : e;
     DiskFailure failure = DiskFailure.of(cause, files.directory(), 0);
+    if (failure != DiskFailure.NO_SPACE && hints.distrust()) {
+      return; // the files of the hints may have failed
+    }
     if (failure == DiskFailure.NOT_FOUND && !startedAgain) {
       startedAgain = true; // somebody has emptied the cache meanwhile
       return;
@@ -200,6 +226,7 @@ final class Download {
   private void discard() {
     if (partial != null) {
       flight.partial = null;
+      partial.discardIndex();
       DurableFiles.discard(partial.path());
       partial = null;
     }

@@ -97,7 +97,10 @@ final class Fetcher {
 
   private CacheEntry fetch(Flight flight, Reservation reservation)
       throws IOException, InterruptedException {
-    Path sealed = new Download(flight, files, room, options, counters, ranges, nanoClock).run();
+    Path sealed;
+    try (FetchHints hints = new FetchHints(flight, files, contents, ranges)) {
+      sealed = new Download(flight, hints, files, room, options, counters, ranges, nanoClock).run();
+    }
     boolean published = false;
     try {
       CacheEntry entry = contents.publish(sealed, flight.digest, reservation);

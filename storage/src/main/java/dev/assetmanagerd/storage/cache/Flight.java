@@ -1,10 +1,12 @@
 package dev.assetmanagerd.storage.cache;
 
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.index.ByteCounts;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,6 +21,9 @@ final class Flight {
 
   final Sha256 digest;
   final long sizeBytes;
+  final Supplier<List<Sha256>> similar;
+  final ByteCounts counts = new ByteCounts();
+
   private final CacheContents contents;
   private final CompletableFuture<CacheEntry> landed = new CompletableFuture<>();
   private final List<BlobSource> sources = new ArrayList<>();
@@ -34,9 +39,10 @@ final class Flight {
   /** The file that the bytes arrive in, for other nodes to read. */
   volatile @Nullable PartialBlob partial;
 
-  Flight(Sha256 digest, long sizeBytes, CacheContents contents) {
-    this.digest = digest;
-    this.sizeBytes = sizeBytes;
+  Flight(WantedBlob wanted, CacheContents contents) {
+    this.digest = wanted.digest();
+    this.sizeBytes = wanted.sizeBytes();
+    this.similar = wanted.similar();
     this.contents = contents;
   }
 
@@ -78,6 +84,10 @@ final class Flight {
     outOfSources = true;
     ending = true;
     return Optional.empty();
+  }
+
+  synchronized BlobSource lastSource() {
+    return sources.get(sources.size() - 1);
   }
 
   synchronized boolean isLastSource(int number) {

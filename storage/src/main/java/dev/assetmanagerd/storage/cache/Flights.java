@@ -119,7 +119,7 @@ final class Flights implements AutoCloseable {
     if (threads.isShutdown()) {
       throw closed();
     }
-    Flight flight = new Flight(wanted.digest(), wanted.sizeBytes(), contents);
+    Flight flight = new Flight(wanted, contents);
     flight.join(wanted.sources());
     Runnable task = () -> run(flight);
     flight.runsAs(task);

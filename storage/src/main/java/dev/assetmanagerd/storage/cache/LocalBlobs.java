@@ -1,7 +1,9 @@
 package dev.assetmanagerd.storage.cache;
 
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.index.ByteCounts;
 import java.io.IOException;
+import java.nio.channels.ReadableByteChannel;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -73,4 +75,10 @@ public interface LocalBlobs {
 
   /** How many bytes of a blob have arrived; empty if it is not being fetched. */
   OptionalLong arrivedBytes(Sha256 digest);
+
+  /** Returns how the bytes of a running fetch have come so far. */
+  Optional<ByteCounts> fetchCounts(Sha256 digest);
+
+  /** Opens the block index of a blob that is here or is being fetched, if there is one. */
+  Optional<ReadableByteChannel> openIndex(Sha256 digest) throws IOException;
 }

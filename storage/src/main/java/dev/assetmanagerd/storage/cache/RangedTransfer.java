@@ -1,6 +1,7 @@
 package dev.assetmanagerd.storage.cache;
 
 import dev.assetmanagerd.storage.file.SparseFiles;
+import dev.assetmanagerd.storage.file.SparseReader;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -20,6 +21,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.IntConsumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -47,7 +49,7 @@ final class RangedTransfer {
   private final FileChannel file;
   private final ExecutorService threads;
   private final BlobCacheOptions options;
-  private final CacheCounters counters;
+  private final Tally tally;
   private final LongSupplier nanoClock;
   private final LongAdder received = new LongAdder();
   private final Set<ReadableByteChannel> open = ConcurrentHashMap.newKeySet();
@@ -69,7 +71,7 @@ final class RangedTransfer {
       FileChannel file,
       ExecutorService threads,
       BlobCacheOptions options,
-      CacheCounters counters,
+      Tally tally,
       LongSupplier nanoClock) {
     this.source = source;
     this.partial = partial;
@@ -78,8 +80,13 @@ final class RangedTransfer {
     this.file = file;
     this.threads = threads;
     this.options = options;
-    this.counters = counters;
+    this.tally = tally;
     this.nanoClock = nanoClock;
+  }
+
+  /** Counts bytes as {@link dev.assetmanagerd.storage.index.ByteCounts} does. */
+  interface Tally {
+    void add(long moved, long skipped, long reused);
   }
 
   private record Range(long start, long end, Future<?> done) {}
@@ -87,22 +94,24 @@ final class RangedTransfer {
   /**
    * Fetches all missing bytes.
    *
+   * @param plan tells which blocks need not be fetched; null if there is no index
    * @param deadlineNanos when to give up, by the clock
    * @throws CacheDiskException if the local file failed
    * @throws InterruptedIOException if the deadline has passed
    * @throws IOException if the source failed
    */
-  void run(long deadlineNanos) throws IOException, InterruptedException {
+  void run(@Nullable BlockPlan plan, long deadlineNanos) throws IOException, InterruptedException {
     Deque<Range> running = new ArrayDeque<>();
     try {
       long next = partial.position();
       clearFrom(next);
-      long rangeBytes =
-          sizeBytes > options.rangeBytes() && source.hasRanges() ? options.rangeBytes() : sizeBytes;
+      boolean ranged = (plan != null || sizeBytes > options.rangeBytes()) && source.hasRanges();
+      long rangeBytes = ranged ? options.rangeBytes() : sizeBytes;
       while (next < sizeBytes || !running.isEmpty()) {
         int atATime = answered.isDone() ? options.rangesAtATime() : 1;
         while (next < sizeBytes && running.size() < atATime) {
-          Range range = begin(next, Math.min(sizeBytes, next + rangeBytes));
+          Range range =
+              begin(part(next, Math.min(sizeBytes, next + rangeBytes), ranged ? plan : null));
           running.add(range);
           next = range.end();
         }
@@ -129,15 +138,33 @@ final class RangedTransfer {
     }
   }
 
-  private Range begin(long start, long end) throws IOException {
+  private BlobPart part(long start, long end, @Nullable BlockPlan plan) throws CacheDiskException {
+    IntConsumer moved = bytes -> tally.add(bytes, 0, 0);
+    if (plan == null) {
+      return new BlobPart(start, end - start, null, moved, bytes -> tally.add(0, bytes, 0));
+    }
+    try {
+      BlockPlan.Missing missing = plan.copyKnown(start, end, file);
+      tally.add(0, missing.zeroBytes(), missing.reusedBytes());
+      return new BlobPart(start, end - start, missing.wanted(), moved, bytes -> {});
+    } catch (IOException e) {
+      throw new CacheDiskException("cannot copy blocks within the cache", e);
+    }
+  }
+
+  private Range begin(BlobPart part) throws IOException {
+    if (part.nextWanted(part.offset()) == part.end()) {
+      passed(part.length());
+      return new Range(part.offset(), part.end(), CompletableFuture.completedFuture(true));
+    }
     try {
       return new Range(
-          start,
-          end,
+          part.offset(),
+          part.end(),
           threads.submit(
               () -> {
                 try {
-                  fetch(start, end);
+                  fetch(part);
                 } catch (IOException | RuntimeException | Error e) {
                   answered.completeExceptionally(e);
                   throw e;
@@ -187,21 +214,25 @@ final class RangedTransfer {
     return new IOException("reading failed: " + cause, cause);
   }
 
-  private void fetch(long start, long end) throws IOException {
-    long at = start;
+  private void fetch(BlobPart part) throws IOException {
+    long at = part.offset();
+    long end = part.end();
     for (int attempt = 1; at < end; attempt++) {
       long before = at;
       IOException failure = null;
-      try (ReadableByteChannel in = source.open(at, end - at)) {
+      try (ReadableByteChannel in = source.open(part.from(at))) {
         open.add(in);
         try {
-          at = copy(in, at, end);
+          at = copy(in, part.from(at));
         } finally {
           open.remove(in);
         }
       } catch (NoSuchFileException | CacheDiskException e) {
         throw e;
       } catch (Cut e) {
+        if (e.reason instanceof NoSuchFileException lacking) {
+          throw lacking;
+        }
         at = e.at;
         failure = e.reason;
       } catch (IOException e) {
@@ -230,9 +261,10 @@ final class RangedTransfer {
     }
   }
 
-  private long copy(ReadableByteChannel in, long from, long end) throws IOException {
-    ByteBuffer buffer = ByteBuffer.allocate((int) Math.min(BUFFER_BYTES, end - from));
-    long at = from;
+  private long copy(ReadableByteChannel in, BlobPart part) throws IOException {
+    ByteBuffer buffer = ByteBuffer.allocate((int) Math.min(BUFFER_BYTES, part.length()));
+    long at = part.offset();
+    long end = part.end();
     while (at < end) {
       buffer.clear().limit((int) Math.min(buffer.capacity(), end - at));
       int n;
@@ -247,19 +279,28 @@ final class RangedTransfer {
       if (abandoned) {
         throw new IOException("abandoned");
       }
-      received.add(n);
-      partial.arrived(startBytes + received.sum());
-      answered.complete(true);
-      counters.received(source.name()).add(n);
-      write(buffer.flip(), at);
+      passed(n);
+      write(buffer.flip(), at, part);
       at += n;
     }
     return at;
   }
 
-  private void write(ByteBuffer buffer, long at) throws CacheDiskException {
+  private void passed(long bytes) {
+    received.add(bytes);
+    partial.arrived(startBytes + received.sum());
+    answered.complete(true);
+  }
+
+  /** Writes the wanted blocks of a buffer. */
+  private void write(ByteBuffer buffer, long at, BlobPart part) throws CacheDiskException {
+    long end = at + buffer.remaining();
     try {
-      SparseFiles.write(file, buffer, at);
+      for (long from = part.nextWanted(at); from < end; ) {
+        long to = Math.min(end, part.nextUnwanted(from));
+        SparseFiles.write(file, buffer.slice((int) (from - at), (int) (to - from)), from);
+        from = part.nextWanted(to);
+      }
     } catch (IOException e) {
       throw new CacheDiskException("cannot write to the cache", e);
     }
@@ -267,10 +308,10 @@ final class RangedTransfer {
 
   private void hash(Range range) throws CacheDiskException {
     ByteBuffer buffer = ByteBuffer.allocate(BUFFER_BYTES);
-    try {
+    try (SparseReader written = SparseReader.open(partial.path(), range.start())) {
       for (long at = range.start(); at < range.end(); ) {
         buffer.clear().limit((int) Math.min(buffer.capacity(), range.end() - at));
-        int n = file.read(buffer, at);
+        int n = written.read(buffer);
         if (n <= 0) {
           throw new EOFException("the file ends at byte " + at);
         }

@@ -2,6 +2,7 @@ package dev.assetmanagerd.storage.cache;
 
 import dev.assetmanagerd.storage.blob.Sha256;
 import java.util.List;
+import java.util.function.Supplier;
 
 /**
  * A blob that is needed as a local file.
@@ -9,9 +10,15 @@ import java.util.List;
  * @param digest of its bytes
  * @param sizeBytes number of bytes
  * @param sources where it may be fetched from, in the order to try them
+ * @param similar names the blobs that probably share most blocks with it, the best first; may block
  */
-public record WantedBlob(Sha256 digest, long sizeBytes, List<BlobSource> sources) {
+public record WantedBlob(
+    Sha256 digest, long sizeBytes, List<BlobSource> sources, Supplier<List<Sha256>> similar) {
   public WantedBlob {
     sources = List.copyOf(sources);
+  }
+
+  public WantedBlob(Sha256 digest, long sizeBytes, List<BlobSource> sources) {
+    this(digest, sizeBytes, sources, List::of);
   }
 }

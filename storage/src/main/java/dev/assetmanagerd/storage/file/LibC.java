@@ -13,6 +13,9 @@ public interface LibC extends Library {
   /** Null if the library cannot be called. */
   @Nullable LibC INSTANCE = load();
 
+  int ENXIO = 6;
+  int SEEK_DATA = 3;
+  int SEEK_HOLE = 4;
   int O_RDONLY = 0;
   int O_WRONLY = 1;
   int O_CLOEXEC = 0x80000; // the same on x86-64 and AArch64

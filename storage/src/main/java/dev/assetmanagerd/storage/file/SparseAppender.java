@@ -29,6 +29,11 @@ public final class SparseAppender {
     appendedBytes += length;
   }
 
+  /** Appends zeros. */
+  public void skip(long bytes) {
+    appendedBytes += bytes;
+  }
+
   /** Gives the file its full size. More bytes may follow. */
   public void finish() throws IOException {
     if (fileBytes < appendedBytes) {

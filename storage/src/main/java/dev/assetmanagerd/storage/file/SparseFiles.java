@@ -27,13 +27,11 @@ import java.util.function.DoubleConsumer;
  * mostly of them. Thread-safe; blocks for I/O.
  */
 public final class SparseFiles {
-  private static final int BLOCK_BYTES = 4096;
+  /** The unit in which zeros are left out and blocks are compared. */
+  public static final int BLOCK_BYTES = 4096;
+
   private static final int COPY_BYTES = 256 << 10;
   private static final ByteBuffer ZEROS = ByteBuffer.allocate(BLOCK_BYTES).asReadOnlyBuffer();
-
-  private static final int SEEK_DATA = 3;
-  private static final int SEEK_HOLE = 4;
-  private static final int ENXIO = 6;
 
   /**
    * Buffers that no copy uses now. A new one must be cleared, and is freed only by a collection.
@@ -96,6 +94,23 @@ public final class SparseFiles {
   static void writeAll(FileChannel file, ByteBuffer bytes, long origin) throws IOException {
     while (bytes.hasRemaining()) {
       file.write(bytes, origin + bytes.position());
+    }
+  }
+
+  /** Returns whether the remaining bytes are all zeros. */
+  public static boolean isZero(ByteBuffer bytes) {
+    for (int at = bytes.position(); at < bytes.limit(); at += BLOCK_BYTES) {
+      if (!isZero(bytes, at, Math.min(bytes.limit(), at + BLOCK_BYTES))) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  /** Puts zeros into a buffer. */
+  public static void putZeros(ByteBuffer target, int bytes) {
+    for (int left = bytes; left > 0; left -= BLOCK_BYTES) {
+      target.put(ZEROS.slice(0, Math.min(left, BLOCK_BYTES)));
     }
   }
 
@@ -246,12 +261,12 @@ public final class SparseFiles {
       fd = libC.open(file.toString(), LibC.O_RDONLY | LibC.O_CLOEXEC);
       long end = 0;
       while (true) { // until there is no more data
-        long start = libC.lseek(fd, end, SEEK_DATA);
-        end = libC.lseek(fd, start, SEEK_HOLE);
+        long start = libC.lseek(fd, end, LibC.SEEK_DATA);
+        end = libC.lseek(fd, start, LibC.SEEK_HOLE);
         found.add(new Data(start, end));
       }
     } catch (LastErrorException e) {
-      return e.getErrorCode() == ENXIO ? found : whole;
+      return e.getErrorCode() == LibC.ENXIO ? found : whole;
     } finally {
       if (fd >= 0) {
         libC.close(fd);

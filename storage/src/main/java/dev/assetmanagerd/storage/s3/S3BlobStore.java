@@ -2,6 +2,7 @@ package dev.assetmanagerd.storage.s3;
 
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.blob.BlobCompanion;
+import dev.assetmanagerd.storage.blob.BlobIndexes;
 import dev.assetmanagerd.storage.blob.BlobParts;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.BlobStore;
@@ -11,6 +12,7 @@ import dev.assetmanagerd.storage.blob.InvalidLocationException;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.blob.StagingArea;
 import dev.assetmanagerd.storage.file.IoSteps;
+import dev.assetmanagerd.storage.index.BlockIndex;
 import java.io.IOException;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.file.Files;
@@ -156,6 +158,11 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
   }
 
   @Override
+  public BlobIndexes indexes() {
+    return new S3Indexes(calls, objects, uploads, keys.key(BlobIndexes.DIRECTORY + "/"));
+  }
+
+  @Override
   public Path stagingDirectory() {
     return staging.directory();
   }
@@ -211,12 +218,18 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
       throw new InvalidLocationException(
           location, "is a companion object; delete its blob instead");
     }
-    boolean existed = objects.head(keys.key(relative)).isPresent();
+    Optional<ObjectHead> head = objects.head(keys.key(relative));
+    Optional<Sha256> digest = Sha256.ofLocation(relative);
+    if (digest.isPresent()
+        && head.isPresent()
+        && head.get().sizeBytes() >= BlockIndex.MIN_BLOB_BYTES) {
+      indexes().delete(digest.get());
+    }
     // The companion first: if this is interrupted, the blob is still there and can be deleted
     // again.
     objects.delete(keys.key(BlobCompanion.locationOf(relative)));
     objects.delete(keys.key(relative));
-    return existed;
+    return head.isPresent();
   }
 
   /** An object that is too large for one copy request cannot be kept. */

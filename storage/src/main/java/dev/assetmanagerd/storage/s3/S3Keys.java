@@ -12,8 +12,8 @@ import java.util.UUID;
  * Converts locations to keys of objects and back.
  *
  * <p>A blob's key is the prefix and the location. The store's own objects have names that begin
- * with a dot, which no location does: {@code .uploads/UPLOAD/PART}, {@code .probe/…} and {@code
- * .quarantine/…}.
+ * with a dot, which no location does: {@code .uploads/UPLOAD/PART}, {@code .indexes/…}, {@code
+ * .probe/…} and {@code .quarantine/…}.
  */
 final class S3Keys {
   static final String PROBES = ".probe/";

@@ -4,8 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
+import dev.assetmanagerd.storage.index.BlockIndex;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -496,5 +499,32 @@ public abstract class BlobStoreContract extends BlobReaderContract {
   /** How far the time that the store tells may be behind. */
   protected Duration clockLag() {
     return Duration.ofMillis(20);
+  }
+
+  @Test
+  final void indexIsSeenByOtherNodesIsNoBlobAndGoesWithItsBlob() throws IOException {
+    BlobStat blob = put(new byte[(int) BlockIndex.MIN_BLOB_BYTES]);
+    Sha256 digest = Sha256.ofLocation(blob.location()).orElseThrow();
+    BlobIndexes indexes = openStoreOfAnotherNode().indexes();
+    assertThatExceptionOfType(NoSuchFileException.class).isThrownBy(() -> indexes.open(digest));
+
+    for (byte[] index : List.of(new byte[] {1, 2}, new byte[] {3, 4})) {
+      Path file = stage(index);
+      store.indexes().put(digest, file);
+      Files.delete(file);
+      try (InputStream in = Channels.newInputStream(indexes.open(digest))) {
+        assertThat(in.readAllBytes()).isEqualTo(index);
+      }
+    }
+    assertThat(listed()).hasSize(1);
+    try (Stream<BlobStat> all = indexes.list()) {
+      assertThat(all.map(BlobStat::location)).containsExactly(digest.hex());
+    }
+
+    assertThat(store.delete(blob.location())).isTrue();
+    try (Stream<BlobStat> all = indexes.list()) {
+      assertThat(all).isEmpty();
+    }
+    assertThat(staged()).isEmpty();
   }
 }

@@ -189,7 +189,7 @@ class SpoolTest {
           .isThrownBy(
               () -> {
                 for (int i = 0; i < 4 * WriteBehind.MAX_BUFFERS; i++) {
-                  writer.append(ByteBuffer.allocate(BUFFER), Hashing.newSha256());
+                  writer.append(ByteBuffer.allocate(BUFFER), bytes -> {});
                 }
                 writer.finish();
               })

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.storage.bounded;
 
+import dev.assetmanagerd.storage.blob.BlobIndexes;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.Sha256;
@@ -32,6 +33,11 @@ class ForwardingStore implements BlobStore {
   @Override
   public Optional<Path> localFile(String location) throws IOException {
     return store.localFile(location);
+  }
+
+  @Override
+  public BlobIndexes indexes() {
+    return store.indexes();
   }
 
   @Override

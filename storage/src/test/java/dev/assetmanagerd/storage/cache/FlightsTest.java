@@ -158,7 +158,9 @@ class FlightsTest {
   @Test
   void newSourceIsTriedAfterAllOthersFailed() throws Exception {
     byte[] content = content(6, 1000);
-    Flight flight = new Flight(CacheFixture.digest(content), 1000, contentsOfNothing());
+    Flight flight =
+        new Flight(
+            new WantedBlob(CacheFixture.digest(content), 1000, List.of()), contentsOfNothing());
     TestSource good = TestSource.good(content);
 
     assertThat(flight.join(List.of())).isTrue();

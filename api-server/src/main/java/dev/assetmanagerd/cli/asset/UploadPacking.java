@@ -1,0 +1,152 @@
+package dev.assetmanagerd.cli.asset;
+
+import com.google.common.collect.Iterators;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.client.CallFailedException;
+import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.packing.Packer;
+import dev.assetmanagerd.packing.v1.Packing;
+import dev.assetmanagerd.storage.file.SparseFiles;
+import dev.assetmanagerd.storage.index.BlockIndex;
+import dev.assetmanagerd.storage.index.ByteCounts;
+import dev.assetmanagerd.storage.index.IndexReader;
+import dev.assetmanagerd.storage.index.KnownBlocks;
+import dev.assetmanagerd.transfer.v1.FindBaseRequest;
+import dev.assetmanagerd.transfer.v1.FindBaseResponse;
+import dev.assetmanagerd.transfer.v1.TransferServiceGrpc;
+import io.grpc.Channel;
+import io.grpc.Status;
+import java.io.Closeable;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.PrintWriter;
+import java.io.SequenceInputStream;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.util.Iterator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What an upload leaves out: zeros, and the bytes that another asset has. If a node cannot use the
+ * base or is too old for packed chunks, the next attempt leaves out less. For one thread at a time.
+ */
+final class UploadPacking implements Closeable {
+  /** A smaller file takes less time to send than to ask about. */
+  private static final long MIN_FILE_BYTES = 64 << 10;
+
+  private final PrintWriter err;
+  private Packing packing = Packing.PACKING_UNSPECIFIED;
+  private String baseId = "";
+
+  /** Null if there is no base, or the base has the same bytes as the file. */
+  private @Nullable KnownBlocks blocks;
+
+  UploadPacking(PrintWriter err) {
+    this.err = err;
+  }
+
+  /**
+   * Asks the cluster what it has.
+   *
+   * @param base an id or a channel; may be empty
+   */
+  void ask(NodeClient client, String base, String checksum, long sizeBytes) {
+    if (sizeBytes < MIN_FILE_BYTES && base.isEmpty()) {
+      return;
+    }
+    var request = FindBaseRequest.newBuilder().setChecksum(checksum).setBase(base).build();
+    try {
+      baseId = client.read(channel -> find(channel, request));
+      packing = Packing.PACKING_ZSTD;
+    } catch (CallFailedException e) {
+      if (e.code() != Status.Code.UNIMPLEMENTED) {
+        if (!base.isEmpty()) {
+          throw e;
+        }
+        packing = Packing.PACKING_ZSTD; // if the failure lasts, the upload reports it
+      } else if (!base.isEmpty()) {
+        warn("the node is too old for --base");
+      }
+    }
+  }
+
+  private String find(Channel channel, FindBaseRequest request) {
+    Iterator<FindBaseResponse> messages =
+        TransferServiceGrpc.newBlockingStub(channel).findBase(request);
+    Asset base = messages.hasNext() ? messages.next().getAsset() : null;
+    if (base == null || base.getChecksum().equals(request.getChecksum())) {
+      messages.forEachRemaining(none -> {}); // lets the call end
+      return base == null ? "" : base.getId();
+    }
+    if (!messages.hasNext()) {
+      return ""; // it is too small to have an index
+    }
+    try (InputStream in =
+        new SequenceInputStream(
+            Iterators.asEnumeration(
+                Iterators.transform(messages, next -> next.getIndex().newInput())))) {
+      close();
+      blocks = new KnownBlocks(Files.createTempFile("assetmanagerd-base", ""));
+      IndexReader index = new IndexReader(in, base.getSizeBytes());
+      blocks.add(index);
+      index.finish();
+      return base.getId();
+    } catch (IOException e) {
+      warn("the index of " + base.getId() + " cannot be used: " + e);
+      return "";
+    }
+  }
+
+  /** The asset that the node takes bytes from; may be empty. */
+  String baseId() {
+    return baseId;
+  }
+
+  Packer packer(long offset, int chunkBytes, ByteCounts counts) {
+    int bytes = baseId.isEmpty() ? chunkBytes : Math.max(chunkBytes, SparseFiles.BLOCK_BYTES);
+    return new Packer(packing, offset, bytes, this::source, counts);
+  }
+
+  private long source(long position, ByteBuffer block) throws IOException {
+    if (baseId.isEmpty() || blocks == null) {
+      return baseId.isEmpty() ? Packer.Sources.DATA : position;
+    }
+    KnownBlocks.Place place = blocks.find(BlockIndex.hash(block));
+    return place == null ? Packer.Sources.DATA : place.offset();
+  }
+
+  /** Leaves out less from now on, if that may be the reason for a failure. Returns whether so. */
+  boolean retreat(CallFailedException failure) {
+    String why = String.valueOf(failure.getMessage());
+    boolean invalid = failure.code() == Status.Code.INVALID_ARGUMENT;
+    // In a rolling upgrade, another node may get the stream than the one that was asked.
+    if (packing != Packing.PACKING_UNSPECIFIED
+        && invalid
+        && (why.startsWith("data: ") || why.startsWith("packed: "))) {
+      packing = Packing.PACKING_UNSPECIFIED;
+      baseId = "";
+      return true;
+    }
+    if (!baseId.isEmpty()
+        && (why.startsWith("packed.base_id: ")
+            || (invalid && why.contains(", but the bytes of the ")))) {
+      warn("the bytes of " + baseId + " cannot be used (" + why + ")");
+      baseId = "";
+      return true;
+    }
+    return false;
+  }
+
+  private void warn(String why) {
+    err.println("warning: " + why + "; all data is sent");
+    err.flush();
+  }
+
+  @Override
+  public void close() throws IOException {
+    if (blocks != null) {
+      blocks.close();
+      blocks = null;
+    }
+  }
+}

@@ -1,0 +1,143 @@
+package dev.assetmanagerd.packing;
+
+import com.google.protobuf.ByteString;
+import dev.assetmanagerd.packing.v1.PackedChunk;
+import dev.assetmanagerd.packing.v1.PackedChunk.Run;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Gives the bytes that one chunk stands for, a piece at a time. For one thread. */
+public final class Unpacker {
+  private static final long LENGTH_MAX = 64 << 20;
+  private static final int DATA_MAX = 4 << 20;
+
+  /** Not read-only, because digests copy such buffers. Nobody writes to pieces. */
+  private static final ByteBuffer ZEROS = ByteBuffer.allocate(256 << 10);
+
+  /** The asset that an upload takes blocks from. */
+  public interface Base {
+    /** Returns at least one byte, and at most this many. They are valid until the next call. */
+    ByteBuffer read(long offset, long mostBytes) throws IOException;
+  }
+
+  private final PackedChunk chunk;
+  private final List<Run> runs;
+  private final @Nullable Base base;
+  private long length;
+  private long zeroBytes;
+  private long baseBytes;
+  private @Nullable ByteBuffer data;
+  private int run;
+  private long doneOfRun;
+
+  /**
+   * Checks a chunk, without unpacking it.
+   *
+   * @param base null if the stream has none
+   */
+  public Unpacker(PackedChunk chunk, @Nullable Base base) throws BadChunkException {
+    this.chunk = chunk;
+    this.runs = chunk.getRunsList();
+    this.base = base;
+    for (Run next : runs) {
+      check(next);
+      length += next.getLength();
+      zeroBytes += next.hasZeros() ? next.getLength() : 0;
+      baseBytes += next.hasBaseOffset() ? next.getLength() : 0;
+    }
+    if (dataBytes() > DATA_MAX) {
+      throw new BadChunkException(
+          "its runs need %d bytes of data; at most %d are allowed"
+              .formatted(dataBytes(), DATA_MAX));
+    }
+    if (!chunk.getZstd() && chunk.getData().size() != dataBytes()) {
+      throw new BadChunkException(
+          "its runs need %d bytes of data, but it has %d"
+              .formatted(dataBytes(), chunk.getData().size()));
+    }
+  }
+
+  /** Gives the bytes of a plain chunk. */
+  public Unpacker(ByteString plain) {
+    this.chunk = PackedChunk.newBuilder().setData(plain).build();
+    this.runs =
+        plain.isEmpty() ? List.of() : List.of(Run.newBuilder().setLength(plain.size()).build());
+    this.base = null;
+    this.length = plain.size();
+  }
+
+  private void check(Run next) throws BadChunkException {
+    if (next.getLength() < 1 || next.getLength() > LENGTH_MAX - length) {
+      throw new BadChunkException(
+          "a run has the length %d; each needs at least 1, and all together at most %d"
+              .formatted(next.getLength(), LENGTH_MAX));
+    }
+    if (next.hasZeros() && !next.getZeros()) {
+      throw new BadChunkException("zeros of a run is false; leave it out for data");
+    }
+    if (next.hasBaseOffset() && (base == null || next.getBaseOffset() < 0)) {
+      throw new BadChunkException(
+          "a run has the base_offset %d; that must not be negative, and needs the base_id of an upload"
+              .formatted(next.getBaseOffset()));
+    }
+  }
+
+  /** The number of bytes that the chunk stands for. */
+  public long length() {
+    return length;
+  }
+
+  public int movedBytes() {
+    return chunk.getData().size();
+  }
+
+  public long zeroBytes() {
+    return zeroBytes;
+  }
+
+  public long baseBytes() {
+    return baseBytes;
+  }
+
+  private long dataBytes() {
+    return length - zeroBytes - baseBytes;
+  }
+
+  public boolean hasNext() {
+    return run < runs.size();
+  }
+
+  /** Returns the next bytes. The caller must not change them, or keep them beyond the next call. */
+  public ByteBuffer next() throws IOException {
+    Run current = runs.get(run);
+    long left = current.getLength() - doneOfRun;
+    ByteBuffer piece;
+    if (current.hasZeros()) {
+      piece = ZEROS.slice(0, (int) Math.min(left, ZEROS.capacity()));
+    } else if (current.hasBaseOffset() && base != null) {
+      piece = base.read(current.getBaseOffset() + doneOfRun, left);
+    } else {
+      ByteBuffer all = data();
+      piece = all.slice(all.position(), (int) left);
+      all.position(all.position() + piece.remaining());
+    }
+    doneOfRun += piece.remaining();
+    if (doneOfRun == current.getLength()) {
+      run++;
+      doneOfRun = 0;
+    }
+    return piece;
+  }
+
+  private ByteBuffer data() throws BadChunkException {
+    if (data == null) {
+      data =
+          chunk.getZstd()
+              ? ByteBuffer.wrap(Compressor.decompress(chunk.getData(), (int) dataBytes()))
+              : chunk.getData().asReadOnlyByteBuffer();
+    }
+    return data;
+  }
+}

@@ -1,0 +1,112 @@
+package dev.assetmanagerd.transfer;
+
+import com.google.protobuf.ByteString;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.asset.AssetFiles;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.packing.Unpacker;
+import dev.assetmanagerd.packing.v1.PackedChunk;
+import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.storage.file.SparseReader;
+import dev.assetmanagerd.storage.index.ByteCounts;
+import io.grpc.StatusRuntimeException;
+import java.io.Closeable;
+import java.io.EOFException;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Unpacks and counts the chunks of one upload stream, and reads its base. Every role that uploads
+ * may download, so a base tells the caller nothing new. For one thread at a time.
+ */
+final class UploadChunks implements Closeable {
+  private static final int BUFFER_BYTES = 256 << 10;
+
+  /** What all uploads of a node share. */
+  record Shared(
+      RegistryAccess registry, AssetFiles files, Duration fetchTimeout, ByteCounts counts) {}
+
+  private record Base(String id, SparseReader file, ByteBuffer buffer) implements Unpacker.Base {
+    @Override
+    public ByteBuffer read(long offset, long mostBytes) {
+      try {
+        file.seek(offset);
+        if (file.read(buffer.clear().limit((int) Math.min(mostBytes, BUFFER_BYTES))) < 0) {
+          throw new EOFException("it has no byte at offset " + offset);
+        }
+        return buffer.flip();
+      } catch (IOException e) {
+        throw unreadable(id, e.getMessage());
+      }
+    }
+  }
+
+  private final Shared shared;
+  private @Nullable Base base;
+
+  UploadChunks(Shared shared) {
+    this.shared = shared;
+  }
+
+  Unpacker plain(ByteString chunk) {
+    return counted(new Unpacker(chunk));
+  }
+
+  /**
+   * @param checksum the one that the client has announced; may be empty
+   */
+  Unpacker packed(PackedChunk chunk, String checksum) throws IOException {
+    String id = chunk.getBaseId();
+    if (id.isEmpty()) {
+      return counted(new Unpacker(chunk, null));
+    }
+    if (checksum.isEmpty()) {
+      throw ApiErrors.invalid(
+          "packed.base_id", id, "needs an upload that has announced its checksum");
+    }
+    if (base == null) {
+      base = open(Fields.id("packed.base_id", id));
+    }
+    if (!base.id().equals(id)) {
+      throw ApiErrors.invalid("packed.base_id", id, "must be the same in all chunks of a stream");
+    }
+    return counted(new Unpacker(chunk, base));
+  }
+
+  private Unpacker counted(Unpacker chunk) {
+    shared.counts().add(chunk.movedBytes(), chunk.zeroBytes(), chunk.baseBytes());
+    return chunk;
+  }
+
+  /** Needs no lease: the open file keeps its bytes, and the checksum of the upload decides. */
+  private Base open(String id) {
+    RegistryAccess registry = shared.registry();
+    Asset asset =
+        registry
+            .readLinearizableAndWait(registry.deadlineAfterTransfer(), view -> view.asset(id))
+            .filter(found -> found.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE)
+            .orElseThrow(() -> unreadable(id, "there is no such available asset"));
+    try (LocalBlob file = shared.files().hold(asset, shared.fetchTimeout())) {
+      return new Base(id, SparseReader.open(file.path(), 0), ByteBuffer.allocate(BUFFER_BYTES));
+    } catch (IOException | RuntimeException e) {
+      throw unreadable(id, ApiErrors.of(e).getStatus().getDescription());
+    }
+  }
+
+  private static StatusRuntimeException unreadable(String id, @Nullable String why) {
+    return ApiErrors.failedPrecondition(
+        "packed.base_id: cannot read " + ApiErrors.quoted(id) + ": " + why);
+  }
+
+  @Override
+  public void close() throws IOException {
+    if (base != null) {
+      base.file().close();
+    }
+  }
+}

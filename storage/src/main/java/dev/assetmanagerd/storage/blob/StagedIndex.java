@@ -1,0 +1,61 @@
+package dev.assetmanagerd.storage.blob;
+
+import dev.assetmanagerd.storage.file.IoSteps;
+import dev.assetmanagerd.storage.index.IndexWriter;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
+
+/** The block index of a {@link Spool}, in a file beside it. Small blobs never create the file. */
+final class StagedIndex {
+  private final IoSteps steps;
+  private final Path path;
+  private final IndexWriter writer;
+  private volatile @Nullable SteppedFile file;
+
+  StagedIndex(IoSteps steps, Path path) throws IOException {
+    this.steps = steps;
+    this.path = path;
+    this.writer =
+        new IndexWriter(
+            new OutputStream() {
+              @Override
+              public void write(int value) throws IOException {
+                write(new byte[] {(byte) value}, 0, 1);
+              }
+
+              @Override
+              public void write(byte[] bytes, int offset, int length) throws IOException {
+                // A step that hangs may read its buffer later.
+                file().write(ByteBuffer.wrap(Arrays.copyOfRange(bytes, offset, offset + length)));
+              }
+            });
+  }
+
+  private SteppedFile file() throws IOException {
+    SteppedFile created = file == null ? SteppedFile.create(steps, path) : file;
+    file = created;
+    return created;
+  }
+
+  void add(ByteBuffer bytes) throws IOException {
+    writer.add(bytes);
+  }
+
+  Path finish() throws IOException {
+    writer.finish();
+    file().flush();
+    var unused = file().finish();
+    return path;
+  }
+
+  void delete() {
+    SteppedFile created = file;
+    if (created != null) {
+      created.delete();
+    }
+  }
+}

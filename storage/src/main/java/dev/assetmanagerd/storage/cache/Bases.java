@@ -1,0 +1,110 @@
+package dev.assetmanagerd.storage.cache;
+
+import static dev.assetmanagerd.storage.file.SparseFiles.BLOCK_BYTES;
+
+import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.index.BlockIndex;
+import dev.assetmanagerd.storage.index.IndexReader;
+import dev.assetmanagerd.storage.index.KnownBlocks;
+import java.io.Closeable;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The cached files from which a fetch takes blocks. They are not held: an open file keeps its bytes
+ * after an eviction. For one thread.
+ */
+final class Bases implements Closeable {
+  private static final Logger log = LoggerFactory.getLogger(Bases.class);
+
+  private static final int BASES_MAX = 8;
+
+  /** No further base is added to 2 GiB of data, because each delays the first byte. */
+  private static final int ENOUGH_BLOCKS = 1 << 19;
+
+  private final KnownBlocks blocks;
+  private final List<FileChannel> opened = new ArrayList<>();
+
+  /**
+   * Chooses the similar blobs first, and then those that were used last.
+   *
+   * @param similar may name blobs that the cache lacks
+   */
+  Bases(CacheFiles files, CacheContents contents, List<Sha256> similar) throws IOException {
+    this.blocks = new KnownBlocks(files.newPartial());
+    IndexFiles indexes = new IndexFiles(files);
+    List<Sha256> recent = new ArrayList<>(contents.digests());
+    Collections.reverse(recent);
+    for (Sha256 digest : Stream.concat(similar.stream(), recent.stream()).distinct().toList()) {
+      if (opened.size() == BASES_MAX || blocks.size() >= ENOUGH_BLOCKS) {
+        break;
+      }
+      long sizeBytes = contents.peek(digest).map(entry -> entry.sizeBytes).orElse(0L);
+      try {
+        if (sizeBytes < BlockIndex.MIN_BLOB_BYTES) {
+          continue;
+        }
+        // Only a similar blob is worth reading as a whole while a VM may wait.
+        if (opened.isEmpty() && similar.contains(digest) && Files.notExists(indexes.path(digest))) {
+          indexes.make(digest);
+        }
+        try (InputStream in = Files.newInputStream(indexes.path(digest))) {
+          IndexReader index = new IndexReader(in, sizeBytes);
+          opened.add(files.openToRead(digest));
+          blocks.add(index);
+          index.finish();
+        }
+      } catch (IOException e) {
+        log.debug("no blocks are taken from {}: {}", digest, e.toString());
+        indexes.delete(digest);
+      }
+    }
+  }
+
+  KnownBlocks.@Nullable Place find(long hash) throws IOException {
+    return blocks.find(hash);
+  }
+
+  /**
+   * Fills a buffer with consecutive blocks of a base.
+   *
+   * @param hashes those that the blocks must have
+   * @return false if the base is damaged, or its index is wrong
+   */
+  boolean read(KnownBlocks.Place start, long[] hashes, ByteBuffer target) {
+    try {
+      while (target.hasRemaining()) {
+        if (opened.get(start.base()).read(target, start.offset() + target.position()) < 0) {
+          return false;
+        }
+      }
+    } catch (IOException e) {
+      return false;
+    }
+    for (int at = 0; at < target.limit(); at += BLOCK_BYTES) {
+      ByteBuffer block = target.slice(at, Math.min(BLOCK_BYTES, target.limit() - at));
+      if (BlockIndex.hash(block) != hashes[at / BLOCK_BYTES]) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  @Override
+  public void close() throws IOException {
+    for (FileChannel base : opened) {
+      base.close();
+    }
+    blocks.close();
+  }
+}

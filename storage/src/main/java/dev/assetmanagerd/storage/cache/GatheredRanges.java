@@ -1,0 +1,130 @@
+package dev.assetmanagerd.storage.cache;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.ClosedChannelException;
+import java.nio.channels.ReadableByteChannel;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.Deque;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reads the wanted blocks of a part from a source that only knows ranges. Each range costs a
+ * request, so small gaps are read too. One thread reads; any thread may close it.
+ */
+final class GatheredRanges implements ReadableByteChannel {
+  private static final int REQUESTS_MAX = 32;
+
+  /** The gaps that are read may add this part to the wanted bytes, unless requests are too many. */
+  private static final int EXTRA_SHARE = 8;
+
+  private record Gap(long start, long end) {
+    long bytes() {
+      return end - start;
+    }
+  }
+
+  private final BlobSource source;
+  private final BlobPart part;
+
+  /** The gaps that are not read, in order. The last one ends the part. */
+  private final Deque<Gap> gaps;
+
+  private long position;
+  private volatile @Nullable ReadableByteChannel range;
+  private volatile boolean closed;
+
+  GatheredRanges(BlobSource source, BlobPart part) {
+    this.source = source;
+    this.part = part;
+    this.position = part.offset();
+    this.gaps = gapsToSkip(part);
+  }
+
+  private static Deque<Gap> gapsToSkip(BlobPart part) {
+    List<Gap> inner = new ArrayList<>();
+    long first = part.nextWanted(part.offset());
+    long last = first;
+    long extra = 0;
+    for (long start = first; start < part.end(); start = part.nextWanted(last)) {
+      if (start > last) {
+        inner.add(new Gap(last, start));
+      }
+      last = part.nextUnwanted(start);
+      extra += (last - start) / EXTRA_SHARE;
+    }
+    inner.sort(Comparator.comparingLong(Gap::bytes).reversed());
+    while (!inner.isEmpty()
+        && (inner.size() >= REQUESTS_MAX || inner.get(inner.size() - 1).bytes() <= extra)) {
+      extra -= inner.remove(inner.size() - 1).bytes();
+    }
+    inner.sort(Comparator.comparingLong(Gap::start));
+    Deque<Gap> gaps = new ArrayDeque<>(inner);
+    gaps.addFirst(new Gap(part.offset(), first));
+    gaps.addLast(new Gap(last, part.end()));
+    return gaps;
+  }
+
+  @Override
+  public int read(ByteBuffer target) throws IOException {
+    if (position == part.end()) {
+      return -1;
+    }
+    while (position >= gaps.getFirst().end()) {
+      gaps.removeFirst();
+    }
+    Gap gap = gaps.getFirst();
+    int bytes;
+    if (position >= gap.start()) {
+      bytes = (int) Math.min(target.remaining(), gap.end() - position);
+    } else {
+      int most = (int) Math.min(target.remaining(), gap.start() - position);
+      bytes = range(gap.start()).read(target.slice(target.position(), most));
+      if (bytes < 0) {
+        return bytes;
+      }
+      part.moved().accept(bytes);
+      if (position + bytes == gap.start()) {
+        closeRange();
+      }
+    }
+    position += bytes;
+    target.position(target.position() + bytes);
+    return bytes;
+  }
+
+  private ReadableByteChannel range(long end) throws IOException {
+    ReadableByteChannel current = range;
+    if (current == null) {
+      current = source.open(position, end - position);
+      range = current;
+    }
+    if (closed) {
+      closeRange();
+      throw new ClosedChannelException();
+    }
+    return current;
+  }
+
+  private void closeRange() throws IOException {
+    ReadableByteChannel current = range;
+    range = null;
+    if (current != null) {
+      current.close();
+    }
+  }
+
+  @Override
+  public boolean isOpen() {
+    return !closed;
+  }
+
+  @Override
+  public void close() throws IOException {
+    closed = true;
+    closeRange();
+  }
+}

@@ -1,0 +1,215 @@
+package dev.assetmanagerd.storage.cache;
+
+import static dev.assetmanagerd.storage.cache.CacheFixture.content;
+import static dev.assetmanagerd.storage.cache.CacheFixture.digest;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.index.IndexWriter;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
+import java.nio.channels.ReadableByteChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A fetch leaves out zeros and the blocks of other files, and no hint makes its bytes wrong. */
+class ReusingBlocksTest {
+  private static final int BLOCK = 4096;
+  private static final int SIZE = (4 << 20) + 100;
+  private static final int NEW_BYTES = 20 * BLOCK;
+  private static final int ZERO_BYTES = 100 * BLOCK;
+
+  private final byte[] old = content(1, SIZE);
+
+  /** Has new blocks at its start, then zeros, then blocks of the old version at other places. */
+  private final byte[] next = Arrays.copyOf(content(2, NEW_BYTES), SIZE);
+
+  private CacheFixture fixture;
+
+  /** A store, whose index can be wrong. */
+  private static final class Store implements BlobSource {
+    final TestSource bytes;
+    volatile byte[] index;
+
+    Store(byte[] content, byte[] index) {
+      this.bytes = TestSource.good(content);
+      this.index = index;
+    }
+
+    @Override
+    public String name() {
+      return "store";
+    }
+
+    @Override
+    public ReadableByteChannel open(long offset, long length) throws IOException {
+      return bytes.open(offset, length);
+    }
+
+    @Override
+    public Optional<ReadableByteChannel> openIndex() {
+      return index.length == 0
+          ? Optional.empty()
+          : Optional.of(Channels.newChannel(new ByteArrayInputStream(index)));
+    }
+
+    @Override
+    public void keepIndex(Path file) throws IOException {
+      index = Files.readAllBytes(file);
+    }
+  }
+
+  @BeforeEach
+  void cacheTheOldVersion(@TempDir Path directory) throws IOException {
+    System.arraycopy(old, 3 * BLOCK, next, NEW_BYTES + ZERO_BYTES, SIZE - NEW_BYTES - ZERO_BYTES);
+    fixture = new CacheFixture(directory, 100 << 20);
+    fixture.fill(old);
+  }
+
+  @AfterEach
+  void close() throws IOException {
+    assertThat(fixture.leftovers()).isEmpty();
+    fixture.close();
+  }
+
+  private static byte[] indexOf(byte[] blob) throws IOException {
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    IndexWriter writer = new IndexWriter(out);
+    writer.add(ByteBuffer.wrap(blob));
+    writer.finish();
+    return out.toByteArray();
+  }
+
+  private void fetch(List<Sha256> similar, BlobSource... sources) throws IOException {
+    WantedBlob wanted = new WantedBlob(digest(next), SIZE, List.of(sources), () -> similar);
+    try (LocalBlob file = fixture.cache.hold(wanted, CacheFixture.LONG)) {
+      assertThat(Arrays.mismatch(Files.readAllBytes(file.path()), next)).isEqualTo(-1);
+    }
+  }
+
+  private Path indexFile(byte[] blob) {
+    return fixture.directory.resolve("blocks/" + digest(blob));
+  }
+
+  @Test
+  void onlyNewBlocksAreFetchedAlsoAfterARestart() throws IOException {
+    fixture.restart();
+    Store store = new Store(next, indexOf(next));
+
+    fetch(List.of(), new TestSource("peer", TestSource.Manner.LACKING, next), store);
+
+    assertThat(store.bytes.given).hasValue(NEW_BYTES + 100);
+    assertThat(fixture.cache.counters().received("store").sum()).isEqualTo(NEW_BYTES + 100);
+    assertThat(fixture.cache.counters().skippedBytes.sum()).isEqualTo(ZERO_BYTES);
+    assertThat(fixture.cache.counters().reusedBytes.sum())
+        .isEqualTo(SIZE - NEW_BYTES - ZERO_BYTES - 100);
+  }
+
+  @Test
+  void earlierVersionWithoutAnIndexGetsOne() throws IOException {
+    Files.delete(indexFile(old));
+    Store store = new Store(next, indexOf(next));
+
+    fetch(List.of(digest(old)), store);
+
+    assertThat(store.bytes.given).hasValue(NEW_BYTES + 100);
+  }
+
+  @Test
+  void indexThatIsMissingDamagedOrOfOtherBytesCostsTimeAndIsReplaced() throws IOException {
+    byte[] right = indexOf(next);
+    byte[] damaged = right.clone();
+    damaged[20] ^= 1;
+
+    for (byte[] index :
+        List.of(
+            new byte[0],
+            damaged,
+            indexOf(old),
+            indexOf(new byte[SIZE]),
+            indexOf(new byte[2 * SIZE]))) {
+      Store store = new Store(next, index);
+      fetch(List.of(), store);
+
+      await().until(() -> Arrays.equals(store.index, right));
+      assertThat(indexFile(next)).hasBinaryContent(right);
+      fixture.cache.evict(digest(next));
+    }
+  }
+
+  @Test
+  void damagedBlocksOfABaseAreFetched() throws IOException {
+    Path base = fixture.file(old);
+    FileTime time = Files.getLastModifiedTime(base);
+    byte[] rotten = Arrays.copyOf(old, SIZE - (1 << 20));
+    rotten[1 << 20] ^= 1;
+    assertThat(base.toFile().setWritable(true)).isTrue();
+    Files.setLastModifiedTime(Files.write(base, rotten), time);
+    Store store = new Store(next, indexOf(next));
+
+    fetch(List.of(digest(old)), store);
+
+    assertThat(store.bytes.given.get()).isBetween(NEW_BYTES + 101L, SIZE / 4L);
+  }
+
+  @Test
+  void peerThatLiesIsLeft() throws IOException {
+    fetch(
+        List.of(),
+        new TestSource("peer", TestSource.Manner.LYING, next),
+        new Store(next, indexOf(next)));
+
+    assertThat(fixture.cache.counters().failures("peer").sum()).isEqualTo(1);
+  }
+
+  @Test
+  void storeIsAskedForFewRangesAndLittleMoreThanIsWanted() throws IOException {
+    BitSet clustered = new BitSet();
+    clustered.set(10, 50);
+    clustered.set(52, 100);
+    clustered.set(900, 910);
+    BitSet scattered = new BitSet();
+    for (int block = 0; block < 1000; block += 5) {
+      scattered.set(block);
+    }
+
+    assertThat(read(clustered))
+        .satisfies(source -> assertThat(source.opened).hasValue(2))
+        .satisfies(source -> assertThat(source.given).hasValue(100L * BLOCK));
+    assertThat(read(scattered).opened).hasValue(32);
+  }
+
+  private TestSource read(BitSet wanted) throws IOException {
+    TestSource source = TestSource.good(old);
+    AtomicLong moved = new AtomicLong();
+    ByteBuffer all = ByteBuffer.allocate(SIZE + 1);
+    try (ReadableByteChannel in =
+        source.open(new BlobPart(0, SIZE, wanted, moved::addAndGet, bytes -> {}))) {
+      while (in.read(all) >= 0) {
+        assertThat(all.hasRemaining()).isTrue();
+      }
+    }
+    assertThat(all.position()).isEqualTo(SIZE);
+    assertThat(moved).hasValue(source.given.get());
+    wanted.stream()
+        .forEach(
+            block ->
+                assertThat(all.slice(block * BLOCK, BLOCK))
+                    .isEqualTo(ByteBuffer.wrap(old, block * BLOCK, BLOCK)));
+    return source;
+  }
+}
