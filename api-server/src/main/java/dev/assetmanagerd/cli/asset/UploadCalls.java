@@ -49,6 +49,10 @@ final class UploadCalls {
       send.run();
     } catch (CallFailedException e) {
       abortIfChanged(id, file); // That is the cause, if the file has changed.
+      if (file.isChange(e)) {
+        tryToAbort(id);
+      }
+
       throw e;
     }
     abortIfChanged(id, file);

@@ -50,6 +50,11 @@ record UploadedFile(Path path, BasicFileAttributes before, String sha256, long c
     }
   }
 
+  /** Whether a failure is {@link #changed()}, which the file's attributes may not show. */
+  boolean isChange(CallFailedException failure) {
+    return Objects.equals(failure.getMessage(), changed().getMessage());
+  }
+
   CallFailedException changed() {
     return new CallFailedException(
         Status.Code.FAILED_PRECONDITION,

@@ -140,16 +140,17 @@ final class TransferBench {
     Files.copy(new RandomContent(1, GIB / scale).open(), random);
     Path copy = directory.resolve("copy");
     Node node = cluster.follower();
-    for (int round = 0; round < (scale == 1 ? 3 : 1); round++) {
+    for (int round = 0; round < (scale == 1 ? 2 : 1); round++) {
       run("", "sync");
       run("random: cp, sync", "sh -c cp\t" + random + "\t" + copy + "&&sync");
       Files.delete(copy);
       upAndDown("random", OURS, random, "", node);
       upAndDown("random, e8447b49", OLD, random, "", node);
-      upAndDown("random, resumable", OURS, random, " --resumable", node);
-      run("sparse: openssl", "openssl dgst -sha256 " + sparse);
-      upAndDown("sparse", OURS, sparse, "", node);
     }
+    upAndDown("random, resumable", OURS, random, " --resumable", node);
+    run("sparse: openssl", "openssl dgst -sha256 " + sparse);
+    upAndDown("sparse", OURS, sparse, "", node);
+
     upAndDown(
         "10 GiB with 500 MiB",
         OURS,
@@ -211,7 +212,7 @@ final class TransferBench {
       run(
           name,
           OURS
-              + " asset prepare bench/last --target  "
+              + " asset prepare bench/last --target "
               + agents.jails(agents.first()).resolve("vm")
               + " --for vm --timeout 5m --endpoint "
               + agents.first().apiAddress());
@@ -230,6 +231,7 @@ final class TransferBench {
     if (!name.isEmpty()) {
       seconds.computeIfAbsent(name, any -> new ArrayList<>()).add(result.seconds());
       peakBytes.merge(name, result.peakBytes(), Math::max);
+      System.err.printf("%s: %.1f s%n", name, result.seconds());
     }
   }
 }

@@ -1,7 +1,9 @@
 package dev.assetmanagerd.storage.cache;
 
+import dev.assetmanagerd.base.Threads;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.channels.ClosedByInterruptException;
 import java.nio.channels.ClosedChannelException;
 import java.nio.channels.ReadableByteChannel;
 import java.util.ArrayDeque;
@@ -9,14 +11,31 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.Deque;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentLinkedDeque;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Reads the wanted blocks of a part from a source that only knows ranges. Each range costs a
- * request, so small gaps are read too. One thread reads; any thread may close it.
+ * request, so small gaps are read too, and the next ranges are opened ahead. One thread reads; any
+ * thread may close it.
  */
 final class GatheredRanges implements ReadableByteChannel {
-  private static final int REQUESTS_MAX = 32;
+  private static final Logger log = LoggerFactory.getLogger(GatheredRanges.class);
+
+  /** With fewer, the gaps between the changed files of an image are many times the changes. */
+  private static final int REQUESTS_MAX = 128;
+
+  private static final int AHEAD_MAX = 8;
+
+  /** If all are busy, the reader opens its ranges itself. */
+  private static final Executor OPENERS = Threads.unqueued("cache-ahead-%d", 32);
 
   /** The gaps that are read may add this part to the wanted bytes, unless requests are too many. */
   private static final int EXTRA_SHARE = 8;
@@ -33,7 +52,11 @@ final class GatheredRanges implements ReadableByteChannel {
   /** The gaps that are not read, in order. The last one ends the part. */
   private final Deque<Gap> gaps;
 
+  /** The ranges that follow the one being read, as far as they were asked for. */
+  private final Deque<CompletableFuture<ReadableByteChannel>> ahead = new ConcurrentLinkedDeque<>();
+
   private long position;
+
   private volatile @Nullable ReadableByteChannel range;
   private volatile boolean closed;
 
@@ -99,14 +122,63 @@ final class GatheredRanges implements ReadableByteChannel {
   private ReadableByteChannel range(long end) throws IOException {
     ReadableByteChannel current = range;
     if (current == null) {
-      current = source.open(position, end - position);
+      CompletableFuture<ReadableByteChannel> asked = ahead.poll();
+      openAhead();
+      current = asked == null ? source.open(position, end - position) : await(asked);
       range = current;
     }
     if (closed) {
-      closeRange();
+      close();
+
       throw new ClosedChannelException();
     }
     return current;
+  }
+
+  private void openAhead() {
+    List<Gap> next = gaps.stream().limit(AHEAD_MAX + 1).toList();
+    try {
+      for (int i = ahead.size(); i + 1 < next.size(); i++) {
+        long start = next.get(i).end();
+        long length = next.get(i + 1).start() - start;
+        ahead.add(CompletableFuture.supplyAsync(() -> open(start, length), OPENERS));
+      }
+    } catch (RejectedExecutionException e) {
+      log.trace("{}: no thread is free to open ranges ahead", source.name());
+    }
+  }
+
+  private ReadableByteChannel open(long start, long length) {
+    try {
+      return source.open(start, length);
+    } catch (IOException e) {
+      throw new CompletionException(e);
+    }
+  }
+
+  private ReadableByteChannel await(CompletableFuture<ReadableByteChannel> asked)
+      throws IOException {
+    try {
+      return asked.get();
+    } catch (ExecutionException e) {
+      throw e.getCause() instanceof IOException io ? io : new IOException(e.getCause());
+    } catch (InterruptedException e) {
+      discard(asked);
+      Thread.currentThread().interrupt();
+      throw new ClosedByInterruptException();
+    }
+  }
+
+  private void discard(CompletableFuture<ReadableByteChannel> asked) {
+    var unused =
+        asked.thenAccept(
+            channel -> {
+              try {
+                channel.close();
+              } catch (IOException e) {
+                log.debug("closing {}: {}", source.name(), e.toString());
+              }
+            });
   }
 
   private void closeRange() throws IOException {
@@ -125,6 +197,10 @@ final class GatheredRanges implements ReadableByteChannel {
   @Override
   public void close() throws IOException {
     closed = true;
+    for (var asked = ahead.poll(); asked != null; asked = ahead.poll()) {
+      discard(asked);
+    }
+
     closeRange();
   }
 }

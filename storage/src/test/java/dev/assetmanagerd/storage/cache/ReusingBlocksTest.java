@@ -190,7 +190,17 @@ class ReusingBlocksTest {
     assertThat(read(clustered))
         .satisfies(source -> assertThat(source.opened).hasValue(2))
         .satisfies(source -> assertThat(source.given).hasValue(100L * BLOCK));
-    assertThat(read(scattered).opened).hasValue(32);
+    assertThat(read(scattered).opened).hasValue(128);
+  }
+
+  @Test
+  void changesInManySmallFilesDoNotPullTheFilesBetweenThemAlong() throws IOException {
+    BitSet changed = new BitSet();
+    for (int block = 0; block < 1000; block += 10) {
+      changed.set(block);
+    }
+
+    assertThat(read(changed).given.get()).isLessThan(120L * BLOCK);
   }
 
   private TestSource read(BitSet wanted) throws IOException {
