@@ -40,6 +40,7 @@
     <awaitility.version>4.3.0</awaitility.version>
     <bouncycastle.version>1.87</bouncycastle.version>
     <commons-compress.version>1.28.0</commons-compress.version>
+    <xz.version>1.12</xz.version>
     <zstd.version>1.5.7-28</zstd.version>
     <commons-lang3.version>3.21.0</commons-lang3.version>
     <common-protos.version>2.81.0</common-protos.version>
@@ -223,6 +224,11 @@
         <groupId>org.apache.commons</groupId>
         <artifactId>commons-compress</artifactId>
         <version>${commons-compress.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.tukaani</groupId>
+        <artifactId>xz</artifactId>
+        <version>${xz.version}</version>
       </dependency>
       <dependency>
         <groupId>com.github.luben</groupId>

@@ -85,6 +85,10 @@
       <artifactId>commons-compress</artifactId>
     </dependency>
     <dependency>
+      <groupId>org.tukaani</groupId>
+      <artifactId>xz</artifactId>
+    </dependency>
+    <dependency>
       <groupId>com.github.luben</groupId>
       <artifactId>zstd-jni</artifactId>
     </dependency>
@@ -342,10 +346,12 @@
                   <failIfWarning>true</failIfWarning>
                   <licenseMerges>
                     <licenseMerge>Apache-2.0|Apache License, Version 2.0|The Apache Software License, Version 2.0|The Apache Software License, version 2.0|The Apache License, Version 2.0|Apache License 2.0|Apache 2.0</licenseMerge>
+                    <licenseMerge>BSD-2-Clause|BSD 2-Clause License</licenseMerge>
                     <licenseMerge>MIT|MIT license</licenseMerge>
                   </licenseMerges>
                   <!-- A library under any other licence fails the build until somebody has looked at it. -->
                   <includedLicenses>
+                    <includedLicense>0BSD</includedLicense>
                     <includedLicense>Apache-2.0</includedLicense>
                     <includedLicense>BSD-2-Clause</includedLicense>
                     <includedLicense>BSD-3-Clause</includedLicense>

@@ -164,6 +164,8 @@ interface Responses {
   "garbage/PurgeDeletedAssets": object;
   "garbage/UndeleteAsset": object;
   "label/ChangeLabels": object;
+  "image/InspectAsset": { description: string; warning?: string };
+  "image/PullAsset": object;
   "label/GetLabels": { labels?: Labels; revision: Int };
   "lease/ListLeases": Paged<{ leases?: Lease[] }>;
   "lease/ListSessions": Paged<{

@@ -82,6 +82,13 @@ async function signature(id) {
   );
 }
 
+/** @type {(id: string) => Promise<Content>} */
+const content = (id) =>
+  call("image/InspectAsset", { id }).then(
+    ({ description, warning }) => (warning ? [state(description, "warn"), note(warning)] : description),
+    (error) => `unknown: ${error.message}`,
+  );
+
 /** @param {string} id */
 async function details(id) {
   // GetAsset would count as a use, and keep the asset from being collected.
@@ -106,6 +113,7 @@ async function details(id) {
         "Bytes",
         pairs("facts", {
           Size: size(asset.sizeBytes),
+          ...(!deleted && { Content: await content(id) }),
           Store: word(asset.backend),
           Location: h("code", {}, asset.location),
           "SHA-256": h("code", {}, asset.checksum),

@@ -51,6 +51,31 @@ function uploadAction() {
   );
 }
 
+const pullAction = () =>
+  action(
+    "Pull",
+    "from a URL or a registry",
+    () => [
+      field("Source", "source", { required: "", placeholder: "https://… or oci://docker.io/library/nginx:latest" }),
+      field("SHA-256 of a file, or the URL of its SHA256SUMS", "checksum"),
+      choice("Type", "type", [["", "what the bytes are"], ...TYPES.map((type) => [type])]),
+      field("Name", "name", { placeholder: "that of the source" }),
+      field("Labels", "labels", { placeholder: "arch=x86_64, os=debian" }),
+      may("operator") && field("Channel to move", "channel", { placeholder: "none" }),
+      note("The cluster fetches and unpacks it. A container image becomes an ext4 file system."),
+      command("asset pull SOURCE"),
+    ],
+    async ({ source, checksum = "", type, name, labels: text, channel }) => {
+      await call("image/PullAsset", {
+        source: source.trim(),
+        [checksum.includes("://") ? "checksumsUrl" : "checksum"]: checksum.trim(),
+        channel,
+        metadata: { name, type: TYPES.indexOf(type) + 1, labels: parseLabels(text), createdBy: "console" },
+      });
+      location.hash = "builds";
+    },
+  );
+
 /** @type {Record<string, (asset: Asset) => Content>} */
 const CELLS = {
   Name: (asset) => assetLink(asset.id, asset.name),
@@ -65,7 +90,7 @@ const CELLS = {
 export function assets(query) {
   const heading = h("h2", {}, "Found");
   return [
-    title("Assets", may("producer") && uploadAction()),
+    title("Assets", may("producer") && h("div", { class: "row" }, pullAction(), uploadAction())),
     filters(
       "assets",
       query,

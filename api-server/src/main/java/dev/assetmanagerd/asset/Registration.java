@@ -86,6 +86,7 @@ public final class Registration {
     }
     signatures.announced(wanted, given);
     Asset stored = checkedAgainstStorage(scope, store, wanted);
+    checkContent(scope, store, stored);
     Deadline deadline = registry.deadlineAfterTransfer();
     Asset asset = BuildLabels.addTo(stored, registry, deadline);
     signatures.complete(asset, given);
@@ -106,6 +107,15 @@ public final class Registration {
     }
     slots.confirm(registered, toStore, deadline);
     return registered.getAsset();
+  }
+
+  private void checkContent(CallScope scope, BlobReader store, Asset asset) throws IOException {
+    try {
+      settings.check().apply(scope, "type", asset, content.recognise(store, asset));
+
+    } catch (NoSuchFileException e) {
+      throw nothingAt(asset.getBackend(), asset.getLocation());
+    }
   }
 
   private BlobReader reader(StorageBackend backend) {

@@ -2,10 +2,13 @@ package dev.assetmanagerd.asset;
 
 import com.google.common.cache.Cache;
 import com.google.common.cache.CacheBuilder;
+import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallReads;
+import dev.assetmanagerd.image.ImageCheck;
+import dev.assetmanagerd.image.ImageContent;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.Hashing;
@@ -14,8 +17,10 @@ import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.LocalBlobs;
 import io.grpc.Deadline;
 import java.io.IOException;
+import java.nio.channels.FileChannel;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -108,6 +113,20 @@ public final class StoredContent {
     Sha256 digest = await(version, store, deadline);
     uncollected.invalidate(version);
     return digest;
+  }
+
+  /** Tells what the bytes of an asset are. Their digest has often left them in the cache. */
+  ImageContent recognise(BlobReader store, Asset asset) throws IOException {
+    Optional<Path> cached = cache.flatMap(blobs -> blobs.peek(new Sha256(asset.getChecksum())));
+    try {
+      if (cached.isPresent()) {
+        return ImageCheck.read(FileChannel.open(cached.get()));
+      }
+    } catch (NoSuchFileException evicted) {
+      // The store has them, too.
+    }
+    long length = Math.min(asset.getSizeBytes(), ImageContent.HEAD_BYTES);
+    return ImageCheck.read(store.open(asset.getLocation(), 0, length));
   }
 
   /** Estimates when these bytes will have been read. Zero if the result would not wait for long. */

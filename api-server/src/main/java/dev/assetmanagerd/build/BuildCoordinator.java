@@ -28,6 +28,7 @@ final class BuildCoordinator implements LeaderJob {
   private record Snapshot(long clusterMillis, List<Build> unfinished) {}
 
   private final RegistryAccess registry;
+  private final BuildSettings settings;
   private final FailPoints failPoints;
   private final BuildDriver driver;
 
@@ -49,6 +50,7 @@ final class BuildCoordinator implements LeaderJob {
       Executor thread,
       LongSupplier nanoTime) {
     this.registry = node.registry();
+    this.settings = settings;
     this.failPoints = node.failPoints();
     this.nanoTime = nanoTime;
     this.driver =
@@ -73,7 +75,10 @@ final class BuildCoordinator implements LeaderJob {
         registry.readLocal(
             view ->
                 new Snapshot(
-                    view.clusterTimeMillis(), view.builds().unfinished(Builds.MAX_UNFINISHED)));
+                    view.clusterTimeMillis(),
+                    view.builds().unfinished(Builds.MAX_UNFINISHED).stream()
+                        .filter(build -> !LocalBuilds.isLocal(build, settings))
+                        .toList()));
     forgetFinished(snapshot.unfinished());
     long atBuilderd = snapshot.unfinished().stream().filter(BuildCoordinator::isAtBuilderd).count();
     for (Build build : snapshot.unfinished()) {

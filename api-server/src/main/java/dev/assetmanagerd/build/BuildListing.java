@@ -64,7 +64,7 @@ public final class BuildListing implements BuildServiceGrpc.AsyncService {
     return page.build();
   }
 
-  private static AutomaticBuild shown(Build build) {
+  public static AutomaticBuild shown(Build build) {
     // The last progress that builderd reported is from before the end of the build.
     boolean completed = build.getState() == Build.State.STATE_COMPLETED;
     return AutomaticBuild.newBuilder()

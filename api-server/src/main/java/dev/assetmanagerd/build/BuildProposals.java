@@ -59,6 +59,11 @@ final class BuildProposals {
         term);
   }
 
+  /** Puts back a build that an earlier leader was making itself. */
+  CompletableFuture<BuildAdvanced> restart(Build build, long term) {
+    return propose(step(build).setRetry(AdvanceBuild.Retry.getDefaultInstance()), term);
+  }
+
   CompletableFuture<BuildAdvanced> complete(Build build, String assetId, long term) {
     return propose(
         step(build).setComplete(AdvanceBuild.Complete.newBuilder().setAssetId(assetId)), term);

@@ -7,6 +7,7 @@ import java.time.Duration;
  * Settings for automatic builds.
  *
  * @param enabled whether missing images are built
+ * @param builtIn whether the leader builds them, instead of builderd
  * @param endpoint of builderd, http or https
  * @param callTimeout of one call to builderd
  * @param timeout of one build, counted from the first request for it
@@ -23,6 +24,7 @@ import java.time.Duration;
  */
 public record BuildSettings(
     boolean enabled,
+    boolean builtIn,
     URI endpoint,
     Duration callTimeout,
     Duration timeout,

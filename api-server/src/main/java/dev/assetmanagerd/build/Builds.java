@@ -84,6 +84,11 @@ public final class Builds implements AutoCloseable {
     return settings.enabled();
   }
 
+  /** Whether the leader builds them itself. */
+  public boolean isBuiltIn() {
+    return settings.builtIn();
+  }
+
   /** Time limit for one build, counted from the first request for it. */
   public Duration timeout() {
     return settings.timeout();
@@ -191,6 +196,11 @@ public final class Builds implements AutoCloseable {
   /** Returns whether builderd did not take the build when it was last asked. It is asked again. */
   public static boolean isRefused(Build build) {
     return build.getState() == Build.State.STATE_WANTED && !build.getError().isEmpty();
+  }
+
+  /** The same for all attempts and repetitions of a pull, so that they make the same asset. */
+  public static String pullId(String key) {
+    return "pull-" + key.substring(0, 24);
   }
 
   /** Returns whether the build has reached a final state. */

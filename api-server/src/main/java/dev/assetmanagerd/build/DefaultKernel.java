@@ -5,6 +5,7 @@ import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.image.KernelImage;
 import dev.assetmanagerd.leader.Schedule;
 import dev.assetmanagerd.registry.model.AssetQuery;
 import dev.assetmanagerd.storage.blob.BlobReader;

@@ -65,6 +65,9 @@ public record CallHeaders(
   /** In responses of an agent without the cluster: seconds since it last heard from it. */
   public static final Metadata.Key<String> OFFLINE = header("assetmanager-offline");
 
+  /** In responses: why a VM cannot boot the asset. */
+  public static final Metadata.Key<String> WARNING = header("assetmanager-warning");
+
   /** In requests of an agent: the CLUSTER_ID that the node must have. */
   public static final Metadata.Key<String> CLUSTER = header("assetmanager-cluster");
 

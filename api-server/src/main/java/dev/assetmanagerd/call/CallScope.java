@@ -15,6 +15,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -45,6 +46,8 @@ public final class CallScope {
   private final @Nullable Origin origin;
   private final AtomicLong writeIndex = new AtomicLong(NO_INDEX);
   private volatile @Nullable OnceKey onceKey;
+  private volatile Consumer<Command.Builder> completion = command -> {};
+  private volatile @Nullable String warning;
   private volatile boolean replayed;
   private volatile @Nullable Duration offlineAge;
   private volatile Map<String, String> keptLeases = Map.of();
@@ -81,6 +84,18 @@ public final class CallScope {
   /** The scope for changes that this node makes by itself. */
   public static CallScope ofThisNode() {
     return new CallScope(CallHeaders.none(), "", null, null);
+  }
+
+  /**
+   * The scope of a job that finishes a caller's request later.
+   *
+   * @param origin of that request; null if the node acts by itself
+   * @param completion adds to the command that does what was asked for
+   */
+  public static CallScope ofJob(@Nullable Origin origin, Consumer<Command.Builder> completion) {
+    CallScope scope = new CallScope(CallHeaders.none(), "", null, origin);
+    scope.completion = completion;
+    return scope;
   }
 
   /** The scope of the call that the current thread serves. */
@@ -201,7 +216,7 @@ public final class CallScope {
   }
 
   private Command.Builder keyed(Command.Builder command, String suffix) {
-    var unused = withOrigin(command);
+    completion.accept(withOrigin(command));
     if (headers.idempotencyKey().isEmpty()) {
       return command;
     }
@@ -271,6 +286,11 @@ public final class CallScope {
     return headers.anyAge();
   }
 
+  /** Sets a warning for the caller, in ASCII. */
+  public void warn(String text) {
+    warning = text;
+  }
+
   /** Sets the response headers. */
   void addTo(Metadata response) {
     writeIndex().ifPresent(index -> response.put(CallHeaders.INDEX, Long.toString(index)));
@@ -278,6 +298,7 @@ public final class CallScope {
     if (age != null) {
       response.put(CallHeaders.OFFLINE, Long.toString(age.toSeconds()));
     }
+    Optional.ofNullable(warning).ifPresent(text -> response.put(CallHeaders.WARNING, text));
     if (replayed) {
       response.put(CallHeaders.REPLAYED, "true");
     }

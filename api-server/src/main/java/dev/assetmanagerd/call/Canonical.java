@@ -6,11 +6,11 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 
 /** Encodes messages so that equal messages of one type give equal bytes. */
-final class Canonical {
+public final class Canonical {
   private Canonical() {}
 
   /** Unlike {@link Message#toByteArray()}, writes maps in the order of their keys. */
-  static byte[] bytes(Message message) {
+  public static byte[] bytes(Message message) {
     byte[] bytes = new byte[message.getSerializedSize()];
     CodedOutputStream out = CodedOutputStream.newInstance(bytes);
     out.useDeterministicSerialization();

@@ -1,6 +1,8 @@
 package dev.assetmanagerd.channel;
 
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.asset.AssetContents;
 import dev.assetmanagerd.asset.SignatureCheck;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
@@ -42,8 +44,11 @@ public final class ChannelService implements ChannelServiceGrpc.AsyncService {
   private final RegistryAccess registry;
   private final Fleet fleet;
   private final SignatureCheck signatures;
+  private final AssetContents contents;
 
-  public ChannelService(RegistryAccess registry, Fleet fleet, SignatureCheck signatures) {
+  public ChannelService(
+      RegistryAccess registry, Fleet fleet, SignatureCheck signatures, AssetContents contents) {
+    this.contents = contents;
     this.registry = registry;
     this.fleet = fleet;
     this.signatures = signatures;
@@ -77,10 +82,26 @@ public final class ChannelService implements ChannelServiceGrpc.AsyncService {
           .setWarmMillis(
               seconds == 0 ? DEFAULT_WARM_TIMEOUT.toMillis() : TimeUnit.SECONDS.toMillis(seconds));
     }
+    checkContent(move.getAssetId());
     return change(
         Command.newBuilder().setMoveChannel(move),
         "asset_id",
         view -> Optional.of(view.channels().resolve(move.getAssetId())));
+  }
+
+  /** A rollback is not checked: it must work at once, whatever is down. */
+  private void checkContent(String reference) {
+    CallScope scope = CallScope.current();
+    if (registry.replayed(scope, registry.deadline()).isEmpty()) {
+      registry
+          .readLinearizableAndWait(
+              registry.deadline(), view -> view.asset(view.channels().resolve(reference)))
+          .filter(asset -> asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE)
+          .ifPresent(
+              asset ->
+                  contents.checkTarget(
+                      scope, asset, registry.readLocal(view -> view.metadata(asset.getId()))));
+    }
   }
 
   @Override

@@ -25,7 +25,7 @@ public final class BuilderdOptions {
 
   public static final Option<Duration> BUILDERD_TIMEOUT =
       ALL.add("BUILDERD_TIMEOUT", OptionTypes.DURATION, "30m")
-          .help("How long a build may take, counted from the first request for it.");
+          .help("How long a build or a pull may take, counted from the first request for it.");
 
   public static final Option<Boolean> BUILDERD_AUTO_REGISTER =
       ALL.add("BUILDERD_AUTO_REGISTER", OptionTypes.BOOL, "true")
@@ -64,6 +64,7 @@ public final class BuilderdOptions {
   static BuildSettings read(Values values) {
     return new BuildSettings(
         values.get(BUILDERD_ENABLED),
+        values.get(PullOptions.BUILDER) == PullOptions.Builder.BUILTIN,
         values.get(BUILDERD_ENDPOINT),
         CALL_TIMEOUT,
         values.get(BUILDERD_TIMEOUT),

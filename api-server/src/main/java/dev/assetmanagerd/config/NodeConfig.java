@@ -80,6 +80,7 @@ public record NodeConfig(
           TlsOptions.ALL,
           AccessOptions.ALL,
           BuilderdOptions.ALL,
+          PullOptions.ALL,
           TelemetryOptions.ALL);
 
   /**

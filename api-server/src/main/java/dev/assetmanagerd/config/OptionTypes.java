@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;
@@ -35,6 +36,9 @@ final class OptionTypes {
   private static final Pattern ORIGIN =
       Pattern.compile("https?://([a-z0-9.-]+|\\[[0-9a-f:.]+])(:[1-9][0-9]{0,4})?");
 
+  private static final Pattern MIRROR =
+      Pattern.compile(
+          "(?<registry>[a-z0-9.-]+(:\\d{1,5})?) *= *(https://)?(?<mirror>[a-z0-9.-]+(:\\d{1,5})?(/[a-z0-9][a-z0-9._-]*)*)/?");
   private static final int MAX_PORT = 65_535;
   private static final Pattern KEY_NAME = Pattern.compile("[A-Za-z0-9!_.*'()-]+");
   private static final Pattern TLS_VERSIONS = Pattern.compile("1\\.[23]");
@@ -99,6 +103,33 @@ final class OptionTypes {
           "host names or *.name, each followed by :PORT or :* if needed, separated by commas, or"
               + " none",
           text -> text.equals("none") ? List.of() : list(text, OptionTypes::hostPattern));
+  static final OptionType<List<String>> HOST_PATTERNS_OR_ANY =
+      new OptionType<>(
+          "host names",
+          "host names or *.name, each followed by :PORT or :* if needed, separated by commas; or *, or none",
+          text ->
+              text.equals("none")
+                  ? List.of()
+                  : list(text, item -> item.equals("*") ? item : hostPattern(item)));
+
+  static final OptionType<Optional<Path>> PATH_OR_NONE =
+      new OptionType<>(
+          "path",
+          "an absolute path, or none",
+          text -> text.equals("none") ? Optional.empty() : Optional.of(absolutePath(text)));
+
+  static final OptionType<String> ASSET =
+      new OptionType<>(
+          "id or channel",
+          "the id of an asset, a channel, or none",
+          text -> checked(printable(text), id -> id.matches("\\S{1,256}")));
+
+  static final OptionType<Map<String, String>> MIRRORS =
+      new OptionType<>(
+          "mirrors",
+          "REGISTRY=HOST, each followed by :PORT and /PATH if needed, separated by commas, or none",
+          OptionTypes::mirrors);
+
   static final OptionType<String> KEY_PREFIX =
       new OptionType<>(
           "prefix",
@@ -274,6 +305,17 @@ final class OptionTypes {
     String port = matcher.group("port");
     require(port == null || Integer.parseInt(port) <= MAX_PORT);
     return text;
+  }
+
+  private static Map<String, String> mirrors(String text) {
+    Map<String, String> mirrors = new TreeMap<>();
+    for (Matcher pair :
+        text.equals("none")
+            ? List.<Matcher>of()
+            : list(text.toLowerCase(Locale.ROOT), MIRROR::matcher)) {
+      require(pair.matches() && mirrors.put(pair.group("registry"), pair.group("mirror")) == null);
+    }
+    return mirrors;
   }
 
   private static String keyPrefix(String text) {

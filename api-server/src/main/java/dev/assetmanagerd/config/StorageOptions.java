@@ -143,7 +143,10 @@ public final class StorageOptions {
         values.get(CACHE_PEERS),
         new NodeConfig.Scrub(values.get(SCRUB_RATE), values.get(SCRUB_INTERVAL)),
         new AssetSettings(
-            backend(values), values.get(MAX_ASSET_SIZE), values.get(DOWNLOAD_TIMEOUT)),
+            backend(values),
+            values.get(MAX_ASSET_SIZE),
+            values.get(DOWNLOAD_TIMEOUT),
+            values.get(PullOptions.IMAGE_CHECK)),
         values.get(UPLOAD_TTL),
         values.get(UPLOAD_PART_SIZE),
         values.get(DEFAULT_KERNEL),

@@ -82,7 +82,7 @@ public final class DevCommand implements Callable<Integer> {
   @Option(
       names = "--builderd",
       paramLabel = "URL",
-      description = "Where missing images are built. Default: nowhere.")
+      description = "Where missing images are built. Default: by the leader.")
   private @Nullable String builderd;
 
   @Option(

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.dev;
 
+import dev.assetmanagerd.config.ProcessEnvironment;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -84,7 +85,22 @@ record DevNode(
     settings.put("DATABASE_PATH", directory().resolve("assets.db").toString());
     settings.put("STORAGE_BACKEND", "local");
     settings.put("LOCAL_STORAGE_PATH", blobs(cluster).toString());
-    settings.put("BUILDERD_ENABLED", Boolean.toString(builderd.isPresent()));
+    settings.put("BUILDERD_ENABLED", "true");
+    settings.put("BUILDER", builderd.isPresent() ? "builderd" : "builtin");
+    // Whoever can call these nodes is on this machine, and can reach the same addresses.
+    Map.of(
+            "PULL_HOSTS",
+            "*",
+            "HTTP_SOURCE_ALLOW_PRIVATE",
+            "true",
+            "HTTP_SOURCE_ALLOW_PLAIN",
+            "true")
+        .forEach(
+            (option, value) -> {
+              if (!ProcessEnvironment.variables().containsKey("UNKEY_ASSETMANAGERD_" + option)) {
+                settings.put(option, value);
+              }
+            });
     builderd.ifPresent(url -> settings.put("BUILDERD_ENDPOINT", url));
     return settings;
   }

@@ -153,6 +153,7 @@ public final class DoctorCommand implements Callable<Integer> {
                 new Check("java", HostChecks::java),
                 new Check("memory", () -> HostChecks.memory(jvmArguments)),
                 new Check(DependentUnits.CHECK, DependentUnits::ofNode),
+                new Check("builder", () -> HostChecks.builder(config)),
                 new Check("blob-store", () -> StoreChecks.store(config)),
                 new Check("placement", () -> StoreChecks.placement(config)),
                 new Check("format-level", nodes::formatLevel),

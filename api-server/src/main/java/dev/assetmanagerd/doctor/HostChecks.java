@@ -4,7 +4,10 @@ import com.google.common.collect.Iterables;
 import dev.assetmanagerd.cli.base.Finding;
 import dev.assetmanagerd.config.AgentOptions;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.PullOptions;
 import dev.assetmanagerd.process.KernelClock;
+import dev.assetmanagerd.pull.PullSettings;
+import dev.assetmanagerd.rootfs.Ext4Writer;
 import dev.assetmanagerd.storage.file.DiskStat;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
@@ -251,5 +254,26 @@ final class HostChecks {
       current = current.getParent();
     }
     return current;
+  }
+
+  /** Any node may become the leader, and build images. */
+  static Finding builder(NodeConfig config) {
+    Optional<String> missing = Ext4Writer.problem();
+    PullSettings pulls = PullOptions.read(config);
+    boolean noHosts = !pulls.anyHost() && pulls.web().hosts().isEmpty();
+    if (noHosts) {
+      return config.builderd().builtIn()
+          ? Finding.problem(
+              "builder", "the built-in builder may reach no registry", "set PULL_HOSTS")
+          : Finding.ok("builder", "no host is allowed for pulls");
+    }
+    if (missing.isEmpty()) {
+      return Finding.ok("builder", "mke2fs and debugfs are installed");
+    }
+    return new Finding(
+        "builder",
+        config.builderd().builtIn() ? Finding.Result.problem : Finding.Result.warning,
+        "container images cannot be built",
+        missing.get());
   }
 }

@@ -143,7 +143,8 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
     for (AssetSource.Found found : assets.resolve(CallScope.current(), references)) {
       KnownAsset.Builder known =
           response.addAssetsBuilder().setAsset(found.asset()).addAllSignatures(found.signatures());
-      if (assets.metadata(found.asset()).orElse(null) instanceof PlacementSource.OfBytes file) {
+      if (assets.metadata(found.asset()).or(found::metadata).orElse(null)
+          instanceof PlacementSource.OfBytes file) {
         known.setMetadata(ByteString.copyFrom(file.bytes()));
       }
     }

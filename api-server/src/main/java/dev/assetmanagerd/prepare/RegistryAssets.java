@@ -1,7 +1,9 @@
 package dev.assetmanagerd.prepare;
 
+import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.AssetReads;
 import dev.assetmanagerd.call.Answers;
@@ -150,7 +152,7 @@ public final class RegistryAssets implements AssetSource {
         throw ApiErrors.invalid(
             field, "the asset " + quoted + " is named twice, through a channel");
       }
-      assets.add(new Found(asset, view.signatures(id)));
+      assets.add(found(view, asset));
     }
     return assets;
   }
@@ -199,9 +201,16 @@ public final class RegistryAssets implements AssetSource {
   /** A lease may be granted without the labels of its asset, which decide about signatures. */
   private static Found complete(RegistryView view, Asset leased) {
     Asset now = AssetReads.found(view, "asset_ids", leased.getId());
+    return found(view, leased.toBuilder().putAllLabels(now.getLabelsMap()).build());
+  }
+
+  private static Found found(RegistryView view, Asset asset) {
+    boolean built = asset.getType() == AssetType.ASSET_TYPE_ROOTFS && !asset.getBuildId().isEmpty();
+    Optional<ByteString> json = built ? view.metadata(asset.getId()) : Optional.empty();
     return new Found(
-        leased.toBuilder().putAllLabels(now.getLabelsMap()).build(),
-        view.signatures(leased.getId()));
+        asset,
+        view.signatures(asset.getId()),
+        json.map(bytes -> new PlacementSource.OfBytes("metadata.json", bytes.toByteArray())));
   }
 
   private final class Taken implements Leases {

@@ -3,6 +3,7 @@ package dev.assetmanagerd.server;
 import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
 import dev.assetmanagerd.agent.v1.BlobServiceGrpc;
 import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.asset.AssetContents;
 import dev.assetmanagerd.asset.AssetSettings;
 import dev.assetmanagerd.asset.LabelService;
 import dev.assetmanagerd.asset.LeaderRegistrar;
@@ -14,10 +15,12 @@ import dev.assetmanagerd.audit.AuditRetention;
 import dev.assetmanagerd.audit.v1.AuditServiceGrpc;
 import dev.assetmanagerd.backup.BackupFeature;
 import dev.assetmanagerd.backup.BackupOptions;
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.build.BuildFeature;
 import dev.assetmanagerd.build.BuildListing;
 import dev.assetmanagerd.build.Builds;
 import dev.assetmanagerd.build.DefaultKernel;
+import dev.assetmanagerd.build.LocalBuilds;
 import dev.assetmanagerd.build.v1.BuildServiceGrpc;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.RegistryAccess;
@@ -28,12 +31,14 @@ import dev.assetmanagerd.cluster.ClusterFeature;
 import dev.assetmanagerd.cluster.blob.PeerBlobs;
 import dev.assetmanagerd.cluster.peer.NodeLinks;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.PullOptions;
 import dev.assetmanagerd.console.ConsoleService;
 import dev.assetmanagerd.console.LastHour;
 import dev.assetmanagerd.console.v1.ConsoleServiceGrpc;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.fleet.AgentService;
 import dev.assetmanagerd.fleet.NodeBlobs;
+import dev.assetmanagerd.image.v1.ImageServiceGrpc;
 import dev.assetmanagerd.importer.ImportService;
 import dev.assetmanagerd.importer.v1.ImportServiceGrpc;
 import dev.assetmanagerd.label.v1.LabelServiceGrpc;
@@ -44,6 +49,8 @@ import dev.assetmanagerd.prefetch.PrefetchFeature;
 import dev.assetmanagerd.prefetch.Prefetcher;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.process.ProgramVersion;
+import dev.assetmanagerd.pull.ImageService;
+import dev.assetmanagerd.pull.Pulls;
 import dev.assetmanagerd.raft.IndexOffset;
 import dev.assetmanagerd.raft.RaftNode;
 import dev.assetmanagerd.raft.ReplicatedRegistry;
@@ -61,6 +68,7 @@ import dev.assetmanagerd.watch.v1.WatchServiceGrpc;
 import java.io.IOException;
 import java.time.Clock;
 import java.time.Duration;
+import java.util.concurrent.ExecutorService;
 
 /**
  * The list of a node's features. Each gets a {@link NodeContext}, and adds its services, leader
@@ -187,9 +195,24 @@ record NodeFeatures(
             assets.ahead(),
             assets.access(),
             links);
+    ExecutorService inspecting = Threads.unqueued("asset-inspect-%d", 16);
+    node.closeAtStop(inspecting::shutdownNow);
+    var contents = new AssetContents(assets.files(), settings.check(), inspecting);
     node.serve(
         ChannelServiceGrpc.bindService(
-            new ChannelService(registry, prefetch.fleet(), in.signatures())));
+            new ChannelService(registry, prefetch.fleet(), in.signatures(), contents)));
+    Pulls pulls =
+        node.closeAtStop(
+            new Pulls(
+                PullOptions.read(config),
+                registry,
+                assets.transfers(),
+                assets.files(),
+                settings.fetchTimeout()));
+    LocalBuilds.start(node, config.builderd(), pulls);
+    node.serve(
+        ImageServiceGrpc.bindService(
+            new ImageService(registry, settings, in.builds(), pulls, contents)));
     ChannelWarming.start(node, prefetch.fleet());
     return new ForAssets(assets, prefetch);
   }

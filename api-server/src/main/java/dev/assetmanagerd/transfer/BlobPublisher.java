@@ -11,6 +11,8 @@ import dev.assetmanagerd.build.BuildLabels;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.image.ImageCheck;
+import dev.assetmanagerd.image.ImageContent;
 import dev.assetmanagerd.log.v1.AssetRegistered;
 import dev.assetmanagerd.log.v1.BlobReserved;
 import dev.assetmanagerd.log.v1.Command;
@@ -29,6 +31,7 @@ import dev.assetmanagerd.storage.blob.SpooledFile;
 import io.grpc.Context;
 import io.grpc.Deadline;
 import java.io.IOException;
+import java.nio.channels.FileChannel;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.file.NoSuchFileException;
 import java.time.Duration;
@@ -63,6 +66,7 @@ final class BlobPublisher {
   private final SignatureCheck signatures;
   private final SignatureSlots slots;
 
+  private final ImageCheck check;
   private final Duration reservation;
   private final FailPoints failPoints;
 
@@ -74,6 +78,7 @@ final class BlobPublisher {
       BlobReader reader,
       BlobStore writer,
       SignatureCheck signatures,
+      ImageCheck check,
       Duration reservation,
       FailPoints failPoints) {
     this.signatures = signatures;
@@ -82,6 +87,7 @@ final class BlobPublisher {
     this.reader = reader;
     this.writer = writer;
 
+    this.check = check;
     this.reservation = reservation;
     this.failPoints = failPoints;
   }
@@ -91,6 +97,8 @@ final class BlobPublisher {
     long sizeBytes();
 
     Sha256 digest();
+
+    ImageContent inspect() throws IOException;
 
     /**
      * Stores the bytes as a blob, which is complete and visible to every node when this returns.
@@ -121,6 +129,11 @@ final class BlobPublisher {
     }
 
     @Override
+    public ImageContent inspect() throws IOException {
+      return bytes.inspect();
+    }
+
+    @Override
     public void put(String location) throws IOException {
       if (!location.equals(done) || !isThere(location, sizeBytes())) {
         setAsideIfDamaged(location, digest());
@@ -141,6 +154,11 @@ final class BlobPublisher {
       @Override
       public Sha256 digest() {
         return file.digest();
+      }
+
+      @Override
+      public ImageContent inspect() throws IOException {
+        return writer.steps().run("read", () -> ImageCheck.read(FileChannel.open(file.path())));
       }
 
       @Override
@@ -208,6 +226,7 @@ final class BlobPublisher {
       return before.get().getAssetRegistered().getAsset();
     }
     checkId(complete, deadline);
+    check.apply(scope, "type", complete, bytes.inspect());
     Asset asset = BuildLabels.addTo(complete, registry, deadline);
     signatures.complete(asset, given);
     List<ByteString> toStore = slots.toStore(asset, given, deadline);

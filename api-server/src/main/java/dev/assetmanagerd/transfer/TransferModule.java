@@ -1,5 +1,7 @@
 package dev.assetmanagerd.transfer;
 
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.api.v1.UploadAssetRequest;
 import dev.assetmanagerd.api.v1.UploadAssetResponse;
 import dev.assetmanagerd.asset.AssetFiles;
@@ -8,6 +10,7 @@ import dev.assetmanagerd.asset.AssetSettings;
 import dev.assetmanagerd.asset.SignatureCheck;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.CallReads;
+import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.lease.WorkingLeases;
 import dev.assetmanagerd.process.FailPoints;
@@ -20,6 +23,7 @@ import dev.assetmanagerd.telemetry.Meters;
 import dev.assetmanagerd.transfer.v1.TransferServiceGrpc;
 import io.grpc.ServerServiceDefinition;
 import io.grpc.stub.StreamObserver;
+import java.io.InputStream;
 import java.security.SecureRandom;
 import java.time.Clock;
 import java.util.List;
@@ -70,7 +74,8 @@ public final class TransferModule implements AutoCloseable {
     this.downloadThreads = Threads.pool("asset-download-%d", MAX_DOWNLOADS);
     this.completing = Threads.unqueued("asset-complete-%d", limits.maxRunning());
     BlobPublisher publisher =
-        new BlobPublisher(registry, blobs, blobs, signatures, limits.reservation(), failPoints);
+        new BlobPublisher(
+            registry, blobs, blobs, signatures, assets.check(), limits.reservation(), failPoints);
     QuotaReservations quotas =
         new QuotaReservations(registry, timer, new Ulids(new SecureRandom()), clock);
     this.uploads =
@@ -137,6 +142,11 @@ public final class TransferModule implements AutoCloseable {
   /** Starts an upload in one stream. */
   public StreamObserver<UploadAssetRequest> upload(StreamObserver<UploadAssetResponse> response) {
     return uploads.start(response, new UploadChunks(chunks));
+  }
+
+  /** Stores bytes that this node has fetched or made, as if a client had uploaded them. Blocks. */
+  public Asset receive(CallScope scope, UploadAssetMetadata metadata, InputStream bytes) {
+    return new UploadCall(uploads, scope, new UploadChunks(chunks)).receive(metadata, bytes);
   }
 
   /** Number of running uploads on this node. */

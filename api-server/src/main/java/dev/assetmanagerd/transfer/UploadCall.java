@@ -1,6 +1,7 @@
 package dev.assetmanagerd.transfer;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.api.v1.UploadAssetRequest;
@@ -8,11 +9,14 @@ import dev.assetmanagerd.api.v1.UploadAssetResponse;
 import dev.assetmanagerd.asset.AssetRequests;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.packing.Packer;
 import dev.assetmanagerd.packing.Unpacker;
 import dev.assetmanagerd.storage.blob.BlobTooLargeException;
 import dev.assetmanagerd.storage.blob.Spool;
 import dev.assetmanagerd.storage.blob.SpooledFile;
+import java.io.Closeable;
 import java.io.IOException;
+import java.io.InputStream;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -42,6 +46,22 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
       case CHUNK -> append(chunks.plain(message.getChunk()));
       case PACKED -> append(chunks.packed(message.getPacked(), scope.expectedChecksum()));
       case DATA_NOT_SET -> throw ApiErrors.invalid("data", "has neither metadata nor a chunk");
+    }
+  }
+
+  /** Takes all bytes from a stream instead of messages, and ends the call. */
+  @SuppressWarnings("try")
+  Asset receive(UploadAssetMetadata metadata, InputStream bytes) {
+    try (Closeable unused = this::close) {
+      begin(metadata);
+      byte[] buffer = new byte[Packer.CHUNK_BYTES];
+      for (int length = buffer.length; length == buffer.length; ) {
+        length = bytes.readNBytes(buffer, 0, buffer.length);
+        append(new Unpacker(UnsafeByteOperations.unsafeWrap(buffer, 0, length)));
+      }
+      return finish().getAsset();
+    } catch (IOException e) {
+      throw told(e);
     }
   }
 

@@ -10,6 +10,8 @@ import dev.assetmanagerd.call.CallReads;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.image.ImageCheck;
+import dev.assetmanagerd.image.ImageContent;
 import dev.assetmanagerd.log.v1.UploadPart;
 import dev.assetmanagerd.log.v1.UploadState;
 import dev.assetmanagerd.process.FailPoint;
@@ -298,6 +300,11 @@ final class UploadCompletion {
     @Override
     public long sizeBytes() {
       return taken.stat().sizeBytes();
+    }
+
+    @Override
+    public ImageContent inspect() throws IOException {
+      return ImageCheck.read(taken.open());
     }
 
     @Override

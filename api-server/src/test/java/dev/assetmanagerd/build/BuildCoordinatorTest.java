@@ -403,6 +403,7 @@ class BuildCoordinatorTest {
         coordinator(
             new BuildSettings(
                 true,
+                false,
                 on.endpoint(),
                 on.callTimeout(),
                 on.timeout(),

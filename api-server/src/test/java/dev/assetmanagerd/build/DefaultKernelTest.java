@@ -13,6 +13,8 @@ import dev.assetmanagerd.asset.SignatureCheck;
 import dev.assetmanagerd.call.LocalRegistry;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.feature.TestContext;
+import dev.assetmanagerd.image.ImageCheck;
+import dev.assetmanagerd.image.KernelImageTest;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.MarkDeleting;
 import dev.assetmanagerd.raft.ClusterUnavailableException;
@@ -50,7 +52,10 @@ class DefaultKernelTest {
             LocalCopies.none(),
             SignatureCheck.none(),
             new AssetSettings(
-                StorageBackend.STORAGE_BACKEND_LOCAL, 10L << 30, Duration.ofMinutes(30)));
+                StorageBackend.STORAGE_BACKEND_LOCAL,
+                10L << 30,
+                Duration.ofMinutes(30),
+                ImageCheck.WARN));
     kernel = startJob();
   }
 

@@ -15,6 +15,7 @@ public final class TestBuilds {
   public static BuildSettings settings(boolean enabled) {
     return new BuildSettings(
         enabled,
+        false,
         URI.create("http://127.0.0.1:1"),
         Duration.ofSeconds(5),
         Duration.ofMinutes(30),

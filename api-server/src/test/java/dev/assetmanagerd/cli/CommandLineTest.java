@@ -78,7 +78,11 @@ class CommandLineTest {
     assertThat(asset.getAsJsonObject("labels").get("v").getAsString()).isEqualTo("6.1");
     Path stored = node.blobDirectory().resolve(asset.get("location").getAsString());
     assertThat(Files.mismatch(stored, image)).isEqualTo(-1);
-    assertThat(ran.err()).as("standard error is not a terminal").isEmpty();
+    assertThat(ran.err().lines())
+        .as("no progress, because standard error is not a terminal")
+        .singleElement()
+        .asString()
+        .startsWith("warning: the file is of an unknown format");
   }
 
   @Test

@@ -20,6 +20,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -56,6 +57,24 @@ class OlderNodeTest {
               "--endpoint=127.0.0.1:" + server.getPort());
 
       assertThat(run.exitCode()).as(run.err()).isZero();
+    } finally {
+      server.shutdownNow();
+    }
+  }
+
+  @Test
+  void pullSaysThatTheNodeIsTooOld() throws IOException {
+    Server server =
+        NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))
+            .addService(new OlderNode())
+            .build()
+            .start();
+    try {
+      String node = "127.0.0.1:" + server.getPort();
+
+      CliRun run = CliRun.of("asset", "pull", "http://" + node + "/a", "--endpoint=" + node);
+
+      assertThat(run.err()).contains("the node runs an older program, which cannot pull");
     } finally {
       server.shutdownNow();
     }

@@ -9,8 +9,10 @@ import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.AssetSettings;
 import dev.assetmanagerd.build.BuildSettings;
 import dev.assetmanagerd.garbage.GarbageOptions;
+import dev.assetmanagerd.image.ImageCheck;
 import dev.assetmanagerd.lease.LeaseLimits;
 import dev.assetmanagerd.prefetch.PrefetchOptions;
+import dev.assetmanagerd.pull.PullSettings;
 import dev.assetmanagerd.registry.audit.AuditPolicy;
 import dev.assetmanagerd.storage.cache.BlobCacheOptions;
 import dev.assetmanagerd.storage.http.HttpSourceOptions;
@@ -169,7 +171,15 @@ class NodeConfigTest {
     all.put("CONSOLE_ENABLED", "false");
     all.put("CORS_ORIGINS", "https://a.test, http://b.test:8080");
     all.put("ALLOW_PLAIN_TEXT", "true");
+    all.put("PULL_HOSTS", "registry.test");
+    all.put("REGISTRY_AUTH_FILE", "/t/config.json");
+    all.put("REGISTRY_MIRRORS", "docker.io=mirror.test:5000/hub");
+    all.put("BUILDER", "builtin");
+    all.put("BUILDER_OVERLAY", "overlays/init");
+    all.put("BUILDER_FREE_SPACE", "46");
+    all.put("IMAGE_CHECK", "refuse");
     all.put("BUILDERD_ENABLED", "0");
+
     all.put("BUILDERD_ENDPOINT", "http://b:1");
     all.put("BUILDERD_TIMEOUT", "17m");
     all.put("BUILDERD_AUTO_REGISTER", "F");
@@ -245,7 +255,10 @@ class NodeConfigTest {
                     false,
                     new NodeConfig.Scrub(43, Duration.ofHours(44)),
                     new AssetSettings(
-                        StorageBackend.STORAGE_BACKEND_NFS, 12, Duration.ofSeconds(14)),
+                        StorageBackend.STORAGE_BACKEND_NFS,
+                        12,
+                        Duration.ofSeconds(14),
+                        ImageCheck.REFUSE),
                     Duration.ofHours(45),
                     1 << 20,
                     Optional.of("kernels/vmlinux"),
@@ -313,6 +326,7 @@ class NodeConfigTest {
                         false)),
                 new BuildSettings(
                     false,
+                    true,
                     URI.create("http://b:1"),
                     Duration.ofSeconds(30),
                     Duration.ofMinutes(17),
@@ -328,7 +342,23 @@ class NodeConfigTest {
                         URI.create("http://otel:4318/v1/traces"), "am", "9", "b", "prod", 0.25)),
                 Optional.of(new HostPort("0.0.0.0", 9900)),
                 config.values()));
+    assertThat(PullOptions.read(config))
+        .isEqualTo(
+            new PullSettings(
+                HttpSourceOptions.of(
+                    List.of(
+                        "images.test", "*.cdn.test", "a.test:8443", "b.test:*", "registry.test"),
+                    true,
+                    true),
+                false,
+                Optional.of(Path.of("/t/config.json")),
+                Map.of("docker.io", "mirror.test:5000/hub"),
+                "overlays/init",
+                46,
+                12,
+                Path.of("/d/cache/builds")));
     assertThat(config.self().api()).isEqualTo(h2Api);
+
     assertThat(config.toString()).doesNotContain("key-secret").doesNotContain("key-id");
   }
 

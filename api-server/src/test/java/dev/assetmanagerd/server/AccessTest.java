@@ -139,6 +139,12 @@ class AccessTest {
                 }
               });
           seen.put(method, roles);
+          assertThat(isLetThrough(stranger, method)).as("stranger: %s", method).isFalse();
+        }
+        // These come last, because the audit log takes only so many refusals a minute.
+        for (String method : served) {
+          Set<Role> roles = seen.getOrDefault(method, Set.of());
+
           // An agent cannot widen its rights by naming another caller, nor lend them to one.
           ManagedChannel agent = callers.get(Role.HOST);
           assertThat(isLetThrough(naming(agent, "operator anna"), method))
@@ -147,7 +153,6 @@ class AccessTest {
           assertThat(isLetThrough(naming(agent, "reader web"), method))
               .as("agent for a reader: %s", method)
               .isEqualTo(roles.contains(Role.READER));
-          assertThat(isLetThrough(stranger, method)).as("stranger: %s", method).isFalse();
         }
       } finally {
         callers.values().forEach(ManagedChannel::shutdownNow);

@@ -175,7 +175,7 @@ class DataDirectoryOfAnOlderProgramTest {
       assertThat(command("asset undelete buried -o wide")).contains("team=b");
       assertThat(command("asset signatures buried -o name").lines()).hasSize(1);
       assertThat(command(remove)).isEqualTo("removed");
-      assertThat(command(upload + "full -o name" + one)).isEqualTo("full");
+      assertThat(command(upload + "full -o name" + one).lines()).startsWith("full");
       assertThat(command("audit list --id full --page-size 2 -o csv").lines().skip(1))
           .satisfiesExactly(
               latest -> assertThat(latest).contains("UploadAsset"),

@@ -188,7 +188,7 @@ class MissingBytesTest {
 
     damage(index(base));
     assertThat(upload("a" + way, nextVersion(base), way + " --base base" + way))
-        .doesNotContain("warning");
+        .doesNotContain("all data is sent");
 
     byte[] other = image();
     Files.delete(index(base));

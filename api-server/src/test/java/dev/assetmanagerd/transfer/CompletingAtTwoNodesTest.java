@@ -18,6 +18,7 @@ import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.CallReads;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.image.ImageCheck;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.raft.Ulids;
 import dev.assetmanagerd.server.ServiceFixture;
@@ -121,7 +122,11 @@ class CompletingAtTwoNodesTest {
     RegistryAccess registry =
         new RegistryAccess(first.registry, Duration.ofSeconds(10), Runnable::run);
     AssetSettings assets =
-        new AssetSettings(StorageBackend.STORAGE_BACKEND_LOCAL, 10L << 30, Duration.ofMinutes(30));
+        new AssetSettings(
+            StorageBackend.STORAGE_BACKEND_LOCAL,
+            10L << 30,
+            Duration.ofMinutes(30),
+            ImageCheck.WARN);
     TransferSettings settings =
         new TransferSettings(parts, Optional.empty(), UPLOAD_TTL, PART_BYTES, UPLOAD_LIMITS);
     Clock clock = Clock.systemUTC();
@@ -137,6 +142,7 @@ class CompletingAtTwoNodesTest {
             first.blobs,
             first.blobs,
             SignatureCheck.none(),
+            ImageCheck.WARN,
             Duration.ofMinutes(1),
             FailPoints.off()),
         limit -> Spool.open(first.blobs, "n2", limit, timer),

@@ -138,7 +138,7 @@ class DirectUploadTest {
 
       assertThat(complete(node, opened).getChecksum()).isEqualTo(sha256(content));
 
-      assertThat(reads).hasValue(2);
+      assertThat(reads).as("twice for the checksum, once for the format").hasValue(3);
       assertThat(downloaded(node)).isEqualTo(content);
     }
   }

@@ -51,6 +51,9 @@ public final class FormatLevels {
     if (command.getMoveChannel().getWarmPercent() != 0) {
       kind = Math.max(kind, Feature.WARM_HOSTS.level());
     }
+    if (!command.getRequestBuild().getPull().isEmpty() || command.getRegisterAsset().hasBuilt()) {
+      kind = Math.max(kind, Feature.PULLS.level());
+    }
     return command.hasRaiseFormatLevel()
         ? Math.max(kind, command.getRaiseFormatLevel().getLevel())
         : kind;

@@ -8,6 +8,7 @@ import dev.assetmanagerd.log.v1.IdempotencyKey;
 import dev.assetmanagerd.log.v1.ImportAssets;
 import dev.assetmanagerd.log.v1.ImportLeases;
 import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.PullOrder;
 import dev.assetmanagerd.quota.v1.Quota;
 import dev.assetmanagerd.registry.audit.AuditPolicy;
 import dev.assetmanagerd.registry.audit.AuditSearch;
@@ -36,6 +37,7 @@ import dev.assetmanagerd.registry.table.LabelRows;
 import dev.assetmanagerd.registry.table.LeaseQueries;
 import dev.assetmanagerd.registry.table.Listing;
 import dev.assetmanagerd.registry.table.Progress;
+import dev.assetmanagerd.registry.table.PullRows;
 import dev.assetmanagerd.registry.table.QuotaRows;
 import dev.assetmanagerd.registry.table.Replies;
 import dev.assetmanagerd.registry.table.Survey;
@@ -253,6 +255,16 @@ public final class RegistryView {
   /** Whether there is an asset with these bytes. */
   public boolean hasContent(String checksum) {
     return open().first(CHECKSUM, row -> true, checksum).isPresent();
+  }
+
+  /** What a build was asked to pull; empty for an automatic build. */
+  public Optional<PullOrder> pull(String buildKey) {
+    return PullRows.order(open(), buildKey, formatLevel());
+  }
+
+  /** The metadata.json of an image that the leader has built. */
+  public Optional<ByteString> metadata(String assetId) {
+    return PullRows.metadata(open(), assetId, formatLevel());
   }
 
   /** An AVAILABLE asset with these bytes. */

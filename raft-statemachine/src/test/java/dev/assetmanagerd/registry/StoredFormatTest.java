@@ -14,6 +14,7 @@ import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.DeletedRecord;
 import dev.assetmanagerd.log.v1.LogEntry;
 import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.PullOrder;
 import dev.assetmanagerd.registry.command.RegistryFeatures;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.Table;
@@ -95,6 +96,7 @@ class StoredFormatTest {
             Outcome.getDescriptor(),
             AuditedEntries.getDescriptor(),
             DeletedRecord.getDescriptor(),
+            PullOrder.getDescriptor(),
             Channel.getDescriptor())
         .forEach(message -> collect(message, lines));
     return lines;

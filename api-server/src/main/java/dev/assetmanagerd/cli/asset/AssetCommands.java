@@ -21,10 +21,14 @@ import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.cli.lease.LeaseCommands;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.image.v1.ImageServiceGrpc;
+import dev.assetmanagerd.image.v1.InspectAssetRequest;
 import io.grpc.Status;
+import java.io.PrintWriter;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -42,6 +46,7 @@ import picocli.CommandLine.Parameters;
     },
     subcommands = {
       UploadCommand.class,
+      PullCommand.class,
       DownloadCommand.class,
       AssetCommands.RegisterCommand.class,
       AssetCommands.ListCommand.class,
@@ -83,6 +88,21 @@ public final class AssetCommands {
           Table.labels(asset.getLabelsMap()));
     }
     return table;
+  }
+
+  /** Says what an asset's bytes are, and prints a warning if they cannot boot. */
+  static Optional<String> content(NodeClient client, String id, PrintWriter err) {
+    try {
+      var request = InspectAssetRequest.newBuilder().setId(id).build();
+      var content =
+          client.read(ImageServiceGrpc.getInspectAssetMethod(), request, Duration.ofSeconds(3));
+      if (!content.getWarning().isEmpty()) {
+        err.println("warning: " + Table.shown(content.getWarning()));
+      }
+      return Optional.of(Table.shown(content.getDescription()));
+    } catch (CallFailedException e) {
+      return Optional.empty(); // the node is older, or the store is down
+    }
   }
 
   /** Options that describe a new asset, whether it is uploaded or registered. */
@@ -267,6 +287,10 @@ public final class AssetCommands {
       var request = GetAssetRequest.newBuilder().setId(id).setEnsureLocal(ensureLocal).build();
       var response = client.read(AssetManagerServiceGrpc.getGetAssetMethod(), request);
       int exitCode = print(response, table(List.of(response.getAsset())));
+      if (forPeople() && !ensureLocal) {
+        content(client, response.getAsset().getId(), err())
+            .ifPresent(words -> out().println("The file is " + words + "."));
+      }
       if (ensureLocal && forPeople()) {
         out().println(response.getLocalPath());
       }

@@ -6,6 +6,7 @@ import dev.assetmanagerd.build.v1.ListBuildsRequest;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.client.NodeClient;
+import java.util.Comparator;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -13,12 +14,13 @@ import picocli.CommandLine.Option;
 @Command(
     name = "build",
     mixinStandardHelpOptions = true,
-    description = "Shows automatic builds.",
+    description = "Shows automatic builds and pulls.",
     subcommands = BuildCommands.ListCommand.class)
 public final class BuildCommands {
   @Command(
       name = "list",
-      description = "Lists automatic builds that run, wait, or ended within the last seven days.")
+      description =
+          "Lists automatic builds and pulls that run, wait, or ended within the last seven days.")
   static final class ListCommand extends RemoteCommand {
     @Option(
         names = "--page-size",
@@ -44,7 +46,8 @@ public final class BuildCommands {
               .wideOnly("KEY", "STEP", "ATTEMPT", "BUILD", "CHANGED")
               .ids("ASSET")
               .cut("IMAGE");
-      for (AutomaticBuild build : page.getBuildsList()) {
+      var newestFirst = Comparator.comparingLong(AutomaticBuild::getChangedAt).reversed();
+      for (AutomaticBuild build : page.getBuildsList().stream().sorted(newestFirst).toList()) {
         table.add(
             Table.shortened(build.getKey()),
             build.getDockerImage(),

@@ -10,8 +10,10 @@ import dev.assetmanagerd.cli.base.Progress;
 import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.packing.Decompression;
 import io.grpc.Channel;
 import io.grpc.Status;
+import java.io.FileInputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -37,7 +39,9 @@ final class UploadCommand extends ChangeCommand {
   private static final int MIN_CHUNK_BYTES = 1 << 10;
   private static final int MAX_CHUNK_BYTES = 1 << 20;
 
-  @Parameters(paramLabel = "FILE", description = "The file.")
+  @Parameters(
+      paramLabel = "FILE",
+      description = "A file, a pipe or a block device. -: standard input.")
   private Path file = Path.of("");
 
   @Option(
@@ -79,6 +83,17 @@ final class UploadCommand extends ChangeCommand {
       description = "A similar asset, such as the last version. Blocks that it has are not sent.")
   private String base = "";
 
+  @Option(names = "--decompress", description = "Unpacks gzip, xz, zstd or bzip2 first.")
+  private boolean decompress;
+
+  @Option(
+      names = "--temp-dir",
+      paramLabel = "DIR",
+      defaultValue = "${env:TMPDIR:-/var/tmp}",
+      description =
+          "Holds a sparse copy of input that is unpacked or is no file. Default: TMPDIR, else /var/tmp.")
+  private Path temporary = Path.of("");
+
   @Override
   public Duration defaultTimeout() {
     return Duration.ofHours(24);
@@ -87,8 +102,30 @@ final class UploadCommand extends ChangeCommand {
   @Override
   protected int run(NodeClient client) throws IOException {
     checkOptions();
+    if (Files.isRegularFile(file) && !decompress && !isStandardInput()) {
+      return run(client, file);
+    }
+    Path copy =
+        TemporaryCopy.of(
+            isStandardInput() ? System.in : new FileInputStream(file.toFile()),
+            decompress,
+            temporary);
+    try {
+      return run(client, copy);
+    } finally {
+      Files.deleteIfExists(copy);
+      Files.deleteIfExists(copy.resolveSibling(copy.getFileName() + ".upload"));
+    }
+  }
+
+  /** A file with this name, which older versions would upload, still counts. */
+  private boolean isStandardInput() {
+    return file.toString().equals("-") && Files.notExists(file);
+  }
+
+  private int run(NodeClient client, Path regular) throws IOException {
     UploadAssetMetadata.Builder details = metadata();
-    UploadedFile source = UploadedFile.read(file);
+    UploadedFile source = UploadedFile.read(regular);
     UploadAssetMetadata metadata = details.setSizeBytes(source.before().size()).build();
     String checksum = source.sha256();
     Asset stored;
@@ -118,7 +155,8 @@ final class UploadCommand extends ChangeCommand {
     while (true) {
       try {
         if (resumable) {
-          return new ResumableUpload(client, source, packing, state(), (int) chunkBytes, shown)
+          return new ResumableUpload(
+                  client, source, packing, state(source.path()), (int) chunkBytes, shown)
               .upload(metadata);
         }
         return direct && packing.baseId().isEmpty()
@@ -142,9 +180,12 @@ final class UploadCommand extends ChangeCommand {
         "--chunk-size: must be from 1024 to 1048576, not %d",
         chunkBytes);
     require(
-        Files.isRegularFile(file) && Files.isReadable(file),
+        isStandardInput() || (Files.isReadable(file) && !Files.isDirectory(file)),
         "FILE: %s is not a readable file",
         file);
+    require(
+        !isStandardInput() || !name.isEmpty() || !asset.id.isEmpty(),
+        "standard input needs --name or --id");
     require(!(resumable && direct), "--resumable and --direct exclude each other");
     require(base.isEmpty() || !direct, "--base and --direct exclude each other");
     require(state == null || resumable, "--state needs --resumable");
@@ -153,13 +194,20 @@ final class UploadCommand extends ChangeCommand {
         "--idempotency-key has no effect with --resumable or --direct; use --id");
   }
 
-  private Path state() {
-    return state == null ? file.resolveSibling(file.getFileName() + ".upload") : state;
+  private Path state(Path regular) {
+    return state == null ? regular.resolveSibling(regular.getFileName() + ".upload") : state;
+  }
+
+  private String defaultName() {
+    String ofFile = String.valueOf(file.getFileName());
+    return isStandardInput()
+        ? asset.id
+        : decompress ? Decompression.nameWithoutSuffix(ofFile) : ofFile;
   }
 
   private UploadAssetMetadata.Builder metadata() {
     return UploadAssetMetadata.newBuilder()
-        .setName(name.isEmpty() ? String.valueOf(file.getFileName()) : name)
+        .setName(name.isEmpty() ? defaultName() : name)
         .setType(asset.type)
         .putAllLabels(Values.Label.map(asset.labels))
         .setCreatedBy(asset.createdBy)

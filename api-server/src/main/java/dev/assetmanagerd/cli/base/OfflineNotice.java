@@ -18,7 +18,11 @@ final class OfflineNotice implements ClientInterceptor {
   private static final Metadata.Key<String> OFFLINE =
       Metadata.Key.of("assetmanager-offline", Metadata.ASCII_STRING_MARSHALLER);
 
+  private static final Metadata.Key<String> WARNING =
+      Metadata.Key.of("assetmanager-warning", Metadata.ASCII_STRING_MARSHALLER);
+
   private volatile @Nullable Long seconds;
+  private volatile @Nullable String said;
 
   @Override
   public <Q, S> ClientCall<Q, S> interceptCall(
@@ -33,6 +37,7 @@ final class OfflineNotice implements ClientInterceptor {
                 Optional.ofNullable(received.get(OFFLINE))
                     .map(Longs::tryParse)
                     .ifPresent(age -> seconds = age);
+                Optional.ofNullable(received.get(WARNING)).ifPresent(text -> said = text);
                 super.onHeaders(received);
               }
             },
@@ -47,6 +52,7 @@ final class OfflineNotice implements ClientInterceptor {
         .map(
             age ->
                 "warning: the agent has answered without the cluster, from what it knew %s ago"
-                    .formatted(Table.span(Duration.ofSeconds(age))));
+                    .formatted(Table.span(Duration.ofSeconds(age))))
+        .or(() -> Optional.ofNullable(said).map(text -> "warning: " + Table.shown(text)));
   }
 }

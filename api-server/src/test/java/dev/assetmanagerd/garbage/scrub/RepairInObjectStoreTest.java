@@ -14,6 +14,7 @@ import dev.assetmanagerd.feature.TestContext;
 import dev.assetmanagerd.garbage.v1.GarbageServiceGrpc;
 import dev.assetmanagerd.garbage.v1.SweepOrphansRequest;
 import dev.assetmanagerd.garbage.v1.SweepOrphansResponse;
+import dev.assetmanagerd.image.ImageCheck;
 import dev.assetmanagerd.s3server.Fault;
 import dev.assetmanagerd.s3server.FaultProxy;
 import dev.assetmanagerd.s3server.RealServer;
@@ -183,7 +184,8 @@ class RepairInObjectStoreTest {
     context.leader.onLeaderReady(TERM);
     return new Scrub(
         context.node,
-        new AssetSettings(StorageBackend.STORAGE_BACKEND_S3, 10L << 30, Duration.ofMinutes(30)),
+        new AssetSettings(
+            StorageBackend.STORAGE_BACKEND_S3, 10L << 30, Duration.ofMinutes(30), ImageCheck.WARN),
         Duration.ofMinutes(10),
         node.store,
         copies,

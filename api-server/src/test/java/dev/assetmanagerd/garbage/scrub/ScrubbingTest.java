@@ -13,6 +13,7 @@ import dev.assetmanagerd.asset.AssetSettings;
 import dev.assetmanagerd.asset.LocalCopies;
 import dev.assetmanagerd.feature.TestContext;
 import dev.assetmanagerd.garbage.DamagedStore;
+import dev.assetmanagerd.image.ImageCheck;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.NoteBlobs;
 import dev.assetmanagerd.log.v1.ReserveBlob;
@@ -79,7 +80,11 @@ class ScrubbingTest {
     context.leader.onLeaderReady(TERM);
     return new Scrub(
         context.node,
-        new AssetSettings(StorageBackend.STORAGE_BACKEND_LOCAL, 10L << 30, Duration.ofMinutes(30)),
+        new AssetSettings(
+            StorageBackend.STORAGE_BACKEND_LOCAL,
+            10L << 30,
+            Duration.ofMinutes(30),
+            ImageCheck.WARN),
         Duration.ofMinutes(10),
         seen,
         new LocalCopies(Optional.of(cache), Map.of(), this::peers),

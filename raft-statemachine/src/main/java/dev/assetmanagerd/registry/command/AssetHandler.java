@@ -6,9 +6,11 @@ import static dev.assetmanagerd.registry.table.Table.table;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.channel.v1.Note;
 import dev.assetmanagerd.log.v1.AssetRegistered;
 import dev.assetmanagerd.log.v1.AssetsTouched;
 import dev.assetmanagerd.log.v1.AuditedChange;
+import dev.assetmanagerd.log.v1.MoveChannel;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.RegisterAsset;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
@@ -26,6 +28,7 @@ import dev.assetmanagerd.registry.table.BlobRows.Reservation;
 import dev.assetmanagerd.registry.table.DeletedRows;
 import dev.assetmanagerd.registry.table.KeptBlobs;
 import dev.assetmanagerd.registry.table.LabelRows;
+import dev.assetmanagerd.registry.table.PullRows;
 import dev.assetmanagerd.registry.table.QuotaBook;
 import dev.assetmanagerd.registry.table.Table;
 import dev.assetmanagerd.registry.table.Tally;
@@ -79,6 +82,7 @@ final class AssetHandler {
   private final KeptBlobs kept;
   private final SignatureHandler signatures;
   private final BuildHandler builds;
+  private final ChannelHandler channels;
   private final UploadHandler uploads;
   private final QuotaBook quotas;
   private final Tally tally;
@@ -89,6 +93,7 @@ final class AssetHandler {
     this.kept = new KeptBlobs(sql);
     this.signatures = new SignatureHandler(context);
     this.builds = new BuildHandler(context);
+    this.channels = new ChannelHandler(context);
     this.uploads = new UploadHandler(context);
     this.quotas = new QuotaBook(sql);
     this.tally = context.tally();
@@ -99,6 +104,11 @@ final class AssetHandler {
     Outcome malformed = malformed(wanted, time.formatLevel());
     if (malformed != null) {
       return malformed;
+    }
+    String channel = command.getBuilt().getChannel();
+    Outcome unfit = channel.isEmpty() ? null : channels.refusal(channel, wanted);
+    if (unfit != null) {
+      return unfit;
     }
     String uploadId = command.getUploadId();
     if (!uploadId.isEmpty()) {
@@ -134,7 +144,20 @@ final class AssetHandler {
                 .setAssetRegistered(outcome.getAssetRegistered().toBuilder().setSigned(true))
                 .build();
       }
-      completeBuilds(outcome.getAssetRegistered().getAsset(), time);
+      Asset asset = outcome.getAssetRegistered().getAsset();
+      PullRows.addMetadata(sql, asset.getId(), command.getBuilt().getMetadata());
+      if (!channel.isEmpty()) {
+        Note.Builder note = Note.newBuilder().setReason("pulled");
+        var unused =
+            channels.move(
+                MoveChannel.newBuilder()
+                    .setName(channel)
+                    .setAssetId(asset.getId())
+                    .setNote(note)
+                    .build(),
+                time);
+      }
+      completeBuilds(asset, time);
     }
     return outcome;
   }
@@ -399,6 +422,10 @@ final class AssetHandler {
 
   private static AuditedChange.@Nullable Builder event(RegisterAsset command, Outcome outcome) {
     AssetRegistered registered = outcome.getAssetRegistered();
+    String channel = command.getBuilt().getChannel();
+    if (!channel.isEmpty()) {
+      return Audit.event(registered.getAsset().getId(), channel);
+    }
     return registered.getExisted() && !registered.getSigned()
         ? null
         : Audit.event(registered.getAsset().getId());

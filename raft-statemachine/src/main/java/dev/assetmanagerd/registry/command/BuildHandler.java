@@ -8,7 +8,9 @@ import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.log.v1.Build;
 import dev.assetmanagerd.log.v1.Build.State;
 import dev.assetmanagerd.log.v1.BuildRequested;
+import dev.assetmanagerd.log.v1.Origin;
 import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.PullOrder;
 import dev.assetmanagerd.log.v1.RequestBuild;
 import dev.assetmanagerd.registry.audit.Audit;
 import dev.assetmanagerd.registry.model.AssetQuery;
@@ -21,7 +23,9 @@ import dev.assetmanagerd.registry.table.AssetRows;
 import dev.assetmanagerd.registry.table.BuildRows;
 import dev.assetmanagerd.registry.table.LabelRows;
 import dev.assetmanagerd.registry.table.Listing;
+import dev.assetmanagerd.registry.table.PullRows;
 import dev.assetmanagerd.registry.table.Statuses;
+import dev.assetmanagerd.registry.table.Table;
 import dev.assetmanagerd.registry.table.Tally;
 import java.util.List;
 import java.util.Map;
@@ -48,7 +52,19 @@ final class BuildHandler {
                                       outcome.getBuildRequested().getBuild().getSuggestedAssetId())
                                   : null),
                   BuildHandler::request)),
-          List.of());
+          List.of(
+              Table.table(
+                  Feature.PULLS,
+                  "pulls",
+                  "SELECT key, pull_order FROM pulls ORDER BY key",
+                  "TB",
+                  "CREATE TABLE pulls (key TEXT NOT NULL PRIMARY KEY REFERENCES builds (key) ON DELETE CASCADE, pull_order BLOB NOT NULL) STRICT"),
+              Table.table(
+                  Feature.PULLS,
+                  "asset_metadata",
+                  "SELECT asset_id, json FROM asset_metadata ORDER BY asset_id",
+                  "TB",
+                  "CREATE TABLE asset_metadata (asset_id TEXT NOT NULL PRIMARY KEY REFERENCES assets (id) ON DELETE CASCADE, json BLOB NOT NULL) STRICT")));
 
   private final Sql sql;
   private final BuildRows builds;
@@ -69,17 +85,29 @@ final class BuildHandler {
     if (malformed != null) {
       return malformed;
     }
-    Optional<Asset> found = findable(command);
+    boolean pull = !command.getPull().isEmpty();
+    Optional<Asset> found = pull ? Optional.empty() : findable(command);
     if (found.isPresent()) {
       return requested(BuildRequested.newBuilder().setAssetId(found.get().getId()));
     }
     Optional<Build> before = builds.find(command.getKey());
-    if (before.isPresent() && isAnswer(before.get(), time)) {
+    if (before.isPresent()
+        && (pull
+            ? before.get().getStateValue() < State.STATE_COMPLETED_VALUE
+            : isAnswer(before.get(), time))) {
       return requested(BuildRequested.newBuilder().setBuild(before.get()));
     }
     before.ifPresent(build -> builds.delete(build.getKey()));
     Build wanted = wanted(command, before, time);
     builds.insert(wanted, command.getType());
+    if (pull) {
+      Origin.Builder origin =
+          Origin.newBuilder().setCaller(time.caller()).setMethod("ImageService/PullAsset");
+      PullRows.addOrder(
+          sql,
+          command.getKey(),
+          PullOrder.newBuilder().setRequest(command.getPull()).setOrigin(origin).build());
+    }
     long finishedUntil = time.clockMillis() - FINISHED_MILLIS;
     builds.prune(finishedUntil, 2);
     return requested(BuildRequested.newBuilder().setBuild(wanted).setCreated(true));
@@ -122,7 +150,11 @@ final class BuildHandler {
       return Outcomes.invalid("type", command.getType() + " is not a type that builds produce");
     }
     Map<String, String> selector = command.getSelectorMap();
-    if (!command.getImage().equals(selector.get(BuildRows.IMAGE_LABEL))) {
+    if (!command.getPull().isEmpty() && !selector.isEmpty()) {
+      return Outcomes.invalid("selector", "a pull has none");
+    }
+    if (command.getPull().isEmpty()
+        && !command.getImage().equals(selector.get(BuildRows.IMAGE_LABEL))) {
       return Outcomes.invalid(
           "selector", "its " + BuildRows.IMAGE_LABEL + " is not the image of the build");
     }

@@ -143,10 +143,7 @@ public final class ChannelHandler {
       return changed(channel, command.getExpectedRevision());
     }
     if (before.isEmpty() && rows.count() >= CHANNELS_MAX) {
-      return Outcomes.rejected(
-          Rule.RULE_TOO_MANY_CHANNELS,
-          "name",
-          "there are " + CHANNELS_MAX + " channels; delete some first");
+      return tooMany();
     }
     Optional<Asset.Builder> target = AssetRows.find(sql, rows.resolve(command.getAssetId()));
     if (target.isEmpty()) {
@@ -173,6 +170,24 @@ public final class ChannelHandler {
               .setDeadlineMillis(time.after(command.getWarmMillis())));
     }
     return saved(channel, target.get(), before);
+  }
+
+  private static Outcome tooMany() {
+    return Outcomes.rejected(
+        Rule.RULE_TOO_MANY_CHANNELS,
+        "name",
+        "there are " + CHANNELS_MAX + " channels; delete some first");
+  }
+
+  /** Says why a channel could not move to an asset that is about to be registered. */
+  @Nullable Outcome refusal(String name, Asset asset) {
+    Optional<Integer> type = rows.type(name);
+    if (type.isEmpty()) {
+      return rows.count() >= CHANNELS_MAX
+          ? tooMany()
+          : malformed(MoveChannel.newBuilder().setName(name).build());
+    }
+    return type.get() == asset.getTypeValue() ? null : unfit(name, asset.toBuilder());
   }
 
   private static @Nullable Outcome malformed(MoveChannel command) {

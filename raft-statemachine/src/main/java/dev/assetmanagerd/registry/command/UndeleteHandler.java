@@ -3,6 +3,7 @@ package dev.assetmanagerd.registry.command;
 import static dev.assetmanagerd.registry.command.CommandType.command;
 import static dev.assetmanagerd.registry.table.Table.table;
 
+import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.log.v1.AssetUndeleted;
 import dev.assetmanagerd.log.v1.DeletedPurged;
@@ -21,6 +22,7 @@ import dev.assetmanagerd.registry.table.AssetRows;
 import dev.assetmanagerd.registry.table.DeletedRows;
 import dev.assetmanagerd.registry.table.KeptBlobs;
 import dev.assetmanagerd.registry.table.LabelRows;
+import dev.assetmanagerd.registry.table.PullRows;
 import dev.assetmanagerd.registry.table.QuotaBook;
 import dev.assetmanagerd.registry.table.Table;
 import java.util.List;
@@ -108,6 +110,8 @@ final class UndeleteHandler {
             .setOwner(quotas.owner(asset.getId()))
             .setLabelRevision(LabelRows.revision(sql, asset.getId(), time.formatLevel()))
             .addAllSignatures(SignatureHandler.of(sql, asset.getId()))
+            .setMetadata(
+                PullRows.metadata(sql, asset.getId(), time.formatLevel()).orElse(ByteString.EMPTY))
             .setDeletedAt(time.wallSeconds())
             .setDeletedBy(caller)
             .setCollected(command.getReason() == MarkDeleting.Reason.REASON_GARBAGE)
@@ -140,6 +144,7 @@ final class UndeleteHandler {
     rows.remove(deletion.get());
     assets.restore(asset, record.getOwner(), time);
     LabelRows.setRevision(sql, id, record.getLabelRevision());
+    PullRows.addMetadata(sql, id, record.getMetadata());
     record.getSignaturesList().forEach(signature -> signatures.add(id, signature));
     return Outcome.newBuilder()
         .setAssetUndeleted(AssetUndeleted.newBuilder().setAsset(asset))

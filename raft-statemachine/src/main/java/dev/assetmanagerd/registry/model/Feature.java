@@ -35,7 +35,9 @@ public enum Feature {
   /** A build's result that has lost its labels is built again. */
   REBUILD_AFTER_RELABEL(5),
   /** Channels remember which hosts to keep warm, and can wait for a share of them. */
-  WARM_HOSTS(5);
+  WARM_HOSTS(5),
+  /** Pulls, and the metadata of images that the leader has built. */
+  PULLS(5);
 
   private final int level;
 

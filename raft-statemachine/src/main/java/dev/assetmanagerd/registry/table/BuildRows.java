@@ -87,6 +87,11 @@ public final class BuildRows {
     return sql.first(BY_KEY, BuildRows::fromRow, key).map(this::withLabels);
   }
 
+  /** The selector of every other build has its image. */
+  public static boolean isPull(Build build) {
+    return build.getSelectorCount() == 0;
+  }
+
   /**
    * A page of builds, sorted by key.
    *
@@ -180,6 +185,12 @@ public final class BuildRows {
         made.add(build);
       }
     }
+    // Another asset may have taken the id of a pull, or have its source as a label.
+    made.removeIf(
+        build ->
+            isPull(build)
+                && (build.getBuildId().isEmpty()
+                    || !build.getBuildId().equals(asset.getBuildId())));
     return made;
   }
 

@@ -22,12 +22,16 @@ final class HostList {
    */
   private record Entry(String host, boolean below, String port) {
     boolean allows(String asked, int askedPort, boolean isOwnPort) {
-      boolean hostFits = below ? asked.endsWith("." + host) : asked.equals(host);
+      boolean hostFits =
+          below ? asked.endsWith("." + host) : host.equals(ANY) || asked.equals(host);
       boolean portFits =
           port.isEmpty() ? isOwnPort : port.equals(ANY) || port.equals(String.valueOf(askedPort));
       return hostFits && portFits;
     }
   }
+
+  /** Allows every host and port. */
+  static final HostList EVERY = new HostList(List.of(new Entry(ANY, false, ANY)));
 
   private final List<Entry> entries;
 

@@ -9,6 +9,7 @@ import java.net.UnknownHostException;
 import java.nio.file.NoSuchFileException;
 import java.security.cert.CertificateException;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
@@ -36,7 +37,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Sends requests and follows redirects. Each redirect goes through all checks again. Proxies of the
- * environment, cookies and passwords are not used. Thread-safe.
+ * environment, cookies and stored passwords are not used. Thread-safe.
  */
 final class HttpExchanges implements AutoCloseable {
   private static final int MAX_REDIRECTS = 5;
@@ -47,8 +48,9 @@ final class HttpExchanges implements AutoCloseable {
   private final CloseableHttpClient client;
   private final ScheduledExecutorService watchdog;
 
-  HttpExchanges(HttpSourceOptions options, CheckedResolver resolver, SSLContext tls) {
-    this.hosts = HostList.parse(options.hosts());
+  HttpExchanges(
+      HttpSourceOptions options, HostList hosts, CheckedResolver resolver, SSLContext tls) {
+    this.hosts = hosts;
     this.allowPlain = options.allowPlain();
     this.answerTimeout = options.answerTimeout();
     this.client = client(options, resolver, tls);
@@ -94,7 +96,10 @@ final class HttpExchanges implements AutoCloseable {
     HttpLocation target = location;
     long endNanos = System.nanoTime() + answerTimeout.toNanos();
     for (int redirects = 0; redirects <= MAX_REDIRECTS; redirects++) {
-      Answer answer = sendOnce(method, target, headers, endNanos - System.nanoTime());
+      // Registries send their clients to other servers for blobs, which must not see the password.
+      Map<String, String> sent =
+          target.hasServerOf(location) ? headers : withoutAuthorization(headers);
+      Answer answer = sendOnce(method, target, sent, endNanos - System.nanoTime());
       String next = isRedirect(answer.status()) ? answer.header("Location") : "";
       if (!isRedirect(answer.status())) {
         return answer;
@@ -107,6 +112,12 @@ final class HttpExchanges implements AutoCloseable {
     }
     throw new HttpSourceException(
         Kind.REFUSED, location, "redirects more than " + MAX_REDIRECTS + " times", null);
+  }
+
+  private static Map<String, String> withoutAuthorization(Map<String, String> headers) {
+    Map<String, String> rest = new HashMap<>(headers);
+    rest.remove("Authorization");
+    return rest;
   }
 
   private Answer sendOnce(

@@ -112,6 +112,10 @@ record HttpLocation(URI uri) {
     return shown(uri.toString());
   }
 
+  boolean hasServerOf(HttpLocation other) {
+    return isTls() == other.isTls() && host().equals(other.host()) && port() == other.port();
+  }
+
   @Override
   public String toString() {
     return uri.toString();

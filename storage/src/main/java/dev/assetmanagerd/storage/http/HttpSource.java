@@ -47,7 +47,7 @@ public final class HttpSource implements BlobReader, AutoCloseable {
   }
 
   HttpSource(HttpSourceOptions options, CheckedResolver resolver, SSLContext tls) {
-    this.exchanges = new HttpExchanges(options, resolver, tls);
+    this.exchanges = new HttpExchanges(options, HostList.parse(options.hosts()), resolver, tls);
   }
 
   @Override
@@ -121,7 +121,7 @@ public final class HttpSource implements BlobReader, AutoCloseable {
     return time == null ? Instant.EPOCH : time;
   }
 
-  private static SSLContext systemTls() {
+  static SSLContext systemTls() {
     try {
       return SSLContext.getDefault();
     } catch (NoSuchAlgorithmException e) {

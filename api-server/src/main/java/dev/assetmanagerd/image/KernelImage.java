@@ -1,4 +1,4 @@
-package dev.assetmanagerd.build;
+package dev.assetmanagerd.image;
 
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -19,7 +19,7 @@ import java.util.regex.Pattern;
  * @param arch in the spelling of {@code uname -m}
  * @param version for example {@code 5.10.204}; empty if none was found
  */
-record KernelImage(String arch, Optional<String> version) {
+public record KernelImage(String arch, Optional<String> version) {
   private static final int HEADER_BYTES = 64 << 10;
   private static final int BUFFER_BYTES = 256 << 10;
   private static final long MAX_SCANNED_BYTES = 1L << 30;
@@ -52,7 +52,7 @@ record KernelImage(String arch, Optional<String> version) {
    *
    * @return empty if the bytes are not a kernel image of a known format
    */
-  static Optional<KernelImage> read(ReadableByteChannel image) throws IOException {
+  public static Optional<KernelImage> read(ReadableByteChannel image) throws IOException {
     ByteBuffer header = ByteBuffer.allocate(HEADER_BYTES).order(ByteOrder.LITTLE_ENDIAN);
     fill(image, header);
     header.flip();
@@ -67,7 +67,7 @@ record KernelImage(String arch, Optional<String> version) {
     return Optional.of(new KernelImage(arch.get(), bannerVersion(header, image)));
   }
 
-  private static Optional<String> elfArch(ByteBuffer header) {
+  static Optional<String> elfArch(ByteBuffer header) {
     if (header.limit() < ELF_MACHINE + 2 || header.getInt(0) != ELF_MAGIC) {
       return Optional.empty();
     }
@@ -87,14 +87,14 @@ record KernelImage(String arch, Optional<String> version) {
     };
   }
 
-  private static Optional<String> arm64Arch(ByteBuffer header) {
+  static Optional<String> arm64Arch(ByteBuffer header) {
     return header.limit() >= ARM64_MAGIC_OFFSET + 4
             && header.getInt(ARM64_MAGIC_OFFSET) == ARM64_MAGIC
         ? Optional.of("aarch64")
         : Optional.empty();
   }
 
-  private static Optional<String> bzImageArch(ByteBuffer header) {
+  static Optional<String> bzImageArch(ByteBuffer header) {
     if (header.limit() < SETUP_XLOADFLAGS + 2
         || header.getShort(BOOT_FLAG) != (short) 0xaa55
         || header.getInt(SETUP_MAGIC) != HDR_S) {

@@ -1,4 +1,4 @@
-package dev.assetmanagerd.build;
+package dev.assetmanagerd.image;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -15,7 +15,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-class KernelImageTest {
+public class KernelImageTest {
   private static final int ELF_X86_64 = 62;
 
   @ParameterizedTest
@@ -79,7 +79,7 @@ class KernelImageTest {
     assertThat(read("Linux version 6.1 (x)".getBytes(StandardCharsets.UTF_8))).isEmpty();
   }
 
-  static byte[] elf(int machine, int size) {
+  public static byte[] elf(int machine, int size) {
     byte[] image = new byte[size];
     ByteBuffer header = ByteBuffer.wrap(image).order(ByteOrder.LITTLE_ENDIAN);
     header.putInt(0, 0x464c457f).put(4, (byte) 2).put(5, (byte) 1);

@@ -1,0 +1,112 @@
+package dev.assetmanagerd.asset;
+
+import com.google.common.cache.Cache;
+import com.google.common.cache.CacheBuilder;
+import com.google.gson.JsonParser;
+import com.google.protobuf.ByteString;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.image.ImageCheck;
+import dev.assetmanagerd.image.ImageContent;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.RejectedExecutionException;
+
+/**
+ * Tells what the bytes of assets are. The registry does not keep that: the first bytes are quick to
+ * read, also for assets that older programs have stored. Thread-safe; blocks for a short time.
+ */
+public final class AssetContents {
+  private static final Duration TIMEOUT = Duration.ofSeconds(2);
+  private static final int REMEMBERED = 10_000;
+
+  private final AssetFiles files;
+  private final ImageCheck check;
+  private final ExecutorService threads;
+  private final Cache<String, ImageContent> known =
+      CacheBuilder.newBuilder().maximumSize(REMEMBERED).build();
+
+  /**
+   * @param threads read from stores that may hang; may refuse tasks
+   */
+  public AssetContents(AssetFiles files, ImageCheck check, ExecutorService threads) {
+    this.files = files;
+    this.check = check;
+    this.threads = threads;
+  }
+
+  public ImageContent of(Asset asset) {
+    ImageContent content = known.getIfPresent(asset.getChecksum());
+    try {
+      return content != null
+          ? content
+          : Await.result(
+              threads.submit(() -> read(asset)), TIMEOUT, ApiErrors::of, () -> slow(asset));
+    } catch (RejectedExecutionException e) {
+      throw slow(asset);
+    }
+  }
+
+  private static StatusRuntimeException slow(Asset asset) {
+    return ApiErrors.unchanged(
+        "asset " + ApiErrors.quoted(asset.getId()) + ": its first bytes cannot be read in time");
+  }
+
+  private ImageContent read(Asset asset) throws IOException {
+    try {
+      Optional<Path> cached = files.isCached(asset) ? files.peek(asset) : Optional.empty();
+      ImageContent content =
+          ImageCheck.read(
+              cached.isPresent()
+                  ? FileChannel.open(cached.get())
+                  : files
+                      .reader(asset)
+                      .open(
+                          asset.getLocation(),
+                          0,
+                          Math.min(asset.getSizeBytes(), ImageContent.HEAD_BYTES)));
+      if (!asset.getChecksum().isEmpty()) {
+        known.put(asset.getChecksum(), content);
+      }
+      return content;
+    } catch (NoSuchFileException e) {
+      throw AssetFiles.missing(asset);
+    }
+  }
+
+  /**
+   * Checks the next target of a channel. A store that is down stops the move only if files that
+   * cannot boot are refused.
+   *
+   * @param metadata that the built-in builder has given it
+   */
+  public void checkTarget(CallScope scope, Asset asset, Optional<ByteString> metadata) {
+    lacksInit(metadata).ifPresent(scope::warn);
+    try {
+      check.apply(scope, "asset_id", asset, of(asset));
+    } catch (StatusRuntimeException e) {
+      if (check == ImageCheck.REFUSE) {
+        throw e;
+      }
+    }
+  }
+
+  /**
+   * Returns a warning if the built-in builder has found no init. The kernel's init= may name one.
+   */
+  public static Optional<String> lacksInit(Optional<ByteString> metadata) {
+    return metadata
+        .filter(json -> !JsonParser.parseString(json.toStringUtf8()).getAsJsonObject().has("init"))
+        .map(
+            json ->
+                "the image has no init, such as /sbin/init; add one with an overlay, or boot it with init=PROGRAM");
+  }
+}

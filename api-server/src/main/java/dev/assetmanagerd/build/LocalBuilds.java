@@ -1,0 +1,170 @@
+package dev.assetmanagerd.build;
+
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.leader.LeaderJob;
+import dev.assetmanagerd.leader.Schedule;
+import dev.assetmanagerd.log.v1.Build;
+import dev.assetmanagerd.log.v1.BuildAdvanced;
+import dev.assetmanagerd.registry.table.BuildRows;
+import io.grpc.Status;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Future;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs the builds that the leader makes itself: pulls, and automatic builds with the built-in
+ * builder. They have the same rows as those of builderd. A new leader begins them again, and
+ * registering the asset completes them.
+ */
+public final class LocalBuilds implements LeaderJob {
+  private static final Logger log = LoggerFactory.getLogger(LocalBuilds.class);
+
+  private static final int RUNNING_MAX = 3;
+  private static final Duration INTERVAL = Duration.ofMillis(200);
+  private static final Duration PROGRESS_PAUSE = Duration.ofMillis(500);
+
+  /** Makes and registers the asset of a build, or throws the error to show. Blocks. */
+  public interface Maker {
+    void make(Build build, long term, Progress progress);
+  }
+
+  /** Takes the progress of a build, as often as it changes. Throws if the build must end. */
+  public interface Progress {
+    void report(int percent, String step);
+  }
+
+  private final RegistryAccess registry;
+  private final BuildSettings settings;
+  private final BuildProposals proposals;
+  private final Maker maker;
+  private final ExecutorService threads = Threads.pool("build-%d", RUNNING_MAX);
+
+  /** By key. Used only by the thread of the job. */
+  private final Map<String, Future<?>> running = new HashMap<>();
+
+  private LocalBuilds(RegistryAccess registry, BuildSettings settings, Maker maker) {
+    this.registry = registry;
+    this.settings = settings;
+    this.proposals = new BuildProposals(registry, settings);
+    this.maker = maker;
+  }
+
+  public static void start(NodeContext node, BuildSettings settings, Maker maker) {
+    LocalBuilds builds = new LocalBuilds(node.registry(), settings, maker);
+    node.threads(builds.threads);
+    node.leaderJob("local-builds", Schedule.every(INTERVAL)).start(builds);
+  }
+
+  static boolean isLocal(Build build, BuildSettings settings) {
+    return BuildRows.isPull(build) || (settings.builtIn() && settings.enabled());
+  }
+
+  @Override
+  public void run(long term) {
+    long now = registry.readLocal(view -> view.clusterTimeMillis());
+    List<Build> builds =
+        registry.readLocal(view -> view.builds().unfinished(Builds.MAX_UNFINISHED)).stream()
+            .filter(build -> isLocal(build, settings))
+            .toList();
+    running.values().removeIf(Future::isDone);
+    for (Build build : builds) {
+      Future<?> job = running.get(build.getKey());
+      if (now >= build.getDeadlineMillis()) {
+        if (job != null) {
+          job.cancel(true);
+        }
+        fail(
+            build,
+            Status.DEADLINE_EXCEEDED.withDescription("not finished within BUILDERD_TIMEOUT"),
+            term);
+      } else if (job == null && running.size() < RUNNING_MAX) {
+        running.put(build.getKey(), threads.submit(() -> attempt(build.getKey(), term)));
+      }
+    }
+  }
+
+  @Override
+  public void termEnded() {
+    running.values().forEach(job -> job.cancel(true));
+    running.clear();
+  }
+
+  private void attempt(String key, long term) {
+    Build build = registry.readLocal(view -> view.builds().find(key)).orElseThrow();
+    // If a step cannot be recorded, the build is unchanged, and the next run tries again.
+    if (build.getState() == Build.State.STATE_BUILDING) {
+      build = step(proposals.restart(build, term));
+    }
+    build = step(proposals.starting(build, term));
+    String id =
+        BuildRows.isPull(build)
+            ? Builds.pullId(key)
+            : BuildConfigs.name(build) + "-" + build.getAttempt();
+    build = step(proposals.started(build, id, term));
+    log.info("fetching {} (build {}, attempt {})", build.getImage(), key, build.getAttempt());
+    try {
+      maker.make(build, term, new Reports(build, term));
+      log.info("{} is stored as {}", build.getImage(), build.getSuggestedAssetId());
+    } catch (RuntimeException e) {
+      if (!Thread.currentThread().isInterrupted() && !threads.isShutdown()) {
+        fail(build, ApiErrors.of(e).getStatus(), term);
+      }
+    }
+  }
+
+  private static Build step(CompletableFuture<BuildAdvanced> proposal) {
+    BuildAdvanced advanced = Await.result(proposal, Await.FOREVER, ApiErrors::of);
+    if (!advanced.getAdvanced()) {
+      throw new CancellationException("the build has ended");
+    }
+    return advanced.getBuild();
+  }
+
+  private void fail(Build build, Status why, long term) {
+    String error =
+        BuilderdErrors.clean(
+            why.getCode().name().toLowerCase(Locale.ROOT) + ": " + why.getDescription());
+    log.warn("the build of {} ({}) failed: {}", build.getImage(), build.getKey(), error);
+    var unused = Await.failure(proposals.fail(build, error, term), RegistryAccess.STEP_TIMEOUT);
+  }
+
+  /** Each report is an entry of the log, so only a few are made. */
+  private final class Reports implements Progress {
+    private final Build build;
+    private final long term;
+    private long nextNanos = System.nanoTime();
+    private int lastPercent;
+    private String lastStep = "";
+
+    Reports(Build build, long term) {
+      this.build = build;
+      this.term = term;
+    }
+
+    @Override
+    public void report(int percent, String step) {
+      if (Thread.currentThread().isInterrupted()) {
+        throw new CancellationException("the build was cancelled");
+      }
+      if (!step.equals(lastStep)
+          || (percent != lastPercent && System.nanoTime() - nextNanos >= 0)) {
+        nextNanos = System.nanoTime() + PROGRESS_PAUSE.toNanos();
+        lastPercent = percent;
+        lastStep = step;
+        var unused = proposals.progress(build, percent, step, term);
+      }
+    }
+  }
+}

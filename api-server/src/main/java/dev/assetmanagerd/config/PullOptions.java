@@ -1,0 +1,75 @@
+package dev.assetmanagerd.config;
+
+import dev.assetmanagerd.image.ImageCheck;
+import dev.assetmanagerd.pull.PullSettings;
+import dev.assetmanagerd.storage.http.HttpSourceOptions;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/** The options for pulls, the built-in builder and the check of images. */
+public final class PullOptions {
+  public static final OptionGroup ALL = new OptionGroup("Pulls and images");
+
+  /** Who makes the images of automatic builds. */
+  public enum Builder {
+    BUILDERD,
+    BUILTIN
+  }
+
+  public static final Option<List<String>> PULL_HOSTS =
+      ALL.add("PULL_HOSTS", OptionTypes.HOST_PATTERNS_OR_ANY, "none")
+          .help(
+              "Hosts that the leader may pull from, besides those of `HTTP_SOURCE_HOSTS` and in the same form. Registries also"
+                  + " need the hosts of their tokens and blobs. `*`: any host and port.");
+
+  public static final Option<Optional<Path>> REGISTRY_AUTH_FILE =
+      ALL.add("REGISTRY_AUTH_FILE", OptionTypes.PATH_OR_NONE, "none")
+          .help(
+              "A `config.json` of Docker with the passwords of registries. It is read for each pull.");
+
+  public static final Option<Map<String, String>> REGISTRY_MIRRORS =
+      ALL.add("REGISTRY_MIRRORS", OptionTypes.MIRRORS, "none")
+          .help(
+              "Registries that are asked first, such as `docker.io=mirror.example.com:5000/hub`.");
+
+  public static final Option<Builder> BUILDER =
+      ALL.add("BUILDER", OptionTypes.choice(Builder.class), "builderd")
+          .help(
+              "Who makes the images of automatic builds. `builtin`: the leader, which needs e2fsprogs.");
+
+  public static final Option<String> BUILDER_OVERLAY =
+      ALL.add("BUILDER_OVERLAY", OptionTypes.ASSET, "none")
+          .help(
+              "Channel or id of a tar archive whose files are added to container images, such as an init.");
+
+  public static final Option<Long> BUILDER_FREE_SPACE =
+      ALL.add("BUILDER_FREE_SPACE", OptionTypes.size("bytes", 0, 1L << 44), "268435456")
+          .help("Free space in the file system of a container image, in bytes.");
+
+  public static final Option<ImageCheck> IMAGE_CHECK =
+      ALL.add("IMAGE_CHECK", OptionTypes.choice(ImageCheck.class), "warn")
+          .help(
+              "What happens if a file that cannot boot as its type is stored, or a channel is moved to it.");
+
+  private PullOptions() {}
+
+  public static PullSettings read(NodeConfig config) {
+    Values values = config.values();
+    HttpSourceOptions web = config.storage().http();
+    List<String> hosts =
+        Stream.concat(web.hosts().stream(), values.get(PULL_HOSTS).stream()).toList();
+    boolean any = hosts.contains("*");
+    return new PullSettings(
+        HttpSourceOptions.of(any ? List.of() : hosts, web.allowPrivate(), web.allowPlain()),
+        any,
+        values.get(REGISTRY_AUTH_FILE),
+        values.get(REGISTRY_MIRRORS),
+        values.get(BUILDER_OVERLAY),
+        values.get(BUILDER_FREE_SPACE),
+        config.storage().assets().maxBytes(),
+        config.storage().cache().directory().resolve("builds"));
+  }
+}

@@ -1,0 +1,224 @@
+package dev.assetmanagerd.image;
+
+import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.packing.Decompression;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.regex.Pattern;
+
+/**
+ * What a file is, by its first bytes.
+ *
+ * @param architecture of a kernel; otherwise empty
+ * @param claimedBytes the size that a file system gives itself; 0 if it is unknown
+ */
+public record ImageContent(Format format, String architecture, long claimedBytes) {
+  /** The superblock of btrfs comes last. */
+  public static final int HEAD_BYTES = 68 << 10;
+
+  private static final Pattern HTML =
+      Pattern.compile(
+          "(?is)(\u00ef\u00bb\u00bf)?\\s*(<!--.*?-->\\s*)?<(!doctype\\s+html|html|head|body)[\\s>]");
+  private static final Pattern TEXT = Pattern.compile("[^\\x00-\\x08\\x0e-\\x1f]*");
+  private static final int EXT_SUPERBLOCK = 1024;
+  private static final int EXT_64BIT = 0x80;
+
+  private enum Kind {
+    KERNEL,
+    FILE_SYSTEM,
+    DISK,
+    COMPRESSED,
+    OTHER
+  }
+
+  public enum Format {
+    ELF("an ELF kernel", Kind.KERNEL),
+    BZIMAGE("a bzImage kernel", Kind.KERNEL),
+    ARM64("a kernel Image", Kind.KERNEL),
+    EXT4("an ext4 file system", Kind.FILE_SYSTEM),
+    SQUASHFS("a squashfs file system", Kind.FILE_SYSTEM),
+    EROFS("an erofs file system", Kind.FILE_SYSTEM),
+    XFS("an XFS file system", Kind.FILE_SYSTEM),
+    BTRFS("a btrfs file system", Kind.FILE_SYSTEM),
+    F2FS("an F2FS file system", Kind.FILE_SYSTEM),
+    ISO9660("an ISO 9660 file system", Kind.FILE_SYSTEM),
+    PARTITIONED("a partitioned disk", Kind.DISK),
+    LUKS("an encrypted disk", Kind.DISK),
+    CPIO("a cpio archive", Kind.OTHER),
+    TAR("a tar archive", Kind.OTHER),
+    QCOW2("a qcow2 image", Kind.OTHER),
+    GZIP("compressed with gzip", Kind.COMPRESSED),
+    XZ("compressed with xz", Kind.COMPRESSED),
+    ZSTD("compressed with zstd", Kind.COMPRESSED),
+    BZIP2("compressed with bzip2", Kind.COMPRESSED),
+    LZ4("compressed with lz4", Kind.COMPRESSED),
+    HTML("an HTML page", Kind.OTHER),
+    TEXT("text", Kind.OTHER),
+    EMPTY("empty", Kind.OTHER),
+    UNKNOWN("of an unknown format", Kind.OTHER);
+
+    private final String words;
+    private final Kind kind;
+
+    Format(String words, Kind kind) {
+      this.words = words;
+      this.kind = kind;
+    }
+
+    /** Its name in the API. */
+    public String id() {
+      return name().toLowerCase(Locale.ROOT);
+    }
+  }
+
+  /**
+   * Recognises a file.
+   *
+   * @param start the first {@link #HEAD_BYTES} of the file, or all of a shorter one
+   */
+  public static ImageContent of(byte[] start) {
+    ByteBuffer head = ByteBuffer.wrap(start).order(ByteOrder.LITTLE_ENDIAN);
+    String text = new String(start, StandardCharsets.ISO_8859_1);
+    return KernelImage.elfArch(head)
+        .map(arch -> new ImageContent(Format.ELF, arch, 0))
+        .or(
+            () ->
+                KernelImage.bzImageArch(head)
+                    .map(arch -> new ImageContent(Format.BZIMAGE, arch, 0)))
+        .or(() -> KernelImage.arm64Arch(head).map(arch -> new ImageContent(Format.ARM64, arch, 0)))
+        .orElseGet(
+            () -> {
+              Format format = format(head, text);
+              return new ImageContent(format, "", claimedBytes(format, head));
+            });
+  }
+
+  private static Format format(ByteBuffer head, String text) {
+    Optional<Decompression> compressed = Decompression.of(head);
+    if (compressed.isPresent()) {
+      return Format.valueOf(compressed.get().name());
+    }
+    for (Magic magic : Magic.values()) {
+      if (text.startsWith(magic.bytes, magic.offset) && (magic != Magic.EXT || isExt(head))) {
+        return magic.format;
+      }
+    }
+    if (text.isEmpty()) {
+      return Format.EMPTY;
+    }
+    if (HTML.matcher(text).lookingAt()) {
+      return Format.HTML;
+    }
+    return TEXT.matcher(text).matches() ? Format.TEXT : Format.UNKNOWN;
+  }
+
+  /** The short ones come last, because other bytes may look like them. */
+  private enum Magic {
+    QCOW2(Format.QCOW2, 0, "QFI\u00fb"),
+    SQUASHFS(Format.SQUASHFS, 0, "hsqs"),
+    XFS(Format.XFS, 0, "XFSB"),
+    LUKS(Format.LUKS, 0, "LUKS\u00ba\u00be"),
+    CPIO(Format.CPIO, 0, "07070"),
+    LZ4(Format.LZ4, 0, "\u0002!L\u0018"),
+    LZ4_FRAME(Format.LZ4, 0, "\u0004\"M\u0018"),
+    TAR(Format.TAR, 257, "ustar"),
+    EROFS(Format.EROFS, 1024, "\u00e2\u00e1\u00f5\u00e0"),
+    F2FS(Format.F2FS, 1024, "\u0010 \u00f5\u00f2"),
+    BTRFS(Format.BTRFS, 65600, "_BHRfS_M"),
+    ISO9660(Format.ISO9660, 32769, "CD001"),
+    EXT(Format.EXT4, EXT_SUPERBLOCK + 56, "S\u00ef"),
+    MBR(Format.PARTITIONED, 510, "U\u00aa");
+
+    final Format format;
+    final int offset;
+    final String bytes;
+
+    Magic(Format format, int offset, String bytes) {
+      this.format = format;
+      this.offset = offset;
+      this.bytes = bytes;
+    }
+  }
+
+  private static boolean isExt(ByteBuffer head) {
+    return head.limit() >= 2 * EXT_SUPERBLOCK
+        && Integer.toUnsignedLong(head.getInt(EXT_SUPERBLOCK + 24)) <= 6;
+  }
+
+  private static long claimedBytes(Format format, ByteBuffer head) {
+    if (format == Format.EXT4) {
+      boolean wide = (head.getInt(EXT_SUPERBLOCK + 96) & EXT_64BIT) != 0;
+      long high = wide ? head.getInt(EXT_SUPERBLOCK + 336) & 0x7fff : 0;
+      long blocks = high << 32 | Integer.toUnsignedLong(head.getInt(EXT_SUPERBLOCK + 4));
+      return blocks << (10 + head.getInt(EXT_SUPERBLOCK + 24));
+    }
+    if (format == Format.EROFS && head.limit() >= 1064) {
+      return Integer.toUnsignedLong(head.getInt(1060)) << (head.get(1036) & 0x1f);
+    }
+    return format == Format.SQUASHFS && head.limit() >= 48 ? head.getLong(40) : 0;
+  }
+
+  /** Completes "The file is". */
+  public String description() {
+    return architecture.isEmpty() ? format.words : format.words + " for " + architecture;
+  }
+
+  /** Returns the type of asset that such a file is; UNSPECIFIED if that is not certain. */
+  public AssetType type() {
+    return switch (format.kind) {
+      case KERNEL -> AssetType.ASSET_TYPE_KERNEL;
+      case FILE_SYSTEM -> AssetType.ASSET_TYPE_ROOTFS;
+      case DISK -> AssetType.ASSET_TYPE_DISK_IMAGE;
+      case COMPRESSED, OTHER ->
+          format == Format.CPIO ? AssetType.ASSET_TYPE_INITRD : AssetType.ASSET_TYPE_UNSPECIFIED;
+    };
+  }
+
+  /** Says why no VM can use the file as an asset of a type, and what to do. */
+  public Optional<String> problem(AssetType type, long sizeBytes) {
+    if (claimedBytes > sizeBytes) {
+      return Optional.of(
+          "the file is %s of %d bytes, but has only %d; copy it again"
+              .formatted(description(), claimedBytes, sizeBytes));
+    }
+    String role = type.name().replace("ASSET_TYPE_", "").toLowerCase(Locale.ROOT).replace('_', '-');
+    return fits(type)
+        ? Optional.empty()
+        : Optional.of(
+            "the file is %s, so no VM can use it with the type %s; %s"
+                .formatted(description(), role, remedy()));
+  }
+
+  private boolean fits(AssetType type) {
+    return switch (type) {
+      case ASSET_TYPE_KERNEL -> format.kind == Kind.KERNEL;
+      case ASSET_TYPE_ROOTFS -> format.kind == Kind.FILE_SYSTEM || format.kind == Kind.DISK;
+      case ASSET_TYPE_INITRD ->
+          format == Format.CPIO
+              || format.kind == Kind.COMPRESSED
+              || format.kind == Kind.FILE_SYSTEM;
+      // A guest may read any bytes from a disk.
+      default -> format.kind != Kind.COMPRESSED && format != Format.QCOW2 && !isFailedDownload();
+    };
+  }
+
+  /** Whether the file is what servers send instead of an image. */
+  public boolean isFailedDownload() {
+    return format == Format.HTML || format == Format.EMPTY;
+  }
+
+  private String remedy() {
+    return switch (format) {
+      case GZIP, XZ, ZSTD, BZIP2 -> "upload it with --decompress, or pull it";
+      case LZ4 -> "unpack it first";
+      case QCOW2 -> "convert it with: qemu-img convert -O raw";
+      case TAR -> "pull a container image with oci://, or make a file system with: mke2fs -d";
+      case HTML, TEXT, EMPTY -> "check whether its download has failed";
+      case UNKNOWN -> "check that it is the right file";
+      default -> "check its type";
+    };
+  }
+}

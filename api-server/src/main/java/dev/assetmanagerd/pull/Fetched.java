@@ -1,0 +1,116 @@
+package dev.assetmanagerd.pull;
+
+import com.google.common.hash.Hasher;
+import com.google.common.hash.Hashing;
+import com.google.common.io.ByteStreams;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.packing.Decompression;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.io.InputStream;
+import org.apache.commons.io.input.ProxyInputStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Bytes from a server, which end only if they have the right size and digest. Failures are errors
+ * of the API, so that readers do not take them for their own. For one thread.
+ */
+final class Fetched extends ProxyInputStream {
+  private final String name;
+  private final String checksum;
+  private final long sizeBytes;
+  private final Meter meter;
+  private final Hasher digest = Hashing.sha256().newHasher();
+  private long position;
+  private @Nullable String found;
+
+  /**
+   * @param checksum empty if any will do
+   * @param sizeBytes negative if any will do
+   */
+  Fetched(InputStream in, String name, String checksum, long sizeBytes, Meter meter) {
+    super(in);
+    this.name = name;
+    this.checksum = checksum;
+    this.sizeBytes = sizeBytes;
+    this.meter = meter;
+  }
+
+  @Override
+  public int read() {
+    byte[] one = new byte[1];
+    return read(one, 0, 1) < 0 ? -1 : one[0] & 0xff;
+  }
+
+  @Override
+  public int read(byte[] target) {
+    return read(target, 0, target.length);
+  }
+
+  @Override
+  public int read(byte[] target, int offset, int length) {
+    int bytes;
+    try {
+      bytes = found == null ? in.read(target, offset, length) : -1;
+    } catch (IOException e) {
+      throw PullErrors.of(e);
+    }
+    if (bytes >= 0) {
+      digest.putBytes(target, offset, bytes);
+      position += bytes;
+      meter.add(bytes);
+    } else if (found == null) {
+      found = digest.hash().toString();
+    }
+    if (sizeBytes >= 0 && (position > sizeBytes || (bytes < 0 && position < sizeBytes))) {
+      throw ApiErrors.dataLoss(
+          "source: %s should have %d bytes, but has %s"
+              .formatted(name, sizeBytes, bytes < 0 ? position : "more"));
+    }
+    if (bytes < 0 && !checksum.isEmpty() && !checksum.equals(found)) {
+      throw ApiErrors.dataLoss(
+          "source: %s should have the SHA-256 %s, but has %s".formatted(name, checksum, found));
+    }
+    return bytes;
+  }
+
+  @Override
+  public long skip(long bytes) {
+    return Math.max(0, read(new byte[(int) Math.min(Math.max(0, bytes), 8192)]));
+  }
+
+  @Override
+  public boolean markSupported() {
+    return false;
+  }
+
+  /** Returns the unpacked bytes. They too end only if all fetched bytes are right. */
+  InputStream unpacked() throws IOException {
+    try {
+      return new ProxyInputStream(Decompression.open(this)) {
+        @Override
+        protected void afterRead(int bytes) throws IOException {
+          meter.add(0);
+          if (bytes < 0) {
+            ByteStreams.exhaust(Fetched.this);
+          }
+        }
+
+        @Override
+        protected void handleIOException(IOException e) throws IOException {
+          throw damaged(e);
+        }
+      };
+    } catch (IOException e) {
+      throw damaged(e);
+    }
+  }
+
+  private StatusRuntimeException damaged(IOException failure) throws IOException {
+    if (!checksum.isEmpty()) {
+      ByteStreams.exhaust(this); // a wrong digest says more
+    }
+    String why = failure.getMessage() == null ? "it is cut off" : failure.getMessage();
+    return ApiErrors.dataLoss("source: " + name + " cannot be unpacked: " + why);
+  }
+}

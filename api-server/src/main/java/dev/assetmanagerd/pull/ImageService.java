@@ -1,0 +1,233 @@
+package dev.assetmanagerd.pull;
+
+import com.google.common.hash.Hashing;
+import dev.assetmanagerd.access.Caller;
+import dev.assetmanagerd.access.Role;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.api.v1.UploadAssetMetadata;
+import dev.assetmanagerd.asset.AssetContents;
+import dev.assetmanagerd.asset.AssetReads;
+import dev.assetmanagerd.asset.AssetRequests;
+import dev.assetmanagerd.asset.AssetSettings;
+import dev.assetmanagerd.build.BuildListing;
+import dev.assetmanagerd.build.Builds;
+import dev.assetmanagerd.call.Answers;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.Canonical;
+import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.image.ImageContent;
+import dev.assetmanagerd.image.v1.GetPullRequest;
+import dev.assetmanagerd.image.v1.GetPullResponse;
+import dev.assetmanagerd.image.v1.ImageServiceGrpc;
+import dev.assetmanagerd.image.v1.InspectAssetRequest;
+import dev.assetmanagerd.image.v1.InspectAssetResponse;
+import dev.assetmanagerd.image.v1.PullAssetRequest;
+import dev.assetmanagerd.image.v1.PullAssetResponse;
+import dev.assetmanagerd.log.v1.Build;
+import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.RequestBuild;
+import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.storage.blob.InvalidLocationException;
+import io.grpc.stub.StreamObserver;
+import java.util.Locale;
+import java.util.Optional;
+
+/** Takes requests for pulls, and says what the bytes of assets are. */
+public record ImageService(
+    RegistryAccess registry,
+    AssetSettings assets,
+    Builds builds,
+    Pulls pulls,
+    AssetContents contents)
+    implements ImageServiceGrpc.AsyncService {
+  @Override
+  public void pullAsset(PullAssetRequest request, StreamObserver<PullAssetResponse> response) {
+    Answers.answerBlocking(
+        response,
+        () ->
+            PullAssetResponse.newBuilder()
+                .setPull(BuildListing.shown(request(checked(request))))
+                .build());
+  }
+
+  private Build request(PullAssetRequest request) {
+    // Who asks does not matter, so a colleague's repeated command finds the same asset.
+    PullAssetRequest.Builder same = request.toBuilder();
+    same.getMetadataBuilder().clearCreatedBy();
+    String key = Hashing.sha256().hashBytes(Canonical.bytes(same.build())).toString();
+    CallScope scope = CallScope.current();
+    if (registry.replayed(scope, registry.deadline()).isEmpty()) {
+      var unused =
+          registry.readLinearizableAndWait(registry.deadline(), view -> check(view, request, key));
+    }
+    RequestBuild.Builder build =
+        RequestBuild.newBuilder()
+            .setKey(key)
+            .setImage(request.getSource())
+            .setSuggestedAssetId(request.getMetadata().getId())
+            .setTimeoutMillis(builds.timeout().toMillis())
+            .setPull(request.toByteString());
+    return registry
+        .proposeAndWait(
+            scope, scope.keyed(Command.newBuilder().setRequestBuild(build)), registry.deadline())
+        .getBuildRequested()
+        .getBuild();
+  }
+
+  /** Refuses now what would fail after the download. */
+  private static boolean check(RegistryView view, PullAssetRequest request, String key) {
+    String id = request.getMetadata().getId();
+    if (view.asset(id)
+        .filter(asset -> !asset.getBuildId().equals(Builds.pullId(key)))
+        .isPresent()) {
+      throw ApiErrors.alreadyExists(
+          "metadata.id: asset "
+              + ApiErrors.quoted(id)
+              + " exists, and is not from a pull with the same source and options");
+    }
+    if (!request.getOverlay().isEmpty() && !request.getOverlay().equals(Pull.NO_OVERLAY)) {
+      var unused = AssetReads.found(view, "overlay", request.getOverlay());
+    }
+    if (view.builds().unfinished(Builds.MAX_UNFINISHED).size() >= Builds.MAX_UNFINISHED) {
+      throw ApiErrors.resourceExhausted(
+          "source: "
+              + Builds.MAX_UNFINISHED
+              + " builds and pulls are unfinished already; nothing was changed");
+    }
+    return true;
+  }
+
+  private PullAssetRequest checked(PullAssetRequest given) {
+    String source = Fields.requiredText("source", given.getSource(), Fields.MAX_LOCATION_CHARS);
+    String checksum =
+        given.getChecksum().strip().toLowerCase(Locale.ROOT).replaceFirst("^sha256:", "");
+    PullAssetRequest request =
+        given.toBuilder().setChecksum(Fields.optionalChecksum("checksum", checksum)).build();
+    checkMetadata(request.getMetadata());
+    if (source.startsWith(ImageReference.SCHEME)) {
+      checkImage(request, ImageReference.parse("source", source));
+    } else {
+      checkUrl(request);
+    }
+    if (!request.getChannel().isEmpty()) {
+      Fields.channel("channel", request.getChannel());
+      if (!Caller.current().roles().contains(Role.OPERATOR)) {
+        throw ApiErrors.permissionDenied("channel: moving a channel needs the role operator");
+      }
+    }
+    return request;
+  }
+
+  private void checkMetadata(UploadAssetMetadata metadata) {
+    if (metadata.getSizeBytes() != 0
+        || !metadata.getBuildId().isEmpty()
+        || !metadata.getSourceImage().isEmpty()) {
+      throw ApiErrors.invalid(
+          "metadata", "has size_bytes, build_id or source_image, which the pull sets");
+    }
+    var unused =
+        AssetRequests.upload(
+            metadata.toBuilder()
+                .setName(metadata.getName().isEmpty() ? "pull" : metadata.getName())
+                .setTypeValue(
+                    metadata.getTypeValue() == 0
+                        ? AssetType.ASSET_TYPE_ROOTFS_VALUE
+                        : metadata.getTypeValue())
+                .build(),
+            assets);
+  }
+
+  private void checkImage(PullAssetRequest request, ImageReference image) {
+    if (!request.getChecksum().isEmpty() || !request.getChecksumsUrl().isEmpty()) {
+      throw ApiErrors.invalid("checksum", "is for URLs; name the image as NAME@sha256:DIGEST");
+    }
+    String mirror = pulls.settings().mirrors().get(image.registry());
+    allowed("source", "https://" + (mirror == null ? image : image.at(mirror)).host() + "/");
+    if (!request.getPlatform().isEmpty()) {
+      var unused = Manifest.Platform.parse("platform", request.getPlatform());
+    }
+    if (!request.getOverlay().isEmpty()) {
+      Fields.idOrChannel("overlay", request.getOverlay());
+    }
+    Fields.size("free_bytes", request.getFreeBytes(), assets.maxBytes());
+  }
+
+  private void checkUrl(PullAssetRequest request) {
+    if (!request.getSource().matches("(?i)https?://.*")) {
+      throw ApiErrors.invalid("source", request.getSource(), "must begin with https:// or oci://");
+    }
+    allowed("source", request.getSource());
+    if (!request.getPlatform().isEmpty()
+        || !request.getOverlay().isEmpty()
+        || request.hasFreeBytes()) {
+      throw ApiErrors.invalid(
+          "source", "is a URL, but platform, overlay and free_bytes are for oci://");
+    }
+    if (!request.getChecksumsUrl().isEmpty()) {
+      allowed("checksums_url", request.getChecksumsUrl());
+      if (!request.getChecksum().isEmpty()) {
+        throw ApiErrors.invalid("checksum", "excludes checksums_url");
+      }
+    }
+  }
+
+  private void allowed(String field, String url) {
+    try {
+      pulls.web().check(url);
+    } catch (InvalidLocationException e) {
+      throw PullErrors.forbidden(field, e);
+    }
+  }
+
+  @Override
+  public void getPull(GetPullRequest request, StreamObserver<GetPullResponse> response) {
+    Answers.answer(
+        request,
+        response,
+        (scope, asked) ->
+            registry.read(
+                scope,
+                registry.deadline(),
+                view ->
+                    view.builds()
+                        .find(asked.getKey())
+                        .map(
+                            build ->
+                                GetPullResponse.newBuilder()
+                                    .setPull(BuildListing.shown(build))
+                                    .build())
+                        .orElseThrow(
+                            () ->
+                                ApiErrors.notFound(
+                                    "key: there is no pull " + ApiErrors.quoted(asked.getKey())))));
+  }
+
+  @Override
+  public void inspectAsset(
+      InspectAssetRequest request, StreamObserver<InspectAssetResponse> response) {
+    Answers.answerBlocking(response, () -> inspect(Fields.idOrChannel("id", request.getId())));
+  }
+
+  private InspectAssetResponse inspect(String reference) {
+    Asset asset =
+        registry.readLinearizableAndWait(
+            registry.deadline(), view -> AssetReads.found(view, "id", reference));
+    ImageContent content = contents.of(asset);
+    Optional<String> warning =
+        content
+            .problem(asset.getType(), asset.getSizeBytes())
+            .or(
+                () ->
+                    AssetContents.lacksInit(
+                        registry.readLocal(view -> view.metadata(asset.getId()))));
+    return InspectAssetResponse.newBuilder()
+        .setFormat(content.format().id())
+        .setArchitecture(content.architecture())
+        .setDescription(content.description())
+        .setWarning(warning.orElse(""))
+        .build();
+  }
+}

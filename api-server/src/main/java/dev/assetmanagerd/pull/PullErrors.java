@@ -1,0 +1,44 @@
+package dev.assetmanagerd.pull;
+
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.storage.blob.InvalidLocationException;
+import dev.assetmanagerd.storage.http.HttpSourceException;
+import dev.assetmanagerd.text.FileText;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.nio.file.NoSuchFileException;
+
+/** Words the failures of pulls for the people who have asked for them. */
+final class PullErrors {
+  private PullErrors() {}
+
+  static StatusRuntimeException of(IOException failure) {
+    return of("source", failure);
+  }
+
+  static StatusRuntimeException of(String field, IOException failure) {
+
+    if (failure instanceof HttpSourceException source) {
+      return ApiErrors.ofSource(field + ": ", source);
+    }
+    if (failure instanceof InvalidLocationException refused) {
+      return forbidden(field, refused);
+    }
+    if (failure instanceof NoSuchFileException missing
+        && String.valueOf(missing.getFile()).startsWith("http")) {
+      return ApiErrors.notFound(field + ": there is no file at " + missing.getFile());
+    }
+    return Status.INTERNAL
+        .withDescription("on the leader: " + FileText.describe(failure))
+        .asRuntimeException();
+  }
+
+  static StatusRuntimeException forbidden(String field, InvalidLocationException refused) {
+    String why = String.valueOf(refused.getMessage());
+    if (why.contains("not an allowed source")) {
+      return ApiErrors.failedPrecondition(field + ": " + why + "; see PULL_HOSTS");
+    }
+    return ApiErrors.invalid(field, why);
+  }
+}

@@ -1,0 +1,146 @@
+package dev.assetmanagerd.rootfs;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.common.base.Splitter;
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.call.ApiErrors;
+import java.io.IOException;
+import java.io.Writer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.stream.Stream;
+
+/**
+ * Has mke2fs and debugfs write a tree as an ext4 file system. Neither needs root. The same tree
+ * gives the same bytes, with the same version of these programs.
+ */
+public final class Ext4Writer {
+  /** The time in the superblock. */
+  static final long TIME = 1_000_000_000;
+
+  private static final List<String> PROGRAMS = List.of("mke2fs", "debugfs");
+  private static final int BLOCK_BYTES = 4096;
+  private static final int INODE_BYTES = 256;
+  private static final long MIB = 1 << 20;
+
+  /** The journal may take half of a file system at most. */
+  private static final long MIN_MIB = 12;
+
+  /** As mke2fs has by default. */
+  private static final int FREE_BYTES_PER_INODE = 16 << 10;
+
+  private long blocks;
+  private long inodes;
+
+  private Ext4Writer() {}
+
+  /** Says which program is missing on this host, and which package has it. */
+  public static Optional<String> problem() {
+    return PROGRAMS.stream()
+        .filter(program -> find(program).isEmpty())
+        .findFirst()
+        .map(program -> program + " is missing; install the package e2fsprogs on every node");
+  }
+
+  /** The PATH of ordinary users lacks some of these directories. */
+  private static Optional<Path> find(String program) {
+    return Stream.of("/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin")
+        .map(directory -> Path.of(directory, program))
+        .filter(Files::isExecutable)
+        .findFirst();
+  }
+
+  /**
+   * Writes the file system into the tree's directory.
+   *
+   * @param identity decides about its UUID
+   */
+  public static Path write(FileTree tree, String identity, long freeBytes, long maxBytes)
+      throws IOException {
+    Ext4Writer size = new Ext4Writer();
+    size.add(tree.root, Collections.newSetFromMap(new IdentityHashMap<>()));
+    long inodes = size.inodes + 1024 + freeBytes / FREE_BYTES_PER_INODE;
+    long content = size.blocks * BLOCK_BYTES + inodes * INODE_BYTES + freeBytes;
+    long journalMib = Math.max(4, Math.min(128, content / 64 / MIB));
+    // Bitmaps, extents, copies of the superblock and room for growing take the rest.
+    long mib = Math.max(MIN_MIB, (content + content / 50) / MIB + journalMib + 4);
+    if (mib * MIB > maxBytes) {
+      throw new BadImageException(
+          "the file system needs %d bytes with its free space; MAX_ASSET_SIZE is %d"
+              .formatted(mib * MIB, maxBytes));
+    }
+    Path directory = tree.directory();
+    try (Writer script = Files.newBufferedWriter(directory.resolve("script"), ISO_8859_1)) {
+      new DebugfsScript(script).write(tree.root);
+    }
+    Path image = Files.createFile(directory.resolve("image"));
+    UUID uuid = UUID.nameUUIDFromBytes(identity.getBytes(UTF_8));
+    run(
+        directory,
+        "mke2fs -q -F -t ext4 -b %s -I %s -N %s -m 0 -J size=%s -U %s -E hash_seed=%s,root_owner=0:0,lazy_journal_init=1 image %sM"
+            .formatted(BLOCK_BYTES, INODE_BYTES, inodes, journalMib, uuid, uuid, mib));
+    run(directory, "debugfs -w -f script image");
+    return image;
+  }
+
+  private void add(Inode inode, Set<Inode> linked) {
+    if (inode.hardLinked && !linked.add(inode)) {
+      return;
+    }
+    inodes++;
+    long bytes = inode.size + (inode.detail.length() < 60 ? 0 : BLOCK_BYTES);
+    for (var child : inode.children.entrySet()) {
+      bytes += 12 + child.getKey().length();
+      add(child.getValue().inode(), linked);
+    }
+    blocks +=
+        (bytes + BLOCK_BYTES - 1) / BLOCK_BYTES
+            + (inode.is(Inode.DIRECTORY) || !inode.attributes.isEmpty() ? 1 : 0);
+  }
+
+  /** debugfs exits with 0 after a command has failed, so whatever it complains about counts. */
+  private static void run(Path directory, String line) throws IOException {
+    List<String> words = Splitter.on(' ').splitToList(line);
+    List<String> command = new ArrayList<>();
+    find("nice").ifPresent(nice -> command.addAll(List.of(nice.toString(), "-n", "19")));
+    command.add(
+        find(words.get(0))
+            .orElseThrow(() -> ApiErrors.failedPrecondition(problem().orElse(line)))
+            .toString());
+    command.addAll(words.subList(1, words.size()));
+    Path errors = directory.resolve("errors");
+    ProcessBuilder builder =
+        new ProcessBuilder(command)
+            .directory(directory.toFile())
+            .redirectOutput(ProcessBuilder.Redirect.DISCARD)
+            .redirectError(errors.toFile());
+    builder.environment().clear();
+    builder.environment().put("E2FSPROGS_FAKE_TIME", Long.toString(TIME));
+    Process process = builder.start();
+    try {
+      process.getOutputStream().close();
+      int exitCode = process.waitFor();
+      try (Stream<String> said = Files.lines(errors, ISO_8859_1)) {
+        Optional<String> error =
+            said.filter(text -> !text.matches("debugfs \\d.*|\\S*nice: .*|\\s*")).findFirst();
+        if (exitCode != 0 || (error.isPresent() && words.get(0).equals("debugfs"))) {
+          throw new IOException(
+              words.get(0) + " has failed: " + error.orElse("exit code " + exitCode));
+        }
+      }
+    } catch (InterruptedException e) {
+      throw Await.interrupted("for " + words.get(0), e);
+    } finally {
+      process.destroyForcibly();
+    }
+  }
+}

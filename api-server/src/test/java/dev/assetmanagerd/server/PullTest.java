@@ -1,0 +1,397 @@
+package dev.assetmanagerd.server;
+
+import static dev.assetmanagerd.server.TestWeb.answer;
+import static dev.assetmanagerd.server.TestWeb.sha256;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assumptions.assumeThat;
+import static org.awaitility.Awaitility.await;
+
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import com.sun.net.httpserver.HttpHandler;
+import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.registry.FormatLevels;
+import dev.assetmanagerd.rootfs.Ext4Writer;
+import dev.assetmanagerd.rootfs.TestLayer;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.io.PrintWriter;
+import java.io.StringWriter;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.apache.commons.compress.compressors.CompressorStreamFactory;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Pulls from servers that behave as a test wants. ContainerImageTest has a real registry. */
+@Tag("slow")
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+class PullTest {
+  private static final int MAX_ASSET_SIZE = 30 << 20;
+
+  private final Random random = new Random(1);
+  private Path directory;
+  private TestWeb web;
+  private TestWeb other;
+  private TestNode node;
+  private @Nullable NodeServer server;
+
+  @BeforeAll
+  void start(@TempDir Path temporary) throws Exception {
+    directory = temporary;
+    web = new TestWeb();
+    other = new TestWeb();
+    node = new TestNode(directory.resolve("node"));
+    Files.writeString(
+        directory.resolve("auth.json"),
+        "{\"auths\": {\"%s\": {\"auth\": \"bWU6cHc=\"}}}".formatted(web.host()));
+    startNode("warn");
+  }
+
+  private void startNode(String check) throws Exception {
+    if (server != null) {
+      server.close();
+    }
+    Map<String, String> environment = node.environment();
+    Map.of(
+            "PULL_HOSTS",
+            web.host() + "," + other.host(),
+            "HTTP_SOURCE_ALLOW_PRIVATE",
+            "true",
+            "HTTP_SOURCE_ALLOW_PLAIN",
+            "true",
+            "REGISTRY_AUTH_FILE",
+            directory.resolve("auth.json").toString(),
+            "REGISTRY_MIRRORS",
+            "docker.io=%s/hub,%s=%s/empty".formatted(web.host(), other.host(), web.host()),
+            "BUILDER",
+            "builtin",
+            "BUILDER_FREE_SPACE",
+            "1MiB",
+            "MAX_ASSET_SIZE",
+            Integer.toString(MAX_ASSET_SIZE),
+            "IMAGE_CHECK",
+            check)
+        .forEach((option, value) -> environment.put("UNKEY_ASSETMANAGERD_" + option, value));
+    server = NodeServer.start(NodeConfig.read(environment));
+    server.firstReady().get(60, TimeUnit.SECONDS);
+    await()
+        .atMost(Duration.ofSeconds(30))
+        .until(
+            () ->
+                node.get(node.port, "/health")
+                    .body()
+                    .contains("\"format_level\":" + FormatLevels.HIGHEST));
+  }
+
+  @AfterEach
+  void nothingIsLeftBehind() {
+    await()
+        .untilAsserted(
+            () -> {
+              assertThat(node.blobs().resolve(".staging")).isEmptyDirectory();
+              assertThat(directory.resolve("node/cache/builds").toFile().list()).isNullOrEmpty();
+            });
+  }
+
+  @AfterAll
+  void stop() throws IOException {
+    server.close();
+    web.close();
+    other.close();
+  }
+
+  /** Returns all output of a command, which must end with this exit code. */
+  @CanIgnoreReturnValue
+  private String run(int exitCode, String line) {
+    String[] arguments = (line + " --endpoint=127.0.0.1:" + node.port).split(" +", -1);
+    StringWriter all = new StringWriter();
+    int found =
+        Main.commandLineFor(arguments)
+            .setOut(new PrintWriter(all))
+            .setErr(new PrintWriter(all))
+            .execute(arguments);
+    assertThat(found).as("%s: %s", line, all).isEqualTo(exitCode);
+    return all.toString();
+  }
+
+  private byte[] kernel() {
+    byte[] bytes = new byte[100_000];
+    random.nextBytes(bytes);
+    return ByteBuffer.wrap(bytes)
+        .put(HexFormat.of().parseHex("7f454c4602010100000000000000000002003e00"))
+        .array();
+  }
+
+  /** In two streams, as parallel compressors make them. */
+  private static byte[] compressed(String algorithm, byte[] bytes) throws IOException {
+    ByteArrayOutputStream all = new ByteArrayOutputStream();
+    for (byte[] half :
+        List.of(Arrays.copyOf(bytes, 999), Arrays.copyOfRange(bytes, 999, bytes.length))) {
+      try (OutputStream out =
+          new CompressorStreamFactory().createCompressorOutputStream(algorithm, all)) {
+        out.write(half);
+      }
+    }
+    return all.toByteArray();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"gz, gz", "xz, xz", "zstd, zst", "bzip2, bz2"})
+  void compressedFileIsVerifiedUnpackedAndNamedButOneThatIsCutOffIsRefused(
+      String algorithm, String suffix) throws IOException {
+    byte[] kernel = kernel();
+    byte[] file = compressed(algorithm, kernel);
+    byte[] cut = Arrays.copyOf(file, file.length - 9);
+    String url = web.file("/v1/vmlinux." + suffix, file);
+    String sums =
+        web.file("/v1/SHA256SUMS", (sha256(file) + "  vmlinux." + suffix + "\n").getBytes(UTF_8));
+
+    String pull =
+        "asset pull %s --checksums %s --id %s --channel kernel/%<s -o json"
+            .formatted(url, sums, suffix);
+    assertThat(run(0, pull))
+        .contains(sha256(kernel), "\"vmlinux\"", "ASSET_TYPE_KERNEL", url)
+        .doesNotContain("warning");
+    assertThat(run(0, pull)).contains(sha256(kernel));
+    assertThat(run(0, "asset get kernel/" + suffix))
+        .contains("The file is an ELF kernel for x86_64.");
+    assertThat(run(8, "asset pull " + web.file("/cut", cut))).contains("cannot be unpacked");
+
+    String upload = "asset upload --decompress --type kernel -o json ";
+    assertThat(run(0, upload + Files.write(directory.resolve("k." + suffix), file)))
+        .contains(sha256(kernel), "\"k\"");
+    assertThat(run(8, upload + Files.write(directory.resolve("cut"), cut)))
+        .contains("cannot be unpacked");
+  }
+
+  @Test
+  void badSourcesGetAClearErrorAndMakeNoAsset() throws IOException {
+    String good = web.file("/good", kernel());
+    web.paths.put(
+        "/away", call -> answer(call, 302, new byte[0], "Location", "http://127.0.0.1:1/x"));
+    run(0, "asset pull " + good + " --id taken --channel kernel/only");
+    String before = run(0, "asset list -o name");
+
+    assertThat(run(8, "asset pull " + good + " --checksum sha256:" + "AB".repeat(32)))
+        .contains("should have the SHA-256 abab");
+    assertThat(run(4, "asset pull http://" + web.host() + "/none")).contains("there is no file at");
+    assertThat(run(5, "asset pull http://127.0.0.1:1/x")).contains("PULL_HOSTS");
+    assertThat(run(5, "asset pull http://" + web.host() + "/away"))
+        .contains("redirects to a forbidden location");
+    assertThat(run(2, "asset pull nginx")).contains("must begin with https:// or oci://");
+    assertThat(run(2, "asset pull " + web.file("/page", "<html>".getBytes(UTF_8))))
+        .contains("the file is an HTML page; check its address");
+    String none = "http://" + web.host() + "/none";
+    assertThat(run(4, "asset pull " + none + " --checksums " + none)).contains("checksums_url: ");
+
+    assertThat(
+            run(
+                2,
+                "asset pull --type rootfs "
+                    + web.file("/bomb", compressed("zstd", new byte[MAX_ASSET_SIZE + 1]))))
+        .contains("more than the " + MAX_ASSET_SIZE);
+    assertThat(run(5, "asset pull " + good + " --id taken"))
+        .contains("the same source and options");
+    assertThat(run(5, "asset pull " + good + " --type initrd --channel kernel/only"))
+        .contains("is for ASSET_TYPE_KERNEL");
+
+    assertThat(run(0, "asset list -o name")).isEqualTo(before);
+  }
+
+  @Test
+  void busyServerIsAskedAgainAndABrokenDownloadIsResumed() {
+    byte[] kernel = kernel();
+    AtomicInteger calls = new AtomicInteger();
+    web.paths.put(
+        "/shaky",
+        call -> {
+          if (calls.incrementAndGet() == 1) {
+            answer(call, 429, new byte[0], "Retry-After", "0");
+          } else if ("bytes=5000-".equals(call.getRequestHeaders().getFirst("Range"))) {
+            answer(
+                call,
+                206,
+                Arrays.copyOfRange(kernel, 5000, kernel.length),
+                "Content-Range",
+                "bytes 5000-99999/100000");
+          } else {
+            call.getResponseHeaders().set("ETag", "\"1\"");
+            call.sendResponseHeaders(200, kernel.length);
+            call.getResponseBody().write(kernel, 0, 5000);
+            call.getResponseBody().flush();
+            throw new IOException("the connection breaks");
+          }
+        });
+
+    assertThat(run(0, "asset pull -o json http://" + web.host() + "/shaky"))
+        .contains(sha256(kernel));
+    assertThat(calls).hasValue(3);
+  }
+
+  @Test
+  void imageComesByItsPlatformWithATokenThatTheServerOfBlobsNeverSees() throws Exception {
+    assumeThat(Ext4Writer.problem()).isEmpty();
+    byte[] layer = new TestLayer().files("app").bytes();
+    byte[] arm = web.image("private", "arm64", layer);
+    String entry = "{%s, \"platform\": {\"os\": \"linux\", \"architecture\": \"%s\"}}";
+    String index =
+        "{\"manifests\": [%s, %s]}"
+            .formatted(
+                entry.formatted(
+                    web.content(
+                        "private",
+                        "manifests",
+                        "manifest.v1+json",
+                        web.image("private", "amd64", layer)),
+                    "amd64"),
+                entry.formatted(
+                    web.content("private", "manifests", "manifest.v1+json", arm), "arm64"));
+    web.file("/v2/private/manifests/latest", index.getBytes(UTF_8));
+    List<String> seenByOther = new CopyOnWriteArrayList<>();
+    other.paths.put(
+        "/blob",
+        call -> {
+          seenByOther.addAll(call.getRequestHeaders().keySet());
+          answer(call, 200, layer);
+        });
+    web.paths.put(
+        "/v2/private/blobs/sha256:" + sha256(layer),
+        call ->
+            answer(call, 307, new byte[0], "Location", "http://" + other.host() + "/blob?sig=1"));
+    web.paths.replaceAll((path, open) -> path.startsWith("/v2/private/") ? withToken(open) : open);
+    web.paths.put(
+        "/token",
+        call -> {
+          boolean right =
+              "Basic bWU6cHc=".equals(call.getRequestHeaders().getFirst("Authorization"))
+                  && call.getRequestURI()
+                      .getQuery()
+                      .equals("scope=repository:private:pull&service=a,b");
+          answer(call, right ? 200 : 401, "{\"access_token\": \"t0ken\"}".getBytes(UTF_8));
+        });
+    String pull = "asset pull oci://" + web.host() + "/private -o json --platform ";
+
+    assertThat(run(0, pull + "aarch64 --id arm"))
+        .contains("/private@sha256:" + sha256(arm), "warning: the image has no init");
+    assertThat(seenByOther).contains("Accept").doesNotContain("Authorization");
+    assertThat(run(4, pull + "riscv64")).contains("only for linux/amd64, linux/arm64");
+
+    run(0, "asset delete arm");
+    run(0, "asset undelete arm");
+    run(0, "asset prepare arm --target " + directory.resolve("node/jails/vm"));
+    assertThat(directory.resolve("node/jails/vm/metadata.json"))
+        .content()
+        .contains("\"run-arm64\"", "\"A\": \"b=c\"");
+
+    Files.writeString(directory.resolve("auth.json"), "{\"auths\": {}}");
+    assertThat(run(6, pull + "arm64")).contains("REGISTRY_AUTH_FILE");
+  }
+
+  private HttpHandler withToken(HttpHandler open) {
+    return call -> {
+      if ("Bearer t0ken".equals(call.getRequestHeaders().getFirst("Authorization"))) {
+        open.handle(call);
+      } else {
+        answer(
+            call,
+            401,
+            new byte[0],
+            "WWW-Authenticate",
+            "Bearer realm=\"http://%s/token\",service=\"a,b\"".formatted(web.host()));
+      }
+    };
+  }
+
+  @Test
+  void queryBuildsAMissingImageFromTheMirrorAndTheRegistryStandsInForAMirror() throws Exception {
+    assumeThat(Ext4Writer.problem()).isEmpty();
+    byte[] manifest =
+        web.image("hub/library/nginx", "amd64", new TestLayer().files("sbin/init").bytes());
+    other.image("app", "amd64", new TestLayer().files("a").bytes());
+    String query =
+        "{\"label_selector\": {\"docker_image\": \"%s\", \"team\": \"web\"}, \"build_options\": {\"enable_auto_build\": true, \"wait_for_completion\": true}}";
+    String method = "asset.v1.AssetManagerService/QueryAssets";
+
+    assertThat(node.call(method, query.formatted("nginx:latest")).body())
+        .contains(
+            "\"completed\"",
+            "\"team\":\"web\"",
+            "\"sourceImage\":\"nginx:latest\"",
+            sha256(manifest));
+    assertThat(node.call(method, query.formatted(other.host() + "/app")).body())
+        .contains("\"completed\"");
+    assertThat(node.call(method, query.formatted("none")).body())
+        .contains("\"failed\"", "status 404");
+  }
+
+  @Test
+  void badImagesGetAClearError() throws IOException {
+    assumeThat(Ext4Writer.problem()).isEmpty();
+    byte[] layer = new TestLayer().files("a").bytes();
+    web.image("lying", "amd64", layer);
+    web.file("/v2/lying/blobs/sha256:" + sha256(layer), new TestLayer().files("b").bytes());
+    web.image("escaping", "amd64", new TestLayer().files("../a").bytes());
+    web.file(
+        "/v2/odd/manifests/latest",
+        "{\"layers\": [{\"mediaType\": \"x\", \"digest\": \"../x\"}]}".getBytes(UTF_8));
+    web.paths.put(
+        "/v2/limited/manifests/latest",
+        call ->
+            answer(
+                call,
+                429,
+                "{\"errors\": [{\"message\": \"slow down\"}]}".getBytes(UTF_8),
+                "Retry-After",
+                "3600"));
+    String pull = "asset pull oci://" + web.host();
+
+    assertThat(run(8, pull + "/lying")).contains("should have the SHA-256");
+    assertThat(run(5, pull + "/escaping")).contains("layer 1 of 1: \"../a\" has .. in it");
+    assertThat(run(5, pull + "/odd")).contains("invalid Manifest");
+    assertThat(run(3, pull + "/limited")).contains("status 429", "slow down");
+  }
+
+  @Test
+  void fileThatCannotBootGetsAWarningOrIsRefused() throws Exception {
+    String upload =
+        "asset upload --type rootfs "
+            + Files.writeString(directory.resolve("page"), "<html>Not found");
+    Files.writeString(node.blobs().resolve("page"), "<html>Not found");
+    List<String> commands =
+        List.of(
+            upload + " --id page",
+            upload + " --resumable",
+            "asset register page --name page --type rootfs",
+            "channel move root/page page");
+
+    commands.forEach(
+        command -> assertThat(run(0, command)).contains("warning: the file is an HTML page"));
+    startNode("refuse");
+    try {
+      commands.forEach(
+          command -> assertThat(run(5, command)).contains("is an HTML page", "IMAGE_CHECK"));
+    } finally {
+      startNode("warn");
+    }
+  }
+}

@@ -1,0 +1,123 @@
+package dev.assetmanagerd.server;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.common.hash.Hashing;
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import com.sun.net.httpserver.HttpExchange;
+import com.sun.net.httpserver.HttpHandler;
+import com.sun.net.httpserver.HttpServer;
+import java.io.BufferedInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.FutureTask;
+
+/** A web server and container registry without TLS, whose answers a test chooses by path. */
+final class TestWeb implements AutoCloseable {
+  private static final int TLS_HANDSHAKE = 22;
+
+  final Map<String, HttpHandler> paths = new ConcurrentHashMap<>();
+  private final HttpServer server =
+      HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+  private final ServerSocket front = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
+
+  TestWeb() throws IOException {
+    server.createContext(
+        "/",
+        call ->
+            paths
+                .getOrDefault(call.getRequestURI().getPath(), any -> answer(any, 404, new byte[0]))
+                .handle(call));
+    server.start();
+    inBackground(
+        () -> {
+          while (true) {
+            Socket client = front.accept();
+            inBackground(() -> pass(client));
+          }
+        });
+  }
+
+  /** Real servers refuse a TLS handshake at once. The JDK's waits for the end of a line. */
+  private long pass(Socket client) throws IOException {
+    try (client;
+        Socket behind = new Socket(front.getInetAddress(), server.getAddress().getPort())) {
+      InputStream in = new BufferedInputStream(client.getInputStream());
+      in.mark(1);
+      if (in.read() == TLS_HANDSHAKE) {
+        client.getOutputStream().write("HTTP/1.1 400 Bad Request\r\n\r\n".getBytes(UTF_8));
+        return in.transferTo(OutputStream.nullOutputStream());
+      }
+      in.reset();
+      inBackground(() -> in.transferTo(behind.getOutputStream()));
+      return behind.getInputStream().transferTo(client.getOutputStream());
+    }
+  }
+
+  private static void inBackground(Callable<Long> task) {
+    new Thread(new FutureTask<>(task)).start();
+  }
+
+  String host() {
+    return "127.0.0.1:" + front.getLocalPort();
+  }
+
+  static void answer(HttpExchange call, int status, byte[] body, String... headers)
+      throws IOException {
+    for (int i = 0; i < headers.length; i += 2) {
+      call.getResponseHeaders().set(headers[i], headers[i + 1]);
+    }
+    try (call) {
+      call.sendResponseHeaders(status, body.length == 0 ? -1 : body.length);
+      call.getResponseBody().write(body);
+    }
+  }
+
+  static String sha256(byte[] bytes) {
+    return Hashing.sha256().hashBytes(bytes).toString();
+  }
+
+  /** Returns its URL. */
+  @CanIgnoreReturnValue
+  String file(String path, byte[] bytes) {
+    paths.put(path, call -> answer(call, 200, bytes));
+    return "http://" + host() + path;
+  }
+
+  /** Returns the fields of its descriptor. */
+  String content(String repository, String kind, String type, byte[] bytes) {
+    file("/v2/%s/%s/sha256:%s".formatted(repository, kind, sha256(bytes)), bytes);
+    return "\"mediaType\": \"application/vnd.oci.image.%s\", \"digest\": \"sha256:%s\", \"size\": %d"
+        .formatted(type, sha256(bytes), bytes.length);
+  }
+
+  /** Returns the manifest of an image of one layer. */
+  @CanIgnoreReturnValue
+  byte[] image(String repository, String architecture, byte[] layer) {
+    String config =
+        "{\"os\": \"linux\", \"architecture\": \"%s\", \"config\": {\"Cmd\": [\"run-%<s\"], \"Env\": [\"A=b=c\"]}}"
+            .formatted(architecture);
+    byte[] manifest =
+        "{\"config\": {%s}, \"layers\": [{%s}]}"
+            .formatted(
+                content(repository, "blobs", "config.v1+json", config.getBytes(UTF_8)),
+                content(repository, "blobs", "layer.v1.tar", layer))
+            .getBytes(UTF_8);
+    file("/v2/" + repository + "/manifests/latest", manifest);
+    return manifest;
+  }
+
+  @Override
+  public void close() throws IOException {
+    front.close();
+    server.stop(0);
+  }
+}

@@ -1,0 +1,216 @@
+package dev.assetmanagerd.clustertests;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assumptions.assumeThat;
+import static org.awaitility.Awaitility.await;
+
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * From a real registry to a VM that boots, with the shipped launcher's "dev" as the user nobody.
+ * The scripts know the addresses as {@code $registry}, {@code $node} and {@code $agent}.
+ */
+@Tag("slow")
+@Timeout(420)
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+final class ContainerImageTest {
+  private static final Path PROJECT = Path.of("..").toAbsolutePath().normalize();
+  private static final Duration PATIENCE = Duration.ofMinutes(3);
+  private static final Map<String, String> ENVIRONMENT =
+      Map.of(
+          "PATH",
+          System.getenv("PATH") + ":/usr/sbin:/sbin",
+          "JAVA_HOME",
+          System.getProperty("java.home"),
+          "project",
+          PROJECT.toString(),
+          "kernel",
+          Objects.requireNonNullElse(System.getenv("ASSETMANAGERD_TEST_KERNEL"), ""),
+          "registry",
+          "127.0.0.1:7000",
+          "node",
+          "127.0.0.1:7083",
+          "agent",
+          "127.0.0.1:7093",
+          "ASSETMANAGERD_ENDPOINTS",
+          "127.0.0.1:7083,127.0.0.1:7183,127.0.0.1:7283");
+
+  private Path work;
+  private @Nullable ChildProcess registry;
+  private @Nullable ChildProcess dev;
+
+  @BeforeAll
+  void fillARegistryAndStartDev(@TempDir Path directory) throws Exception {
+    work = directory;
+    assumeThat(
+            run(
+                "[ $UID = 0 ] || echo root; [ -f \"$kernel\" ] || echo kernel; for tool in docker-registry skopeo umoci oras busybox qemu-system-x86_64 jq; do command -v $tool >/dev/null || echo $tool; done"))
+        .as("what is missing")
+        .isEmpty();
+    run(
+        """
+        chmod 755 . && mkdir -p program/lib && install -d -o nobody home
+        cp $project/assetmanagerd program/ && cp $project/api-server/target/{lib/*,assetmanagerd-api-server-*}.jar program/lib/
+        echo "{version: 0.1, storage: {filesystem: {rootdirectory: $PWD/registry}}, http: {addr: '$registry'}}" >registry.yml
+        """);
+    registry = start("registry", "exec docker-registry serve registry.yml");
+    startDev();
+    run(
+        "$project/cluster-tests/pull/make-images . $registry; cp $kernel vmlinuz; oras push --plain-http $registry/kernel:6 vmlinuz");
+    awaitDev();
+  }
+
+  private void startDev() {
+    dev =
+        start(
+            "dev",
+            "cd home && UNKEY_ASSETMANAGERD_BUILDER_OVERLAY=base/init exec setpriv --reuid=nobody --regid=nogroup --clear-groups"
+                + " ../program/assetmanagerd dev --agents 1 --port 7083 --metrics-port 7467");
+  }
+
+  private void awaitDev() {
+    await("dev is ready")
+        .atMost(PATIENCE)
+        .untilAsserted(() -> assertThat(work.resolve("dev.log")).content().contains("ready"));
+  }
+
+  @AfterAll
+  void stop() {
+    if (dev != null) {
+      dev.terminate();
+      assertThat(dev.await(PATIENCE)).isTrue();
+    }
+    if (registry != null) {
+      registry.close();
+    }
+  }
+
+  private ChildProcess start(String name, String script) {
+    return ChildProcess.start(
+        name,
+        List.of("bash", "-c", "cd " + work + " && " + script),
+        ENVIRONMENT,
+        work.resolve(name + ".log"));
+  }
+
+  /** Returns the standard output of a script that succeeds. */
+  @CanIgnoreReturnValue
+  private String run(String script) throws IOException, InterruptedException {
+    Path errors = work.resolve("errors");
+    ProcessBuilder builder =
+        new ProcessBuilder("bash", "-euo", "pipefail", "-c", "PATH=$PWD/program:$PATH\n" + script)
+            .directory(work.toFile())
+            .redirectError(errors.toFile());
+    builder.environment().putAll(ENVIRONMENT);
+    Process shell = builder.start();
+    shell.getOutputStream().close();
+    String output = new String(shell.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+    assertThat(shell.waitFor()).as("%s\n%s\n%s", script, output, Files.readString(errors)).isZero();
+    return output;
+  }
+
+  private String boot(String vm) throws Exception {
+    return run(
+        """
+        cd home/.dev/a1/jails/%s
+        timeout 180 qemu-system-x86_64 -accel tcg -m 256 -nographic -no-reboot -nic none -kernel vmlinux \
+          -append 'console=ttyS0 quiet root=/dev/nvme0n1 rw rootwait panic=-1' \
+          -drive file=rootfs.ext4,format=raw,if=none,id=d -device nvme,drive=d,serial=1
+        """
+            .formatted(vm));
+  }
+
+  @Test
+  @Order(1)
+  void queryBuildsARootFileSystemThatBootsAndEachVmHasItsOwn() throws Exception {
+    run(
+        """
+        assetmanagerd asset upload - --id init --type disk-image <overlay.tar
+        assetmanagerd channel move base/init init
+        assetmanagerd asset pull oci://$registry/kernel:6 --id kernel
+        rootfs=$(curl -fsS http://$node/asset.v1.AssetManagerService/QueryAssets -H 'Content-Type: application/json' -d '{
+          "type": "ASSET_TYPE_ROOTFS", "label_selector": {"docker_image": "'$registry'/busybox:latest"},
+          "build_options": {"enable_auto_build": true, "wait_for_completion": true, "build_timeout_seconds": 1800}}' |
+          tee /dev/stderr | jq -er '.assets[0].id')
+        for vm in one two; do
+          assetmanagerd asset prepare kernel $rootfs --target $PWD/home/.dev/a1/jails/$vm --endpoint $agent
+        done
+        """);
+
+    assertThat(boot("one")).contains("guest: from the image, boots: x.");
+    assertThat(run("debugfs -R 'cat /boots' home/.dev/a1/jails/one/rootfs.ext4")).isEqualTo("x");
+    assertThat(boot("two")).contains("guest: from the image, boots: x.");
+    assertThat(run("jq -c '[.command, .env.GREETING, .init]' home/.dev/a1/jails/two/metadata.json"))
+        .isEqualTo("[[\"/bin/sh\"],\"hello\",\"/sbin/init\"]\n");
+  }
+
+  @Test
+  @Order(2)
+  void pullWhoseLeaderIsKilledEndsInOneAssetWithTheTreeOfUmoci() throws Exception {
+    try (ChildProcess pull =
+        start(
+            "pull",
+            "exec program/assetmanagerd asset pull oci://$registry/large --overlay none --channel large/stable")) {
+      // Only the leader has the directory of a build.
+      run(
+          """
+          until first=$(compgen -G 'home/.dev/n?/cache/builds/*/1'); do kill -0 %d; sleep 0.01; done
+          for pid in $(pgrep -u nobody -f 'Main serve'); do
+            ! grep -qz "NODE_ID=$(cut -d/ -f3 <<<$first)" /proc/$pid/environ || kill -9 $pid
+          done
+          """
+              .formatted(pull.pid()));
+      run(
+          "umoci unpack --image layout:large bundle && $project/cluster-tests/pull/list-tree bundle/rootfs >expected");
+      assertThat(pull.await(PATIENCE)).isTrue();
+      assertThat(pull.exitCode()).as(Files.readString(work.resolve("pull.log"))).isZero();
+    }
+    assertThat(
+            run(
+                "assetmanagerd build list -o json | jq '.builds[] | select(.dockerImage | test(\"large\")) | .attempt'"))
+        .isEqualTo("2\n");
+    run(
+        """
+        assetmanagerd asset download large/stable --to large.ext4
+        e2fsck -fn large.ext4
+        mkdir mounted && unshare --mount sh -c 'mount -o loop,ro large.ext4 mounted && $project/cluster-tests/pull/list-tree mounted >found'
+        diff expected found
+        """);
+    assertThat(work.resolve("found"))
+        .content()
+        .contains("security.capability", "./opaque/file")
+        .doesNotContain("./gone", "./opaque/old");
+    assertThat(Long.parseLong(run("du -sm bundle/rootfs | cut -f1").strip())).isGreaterThan(100);
+
+    Objects.requireNonNull(dev).terminate();
+    assertThat(dev.await(PATIENCE)).isTrue();
+    Files.delete(work.resolve("dev.log"));
+    startDev();
+    awaitDev();
+    assertThat(run("assetmanagerd asset list -o json | jq -r '.assets[].name' | grep large"))
+        .isEqualTo("large:latest\n");
+    assertThat(run("find home/.dev -path '*/cache/builds/*' -o -path '*/.staging/*'")).isEmpty();
+    assertThat(run("find home/.dev/blobs/?? -type f").lines())
+        .hasSameSizeAs(run("assetmanagerd asset list -o name").lines().toList());
+  }
+}

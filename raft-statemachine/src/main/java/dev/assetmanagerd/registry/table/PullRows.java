@@ -1,0 +1,42 @@
+package dev.assetmanagerd.registry.table;
+
+import com.google.protobuf.ByteString;
+import dev.assetmanagerd.log.v1.PullOrder;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.sql.StoredMessages;
+import java.util.Optional;
+
+/** The orders of pulls, and the metadata of the images that the leader has built. */
+public final class PullRows {
+  private PullRows() {}
+
+  public static void addOrder(Sql sql, String key, PullOrder order) {
+    sql.updateOne("INSERT INTO pulls VALUES (?, ?)", key, order.toByteArray());
+  }
+
+  public static Optional<PullOrder> order(Sql sql, String key, int formatLevel) {
+    return Feature.PULLS.isIn(formatLevel)
+        ? sql.first(
+            "SELECT pull_order FROM pulls WHERE key = ?",
+            row -> StoredMessages.decoded(PullOrder.parser(), row.bytes(1)),
+            key)
+        : Optional.empty();
+  }
+
+  /** An asset keeps the metadata that it has. */
+  public static void addMetadata(Sql sql, String assetId, ByteString json) {
+    if (!json.isEmpty()) {
+      sql.update("INSERT OR IGNORE INTO asset_metadata VALUES (?, ?)", assetId, json.toByteArray());
+    }
+  }
+
+  public static Optional<ByteString> metadata(Sql sql, String assetId, int formatLevel) {
+    return Feature.PULLS.isIn(formatLevel)
+        ? sql.first(
+            "SELECT json FROM asset_metadata WHERE asset_id = ?",
+            row -> ByteString.copyFrom(row.bytes(1)),
+            assetId)
+        : Optional.empty();
+  }
+}
