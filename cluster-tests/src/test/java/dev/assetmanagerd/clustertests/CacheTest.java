@@ -91,7 +91,9 @@ final class CacheTest {
           .as("ranges of the object asked for, each of which it has once")
           .isEqualTo((SIZE + RANGE - 1) / RANGE);
       assertThat(asset.getBackend()).isEqualTo(StorageBackend.STORAGE_BACKEND_S3);
-      assertThat(keys(server, bucket)).containsExactly("vm/assets/" + asset.getLocation());
+      assertThat(keys(server, bucket))
+          .containsExactly(
+              "vm/assets/.indexes/" + asset.getChecksum(), "vm/assets/" + asset.getLocation());
 
       var unused =
           stub(cluster.follower())

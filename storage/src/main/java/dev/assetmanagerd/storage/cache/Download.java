@@ -194,7 +194,9 @@ final class Download {
     }
     IOException cause = e.getCause() instanceof IOException io ? io : e;
     DiskFailure failure = DiskFailure.of(cause, files.directory(), 0);
-    if (failure != DiskFailure.NO_SPACE && hints.distrust()) {
+        boolean hadHints = hints.distrust(); // an open base would keep its space after an eviction
+    if (hadHints && failure != DiskFailure.NO_SPACE) {
+
       return; // the files of the hints may have failed
     }
     if (failure == DiskFailure.NOT_FOUND && !startedAgain) {
