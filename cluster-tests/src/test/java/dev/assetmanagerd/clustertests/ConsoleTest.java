@@ -2,6 +2,8 @@ package dev.assetmanagerd.clustertests;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.util.concurrent.Futures;
+import com.google.common.util.concurrent.ListenableFuture;
 import com.sun.net.httpserver.HttpServer;
 import dev.assetmanagerd.access.AccessTokens;
 import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
@@ -41,6 +43,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.security.SecureRandom;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -319,13 +322,17 @@ class ConsoleTest {
 
   @Test
   @Order(Integer.MAX_VALUE - 1) // its agents would be among the hosts of other tests
-  void fiveHundredHostsAreListedAndFoundByLabel() throws IOException {
-    var agents = AgentServiceGrpc.newBlockingStub(cluster.leader().channel());
+  void fiveHundredHostsAreListedAndFoundByLabel() throws Exception {
+    var agents = AgentServiceGrpc.newFutureStub(cluster.leader().channel());
+    List<ListenableFuture<?>> reports = new ArrayList<>(); // a node holds each for some seconds
+
     for (int i = 0; i < 500; i++) {
       var agent =
           Agent.newBuilder().setId("vmhost-" + i).setVersion(MARKUP).putLabels("rack", "r" + i / 2);
-      var unused = agents.report(ReportRequest.newBuilder().setAgent(agent).build());
+      reports.add(agents.report(ReportRequest.newBuilder().setAgent(agent).build()));
     }
+    Futures.allAsList(reports).get();
+
     browser.open(cluster.follower(), "hosts");
     browser.awaitText("[aria-label=agents] tr:nth-child(500)", MARKUP);
     assertThat(browser.texts("main img")).isEmpty();
