@@ -25,7 +25,7 @@ public final class Packer {
   /** A run takes up to 16 bytes. */
   private static final int RUNS_MAX = 256;
 
-  /** A receiver works on one chunk for no longer than a moment, and progress shows. */
+  /** Keeps the work for one chunk short, so that progress shows. */
   private static final long SPAN_MAX = 16 << 20;
 
   /** Says where the receiver can get a block that is not zeros. */

@@ -88,7 +88,7 @@ final class BlockPlan implements Closeable {
         && place.offset() == runPlace.offset() + runBytes;
   }
 
-  /** Returns the number of copied bytes, which are no longer wanted. */
+  /** Takes the copied blocks out of the wanted ones, and returns their bytes. */
   private int copyRun(long rangeStart, BitSet wanted, FileChannel file) throws IOException {
     Place place = runPlace;
     int bytes = runBytes;
