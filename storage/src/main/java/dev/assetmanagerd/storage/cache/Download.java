@@ -194,7 +194,7 @@ final class Download {
     }
     IOException cause = e.getCause() instanceof IOException io ? io : e;
     DiskFailure failure = DiskFailure.of(cause, files.directory(), 0);
-        boolean hadHints = hints.distrust(); // an open base would keep its space after an eviction
+    boolean hadHints = hints.distrust(); // an open base would keep its space after an eviction
     if (hadHints && failure != DiskFailure.NO_SPACE) {
 
       return; // the files of the hints may have failed
