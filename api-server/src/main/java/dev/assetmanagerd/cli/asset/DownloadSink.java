@@ -3,6 +3,7 @@ package dev.assetmanagerd.cli.asset;
 import com.google.common.hash.Hasher;
 import com.google.common.hash.Hashing;
 import dev.assetmanagerd.cli.base.OutputFile;
+import dev.assetmanagerd.storage.file.EarlyFlush;
 import dev.assetmanagerd.storage.file.SparseAppender;
 import java.io.Closeable;
 import java.io.IOException;
@@ -12,6 +13,7 @@ import java.nio.channels.FileChannel;
 import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
 
 /** Takes the bytes of a download in order. For one thread. */
 abstract sealed class DownloadSink implements Closeable {
@@ -89,11 +91,15 @@ abstract sealed class DownloadSink implements Closeable {
   static final class PartialFile extends DownloadSink {
     private static final int BUFFER_BYTES = 1 << 20;
 
+    /** A smaller file is flushed sooner than the C library is loaded. */
+    private static final long EARLY_FLUSH_BYTES = 64 << 20;
+
     private final OutputFile target;
     private final Path partial;
     private final FileChannel channel;
     private SparseAppender appender;
     private boolean resumed;
+    private @Nullable EarlyFlush flush;
 
     private PartialFile(OutputFile target, FileChannel channel) {
       this.target = target;
@@ -148,7 +154,14 @@ abstract sealed class DownloadSink implements Closeable {
 
     @Override
     void store(ByteBuffer bytes) throws IOException {
+      int length = bytes.remaining();
       appender.append(bytes);
+      if (flush == null && receivedBytes() >= EARLY_FLUSH_BYTES) {
+        flush = new EarlyFlush(partial);
+      }
+      if (flush != null) {
+        flush.wrote(receivedBytes(), length);
+      }
     }
 
     @Override
@@ -183,6 +196,10 @@ abstract sealed class DownloadSink implements Closeable {
           Files.deleteIfExists(partial);
         } else if (channel.isOpen()) {
           appender.finish();
+        }
+      } finally {
+        if (flush != null) {
+          flush.close();
         }
       }
     }

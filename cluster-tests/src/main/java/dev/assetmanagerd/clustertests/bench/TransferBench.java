@@ -140,7 +140,9 @@ final class TransferBench {
     Files.copy(new RandomContent(1, GIB / scale).open(), random);
     Path copy = directory.resolve("copy");
     Node node = cluster.follower();
-    for (int round = 0; round < (scale == 1 ? 2 : 1); round++) {
+    // Otherwise the command that comes first would pay for the nodes' warm-up.
+    run("", OURS + " asset upload " + random + " --type rootfs --endpoint " + node.apiAddress());
+    for (int round = 0; round < (scale == 1 ? 3 : 1); round++) {
       run("", "sync");
       run("random: cp, sync", "sh -c cp\t" + random + "\t" + copy + "&&sync");
       Files.delete(copy);

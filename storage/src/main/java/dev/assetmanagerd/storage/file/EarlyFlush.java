@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * Lets the disk write a file while it is still being filled, so that the final flush has little
  * left to do. For one thread.
  */
-final class EarlyFlush implements AutoCloseable {
+public final class EarlyFlush implements AutoCloseable {
   private static final int SYNC_FILE_RANGE_WAIT = 1;
   private static final int SYNC_FILE_RANGE_WRITE = 2;
   private static final long STEP_BYTES = 8 << 20;
@@ -22,7 +22,7 @@ final class EarlyFlush implements AutoCloseable {
   private final Deque<Long> stepEnds = new ArrayDeque<>();
   private long unstartedBytes;
 
-  EarlyFlush(Path file) throws IOException {
+  public EarlyFlush(Path file) throws IOException {
     try {
       fd = libC == null ? -1 : libC.open(file.toString(), LibC.O_WRONLY | LibC.O_CLOEXEC);
     } catch (LastErrorException e) {
@@ -31,7 +31,7 @@ final class EarlyFlush implements AutoCloseable {
   }
 
   /** Says that more bytes were written. Waits if the disk is far behind. */
-  void wrote(long position, int length) throws IOException {
+  public void wrote(long position, int length) throws IOException {
     unstartedBytes += length;
     if (libC == null || unstartedBytes < STEP_BYTES) {
       return;
