@@ -74,6 +74,7 @@
     <selenium.version>4.53.0</selenium.version>
     <sigstore-java.version>2.0.0</sigstore-java.version>
     <slf4j.version>2.0.20</slf4j.version>
+    <snakeyaml.version>2.6</snakeyaml.version>
     <sqlite-jdbc.version>3.54.1.0</sqlite-jdbc.version>
 
     <cyclonedx-maven-plugin.version>2.9.3</cyclonedx-maven-plugin.version>
@@ -348,6 +349,11 @@
         <groupId>net.java.dev.jna</groupId>
         <artifactId>jna</artifactId>
         <version>${jna.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.yaml</groupId>
+        <artifactId>snakeyaml</artifactId>
+        <version>${snakeyaml.version}</version>
       </dependency>
       <dependency>
         <groupId>info.picocli</groupId>

@@ -5,7 +5,7 @@ const PREFIX_BYTES = 5;
 
 export class CallError extends Error {
   /** @param {{code?: string, message?: string}} error */
-  constructor({ code = "unavailable", message = "the node does not answer" }) {
+  constructor({ code = "unavailable", message = "This node does not answer." }) {
     super(message);
     this.code = code;
   }
@@ -62,16 +62,19 @@ export async function* stream(method, codec, messages, signal) {
       bytes = new Uint8Array(await new Blob([bytes, piece.value]).arrayBuffer());
       continue;
     }
-    const text = new TextDecoder().decode(bytes.subarray(PREFIX_BYTES, end));
+    const message = bytes.subarray(PREFIX_BYTES, end);
     if (bytes[0] & END_OF_STREAM) {
-      const { error } = JSON.parse(text);
+      const { error } = parse(message);
       if (error) throw new CallError(error);
       return;
     }
-    yield text;
+    yield message;
     bytes = bytes.subarray(end);
   }
 }
+
+/** @param {Uint8Array} message */
+export const parse = (message) => JSON.parse(new TextDecoder().decode(message));
 
 /** @param {number} millis */
 export const pause = (millis) => new Promise((resolve) => setTimeout(resolve, millis));

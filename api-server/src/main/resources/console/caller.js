@@ -6,9 +6,14 @@ import { action, field } from "./forms.js";
 /** @type {string[]} */
 let roles = [];
 
+/** Those of the node that serves the page. @type {{undeleteSeconds?: Int, maxAgeSeconds?: Int, backupsKept?: Int}} */
+export const settings = {};
+
 export async function identify() {
   const overview = await call("console/GetOverview");
   roles = overview.roles;
+  const { undeleteSeconds, maxAgeSeconds, backupsKept } = overview;
+  Object.assign(settings, { undeleteSeconds, maxAgeSeconds, backupsKept });
   return overview;
 }
 

@@ -1,4 +1,6 @@
 // Building blocks of pages. Strings always become text, never markup.
+import { labelText } from "./format.js";
+import { plainly, withoutFieldName } from "./words.js";
 
 /** @type {(content: Content) => (Node | string)[]} */
 const nodes = (content) => (Array.isArray(content) ? content.flatMap(nodes) : content ? [content] : []);
@@ -17,7 +19,11 @@ export function replace(parent, content) {
   wanted.forEach((node, i) => {
     const old = parent.childNodes[i];
     if (!old) parent.append(node);
-    else if (!old.cloneNode().isEqualNode(node.cloneNode())) old.replaceWith(node);
+    else if (
+      !(old instanceof HTMLDetailsElement && node instanceof HTMLDetailsElement) &&
+      !old.cloneNode().isEqualNode(node.cloneNode())
+    )
+      old.replaceWith(node);
     else if (old instanceof Element) {
       if (old instanceof HTMLElement && node instanceof HTMLElement) old.onclick = node.onclick;
       replace(old, [...node.childNodes]);
@@ -26,8 +32,31 @@ export function replace(parent, content) {
   while (parent.childNodes.length > wanted.length) parent.lastChild?.remove();
 }
 
+/** What a node has said. A technical message is shown on request. @param {string} text */
+export function message(text) {
+  const words = plainly(text);
+  return words
+    ? h(
+        "div",
+        { class: "message" },
+        h("p", {}, words),
+        h("details", {}, h("summary", {}, "Details"), h("code", {}, text)),
+      )
+    : h("p", { class: "message" }, withoutFieldName(text));
+}
+
 /** @param {Error} error */
-export const problem = (error) => h("p", { class: "bad", role: "alert" }, error.message);
+export const problem = (error) => h("div", { class: "bad", role: "alert" }, message(error.message));
+
+let newsTimer = 0;
+
+/** Says for a while what an action has done. @param {string} text */
+export function announce(text) {
+  const news = /** @type {HTMLElement} */ (document.getElementById("news"));
+  news.textContent = text;
+  clearTimeout(newsTimer);
+  newsTimer = setTimeout(() => news.replaceChildren(), 10_000);
+}
 
 /** @param {string} text */
 export const note = (text) => h("p", { class: "muted" }, text);
@@ -52,15 +81,49 @@ export const pairs = (look, values) =>
     Object.entries(values).map(([name, value]) => h("div", {}, h("dt", {}, name), h("dd", {}, value))),
   );
 
-/** @param {Labels} all */
-export const labels = (all = {}) =>
+/** @type {(all?: Labels, linkedTo?: "assets" | "hosts") => HTMLElement[]} */
+export const labels = (all = {}, linkedTo) =>
   Object.keys(all)
     .sort()
-    .map((key) => h("span", { class: "label" }, `${key}=${all[key]}`));
+    .map((key) => {
+      const text = `${key}=${all[key]}`;
+      if (!linkedTo) return h("span", { class: "label" }, text);
+      const href = address(linkedTo, linkedTo === "hosts" ? { hosts: text } : { labels: labelText(key, all[key]) });
+      return h("a", { class: "label", href, title: text }, text);
+    });
 
 /** @type {(text: string, onclick: () => void, label?: string) => HTMLElement} */
 export const button = (text, onclick, label = text) =>
   Object.assign(h("button", { type: "button", "aria-label": label }, text), { onclick });
+
+/** Without TLS, browsers offer only the older way to copy. @param {string} text */
+async function copy(text) {
+  if (navigator.clipboard) return navigator.clipboard.writeText(text);
+  addEventListener(
+    "copy",
+    (event) => {
+      event.clipboardData?.setData("text/plain", text);
+      event.preventDefault();
+    },
+    { once: true },
+  );
+  document.execCommand("copy");
+}
+
+/** A text with a button that copies it. @type {(text: string, what: string, look?: string) => HTMLElement} */
+export function copyable(text, what, look = "") {
+  const copier = button(
+    "Copy",
+    () =>
+      copy(text).then(
+        () => announce(`Copied the ${what}.`),
+        () => announce("The browser does not allow copying."),
+      ),
+    `Copy the ${what}`,
+  );
+  copier.className = "copy";
+  return h("div", { class: "copyable" }, h("code", { class: look }, text), copier);
+}
 
 /** @type {(page: string, query: Labels) => string} */
 export const address = (page, query) => `#${page}?${new URLSearchParams(query)}`;
@@ -68,15 +131,15 @@ export const address = (page, query) => `#${page}?${new URLSearchParams(query)}`
 /** @type {(id: string, text?: string) => HTMLElement} */
 export const assetLink = (id, text = id) => h("a", { href: address("asset", { id }), title: id }, text);
 
-/** @param {string[]} names */
-export const tableHead = (names) =>
+/** @type {(names: string[], special?: (name: string) => HTMLElement | undefined) => HTMLElement} */
+export const tableHead = (names, special) =>
   h(
     "thead",
     {},
     h(
       "tr",
       {},
-      names.map((name) => h("th", { scope: "col" }, name)),
+      names.map((name) => special?.(name) ?? h("th", { scope: "col" }, name)),
     ),
   );
 
@@ -92,7 +155,7 @@ export function table(what, rows, cells) {
     h(
       "tr",
       {},
-      Object.values(cells).map((cell) => cell && h("td", {}, cell(row))),
+      Object.entries(cells).map(([name, cell]) => cell && h("td", { "data-name": name }, h("div", {}, cell(row)))),
     ),
   );
   return h(
@@ -114,5 +177,5 @@ export function command(words, options = {}, rest = "") {
   const given = Object.entries(options).flatMap(([name, values]) =>
     [values].flat().map((value) => (value ? ` --${name}=${quoted(value)}` : "")),
   );
-  return h("code", { class: "command" }, `assetmanagerd ${words}${given.join("")}${rest}`);
+  return copyable(`assetmanagerd ${words}${given.join("")}${rest}`, "command", "command");
 }

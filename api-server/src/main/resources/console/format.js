@@ -19,7 +19,7 @@ export const time = (seconds) => new Date(number(seconds) * 1000).toLocaleString
 
 /** @param {Int} millisLeft */
 export const until = (millisLeft) =>
-  number(millisLeft) ? time((Date.now() + number(millisLeft)) / 1000).slice(0, -3) : "released";
+  number(millisLeft) ? time((Date.now() + number(millisLeft)) / 1000).slice(0, -3) : "no expiry";
 
 /** Rounded down, as in 23 h 59 min. @param {Int} seconds */
 export function span(seconds) {
@@ -36,19 +36,54 @@ export const word = (name) =>
     .toLowerCase()
     .replace("_", "-");
 
-/** Splits at commas that are followed by a key. @param {string} text */
-export const splitLabels = (text = "") =>
-  text
-    .split(/,(?=[^,=]+=)/)
-    .map((pair) => pair.trim())
-    .filter(Boolean);
+/** The time since a moment, in one unit. @param {Int} seconds */
+export const age = (seconds) =>
+  span(Math.max(0, Math.floor(Date.now() / 1000 - number(seconds))))
+    .split(" ", 2)
+    .join(" ");
+
+/** A setting, exactly, as in 24 hours or 90 minutes. @param {Int} seconds */
+export function lasting(seconds) {
+  const all = number(seconds);
+  const units = Object.entries({ day: 86400, hour: 3600, minute: 60, second: 1 });
+  const [name, unit] = units.find(([, each]) => all % each === 0 && (all > each || each < 86400)) ?? ["second", 1];
+  return `${count(all / unit)} ${name}${all === unit ? "" : "s"}`;
+}
+
+/** @param {Int} value */
+export const assetCount = (value) => `${count(value)} asset${number(value) === 1 ? "" : "s"}`;
+
+/** A label as the fields take it. @type {(key: string, value: string) => string} */
+export const labelText = (key, value) => `${key}=${/[,;\s"]/.test(value) ? JSON.stringify(value) : value}`;
+
+/** One label: a key, then a value in quotes, or one that ends at the comma before the next key. */
+const LABEL = /\s*([^=,]+?)\s*=\s*(?:("(?:[^"\\]|\\["\\])*")\s*(?:,|$)|(.*?)\s*(?:,(?=[^,=]+=|\s*$)|$))/y;
 
 /** @type {(text?: string) => Labels} */
-export const parseLabels = (text) =>
-  Object.fromEntries(
-    splitLabels(text).map((pair) => {
-      const at = pair.indexOf("=");
-      if (at < 1) throw new Error(`Labels: "${pair}" is not KEY=VALUE`);
-      return [pair.slice(0, at), pair.slice(at + 1)];
-    }),
-  );
+export function parseLabels(text = "") {
+  /** @type {Map<string, string>} */
+  const found = new Map();
+  for (let at = 0; text.slice(at).trim(); at = LABEL.lastIndex) {
+    LABEL.lastIndex = at;
+    const [, key, inQuotes, bare] = LABEL.exec(text) ?? [];
+    if (!key) throw new Error(`Labels: "${text.slice(at).trim()}" is not KEY=VALUE`);
+    if (!inQuotes && /[\s;][^\s=]+\s*=/.test(bare))
+      throw new Error(
+        `Labels: "${key}=${bare}" is ambiguous. Put commas between labels, or write ${labelText(key, bare)} for one.`,
+      );
+    if (found.has(key)) throw new Error(`Labels: "${key}" is there twice`);
+    found.set(key, inQuotes ? inQuotes.slice(1, -1).replace(/\\(.)/g, "$1") : bare);
+  }
+  return Object.fromEntries(found);
+}
+
+/** Labels as the command line takes them; none if the text is wrong. @param {string} [text] */
+export function splitLabels(text) {
+  try {
+    return Object.entries(parseLabels(text)).map(
+      ([key, value]) => `${key}=${value.includes(",") ? `"${value}"` : value}`,
+    );
+  } catch {
+    return [];
+  }
+}

@@ -1,5 +1,5 @@
 // Filters, and dialogs that say what an action does before it is done.
-import { address, button, h, problem } from "./dom.js";
+import { address, announce, button, h, note, problem, replace } from "./dom.js";
 import { refresh } from "./live.js";
 
 /** @type {(label: string, name: string, attributes?: Labels) => HTMLElement} */
@@ -47,50 +47,70 @@ export function filters(page, query, ...fields) {
 }
 
 /**
- * A button that asks first. A failure is shown in the dialog.
+ * A button that asks first. A failure is shown in the dialog, and a text that the action returns after it.
  * @param {string} verb
  * @param {string} object
  * @param {() => Content} explain
- * @param {(values: Labels, closed: AbortSignal) => Promise<unknown>} act
+ * @param {(values: Labels, dialog: Dialog) => Promise<unknown>} act
+ * @param {string} [look]
  */
-export const action = (verb, object, explain, act) =>
-  button(
-    verb,
-    () => {
-      const closed = new AbortController();
-      const outcome = h("div", {});
-      const confirm = h("button", { type: "submit" }, verb);
-      const form = h(
-        "form",
-        {},
-        h("h2", { id: "question" }, `${verb} ${object}`),
-        explain(),
-        outcome,
-        h(
-          "div",
-          { class: "row" },
-          button("Close", () => dialog.close()),
-          confirm,
-        ),
-      );
-      const dialog = h("dialog", { "aria-labelledby": "question" }, form);
-      dialog.onclose = () => {
-        closed.abort();
-        dialog.remove();
-      };
-      form.onsubmit = async (event) => {
-        event.preventDefault();
-        confirm.disabled = true;
-        outcome.replaceChildren();
-        await act(values(form), closed.signal).then(
-          () => dialog.close(),
-          (error) => outcome.append(problem(error)),
+export const action = (verb, object, explain, act, look = "") =>
+  Object.assign(
+    button(
+      verb,
+      () => {
+        const closed = new AbortController();
+        const outcome = h("div", {});
+        const status = h("div", { role: "status" });
+        /** @type {Dialog["progress"]} */
+        const progress = (done, all, text) =>
+          replace(status, [h("progress", { max: String(all), value: String(done), "aria-label": verb }), note(text)]);
+        const confirm = h("button", { type: "submit", class: look }, verb);
+        const form = h(
+          "form",
+          {},
+          h("h2", { id: "question" }, `${verb} ${object}`),
+          explain(),
+          h(
+            "div",
+            { class: "ending" },
+            status,
+            outcome,
+            h(
+              "div",
+              { class: "row" },
+              button("Close", () => dialog.close()),
+              confirm,
+            ),
+          ),
         );
-        confirm.disabled = false;
-        refresh();
-      };
-      document.body.append(dialog);
-      dialog.showModal();
-    },
-    `${verb} ${object}`,
+        const dialog = h("dialog", { "aria-labelledby": "question" }, form);
+        dialog.onclose = () => {
+          closed.abort();
+          dialog.remove();
+        };
+        form.onsubmit = async (event) => {
+          event.preventDefault();
+          confirm.disabled = true;
+          outcome.replaceChildren();
+          await act(values(form), { closed: closed.signal, progress }).then(
+            (news) => {
+              dialog.close();
+              if (typeof news === "string") announce(news);
+            },
+            (error) => outcome.append(problem(error)),
+          );
+          status.replaceChildren();
+          confirm.disabled = false;
+          refresh();
+        };
+        document.body.append(dialog);
+        dialog.showModal();
+      },
+      `${verb} ${object}`,
+    ),
+    { className: look },
   );
+
+/** An action that destroys something. @type {typeof action} */
+export const danger = (verb, object, explain, act) => action(verb, object, explain, act, "danger");

@@ -1,6 +1,7 @@
 // Keeps parts of a page up to date.
-import { pause, stream } from "./api.js";
+import { parse, pause, stream } from "./api.js";
 import { h, problem, replace } from "./dom.js";
+import { time } from "./format.js";
 
 const SILENCE_MILLIS_MAX = 12_000;
 
@@ -13,6 +14,8 @@ export const forgetPage = () => (listeners = []);
 export function refresh(kind) {
   for (const listener of listeners) if (!kind || listener.kinds.includes(kind)) listener.refresh();
 }
+
+const refreshAllThatFollow = () => listeners.forEach((listener) => listener.kinds.length && listener.refresh());
 
 /**
  * Runs a task now and after changes. It rests several times as long as it took, so that a tab is no load for a node.
@@ -39,11 +42,30 @@ export function whenChanged(kinds, task) {
   listener.refresh();
 }
 
-/** A part of a page that is drawn again after changes. @type {(kinds: string[], draw: () => Promise<Content>) => HTMLElement} */
+/** Whether an error means that there is no answer, and not that the answer has changed. @param {{code?: string}} error */
+export const isOutage = ({ code }) => code === "unavailable" || code === "deadline_exceeded";
+
+/** @param {number} millis when the data was read */
+export const oldData = (millis) => h("p", { class: "old warn" }, `Old data, from ${time(millis / 1000).slice(11)}.`);
+
+/**
+ * A part of a page that is drawn again after changes. During an outage, it keeps what it has.
+ * @type {(kinds: string[], draw: () => Promise<Content>) => HTMLElement}
+ */
 export function live(kinds, draw) {
   const part = h("div", { class: "stack", "aria-busy": "true" }, h("p", { class: "muted" }, "Loading…"));
+  let readAt = 0;
   whenChanged(kinds, async () => {
-    replace(part, await draw().catch(problem));
+    try {
+      replace(part, await draw());
+      readAt = Date.now();
+    } catch (thrown) {
+      const error = /** @type {Error & {code?: string}} */ (thrown);
+      if (!readAt || !isOutage(error)) {
+        replace(part, problem(error));
+        readAt = 0;
+      } else if (part.firstChild && !part.querySelector(":scope > .old")) part.append(oldData(readAt));
+    }
     part.removeAttribute("aria-busy");
   });
   return part;
@@ -61,17 +83,18 @@ export async function follow(tell) {
     document.onvisibilitychange = () => watch.abort();
     let silence = 0;
     try {
-      for await (const text of stream("watch/WatchAssets", "json", [new Blob(["{}"])], watch.signal)) {
+      for await (const message of stream("watch/WatchAssets", "json", [new Blob(["{}"])], watch.signal)) {
         if (!silence) {
           tell(true);
-          for (const listener of listeners) if (listener.kinds.length) listener.refresh();
+          refreshAllThatFollow();
         }
         clearTimeout(silence);
         silence = setTimeout(() => watch.abort(), SILENCE_MILLIS_MAX);
-        for (const change of JSON.parse(text).changes ?? []) refresh(change.kind.replace("KIND_", ""));
+        for (const change of parse(message).changes ?? []) refresh(change.kind.replace("KIND_", ""));
       }
     } catch {
-      tell(false);
+      if (!document.hidden) tell(false);
+      if (silence) refreshAllThatFollow();
     }
     watch.abort();
   }

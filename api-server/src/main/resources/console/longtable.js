@@ -1,8 +1,8 @@
 // A table of any length, of which only the visible rows are fetched and drawn.
 import { h, problem, replace, tableHead } from "./dom.js";
-import { whenChanged } from "./live.js";
+import { isOutage, oldData, whenChanged } from "./live.js";
 
-const ROW_PIXELS = 38;
+const ROW_PIXELS = 56;
 const PAGE_ROWS = 100;
 const SPARE_ROWS = 15;
 
@@ -14,11 +14,12 @@ const ROWS_MAX = 400_000;
  * @param {string} what the rows are
  * @param {string[]} kinds of changes that concern them
  * @param {Record<string, (row: T) => Content>} cells by column
+ * @param {(column: string) => HTMLElement | undefined} heading of a column that has more than a name
  * @param {(offset: number) => Promise<{rows: T[], total: number}>} fetchPage
  */
-export function longTable(what, kinds, cells, fetchPage) {
+export function longTable(what, kinds, cells, heading, fetchPage) {
   const body = h("tbody", {});
-  const table = h("table", {}, tableHead(Object.keys(cells)), body);
+  const table = h("table", {}, tableHead(Object.keys(cells), heading), body);
   const track = h("div", {}, table);
   const view = h(
     "div",
@@ -30,7 +31,7 @@ export function longTable(what, kinds, cells, fetchPage) {
   const pages = new Map();
   /** @type {Map<number, HTMLElement>} */
   const drawn = new Map();
-  let [total, version] = [0, 0];
+  let [total, version, readAt] = [0, 0, 0];
   /** @type {Promise<unknown> | undefined} */
   let loading;
   const load = () => (loading ??= loadVisible().finally(() => (loading = undefined)));
@@ -75,11 +76,13 @@ export function longTable(what, kinds, cells, fetchPage) {
         for (const kept of pages.keys()) if (Math.abs(kept - page) > 10) pages.delete(kept);
         pages.set(page, { rows: answer.rows, version: asked });
         total = Math.min(answer.total, ROWS_MAX);
+        readAt = Date.now();
         failure.replaceChildren();
         draw(true);
       }
-    } catch (error) {
-      replace(failure, problem(/** @type {Error} */ (error)));
+    } catch (thrown) {
+      const error = /** @type {Error & {code?: string}} */ (thrown);
+      replace(failure, readAt && isOutage(error) ? oldData(readAt) : problem(error));
     }
     view.removeAttribute("aria-busy");
   }

@@ -1,7 +1,8 @@
 // Draws the frame, and the page that the address names.
+import { call } from "./api.js";
 import { identify, may, signInOrOut } from "./caller.js";
 import { h, note, problem, replace, state, title } from "./dom.js";
-import { follow, forgetPage } from "./live.js";
+import { follow, forgetPage, whenChanged } from "./live.js";
 import { asset } from "./pages/asset.js";
 import { assets } from "./pages/assets.js";
 import { audit } from "./pages/audit.js";
@@ -12,26 +13,56 @@ import { cluster } from "./pages/cluster.js";
 import { garbage } from "./pages/garbage.js";
 import { hosts } from "./pages/hosts.js";
 import { leases } from "./pages/leases.js";
+import { overview } from "./pages/overview.js";
 import { storage } from "./pages/storage.js";
 
 /** @param {string} id */
 const element = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
 
+/** They are asked for in advance, because a dead node cannot tell. @type {Member[]} */
+let members = [];
+
+async function learnMembers() {
+  members = (await call("cluster/GetClusterStatus").catch(() => undefined))?.nodes ?? members;
+}
+
+/** @type {(nodeId: string, connected: boolean) => void} */
+function showConnection(nodeId, connected) {
+  const others = members.filter((member) => member.nodeId !== nodeId && member.apiAddress);
+  replace(element("connection"), connected ? state("Live", "good") : state("Reconnecting", "bad"));
+  replace(
+    element("outage"),
+    !connected && [
+      h("strong", {}, `There is no news from ${nodeId}, so this page may be out of date.`),
+      others.length > 0 && " Open it at ",
+      others.map((member, i) => [
+        i > 0 && " or ",
+        h(
+          "a",
+          { href: `${location.protocol}//${member.apiAddress}${location.pathname}${location.hash}` },
+          member.nodeId,
+        ),
+      ]),
+    ],
+  );
+}
+
 function show() {
   /** @type {Map<string, (query: Labels) => Content>} */
   const pages = new Map(
     Object.entries({
-      cluster,
+      overview,
       assets,
       channels,
       hosts,
       leases,
       builds,
       storage,
+      cluster,
       ...(may("operator") && { garbage, audit, backups }),
     }),
   );
-  const [name, query] = (location.hash.slice(1) || "cluster").split("?");
+  const [name, query] = (location.hash.slice(1) || "overview").split("?");
   const [page, current] =
     name === "asset" ? [asset, "assets"] : name === "channel" ? [channel, "channels"] : [pages.get(name), name];
   replace(
@@ -45,6 +76,7 @@ function show() {
     ),
   );
   forgetPage();
+  whenChanged(["MEMBERS"], learnMembers);
   element("main").replaceChildren();
   replace(
     element("main"),
@@ -57,17 +89,16 @@ function show() {
 }
 
 identify().then(
-  (overview) => {
-    replace(element("place"), `${overview.clusterId} at ${overview.nodeId}`);
-    replace(element("caller"), [note(overview.caller), signInOrOut()]);
+  ({ clusterId, nodeId, caller }) => {
+    replace(element("place"), `${clusterId} at ${nodeId}`);
+    replace(element("caller"), [note(caller), signInOrOut()]);
     addEventListener("hashchange", () => {
       show();
-      element("main").focus();
+      element("main").focus({ preventScroll: true });
+      scrollTo(0, 0);
     });
     show();
-    follow((connected) =>
-      replace(element("connection"), connected ? state("Live", "good") : state("Reconnecting", "bad")),
-    );
+    follow((connected) => showConnection(nodeId, connected));
   },
   (error) => replace(element("main"), [title("Sign in", signInOrOut()), problem(error)]),
 );

@@ -114,6 +114,31 @@ interface Agent {
   connected?: boolean;
 }
 
+interface Deleted {
+  asset: Asset;
+  number: Int;
+  deletedAt: Int;
+  deletedBy?: string;
+  collected?: boolean;
+  collection: Int;
+  expiresInSeconds: Int;
+}
+
+interface Quota {
+  subject: { caller?: string; label?: { key: string; value?: string } };
+  maxBytes: Int;
+  maxAssets: Int;
+  usedBytes: Int;
+  usedAssets: Int;
+  deletedBytes: Int;
+}
+
+/** What a running action gets from its dialog. */
+interface Dialog {
+  closed: AbortSignal;
+  progress: (done: number, all: number, text: string) => void;
+}
+
 type Paged<T> = T & { nextPageToken?: string };
 type Uploaded = { upload: { id: string; offset: Int } };
 
@@ -122,7 +147,7 @@ interface Responses {
   "asset/ReleaseAsset": object;
   "asset/GarbageCollect": { deletedAssets?: Asset[]; bytesFreed: Int };
   "audit/ListEvents": Paged<{
-    events?: { timeMillis: Int; caller: string; action: string; ids?: string[]; refusal?: string }[];
+    events?: { timeMillis: Int; caller: string; method: string; action: string; ids?: string[]; refusal?: string }[];
   }>;
   "backup/CreateBackup": object;
   "backup/ListBackups": {
@@ -147,21 +172,21 @@ interface Responses {
   "channel/RollBackChannel": object;
   "cluster/GetClusterStatus": { nodes: Member[] };
   "cluster/TransferLeadership": object;
-  "console/GetOverview": { clusterId: string; nodeId: string; caller: string; roles: string[]; samples: Sample[] };
+  "console/GetOverview": {
+    clusterId: string;
+    nodeId: string;
+    caller: string;
+    roles: string[];
+    samples: Sample[];
+    undeleteSeconds: Int;
+    maxAgeSeconds: Int;
+    backupsKept: Int;
+  };
   "console/GetUsage": { types?: Usage[]; labels?: Usage[]; hosts?: Usage[] };
-  "console/SearchAssets": { assets?: Asset[]; total: Int };
+
   "garbage/ExplainAsset": { asset: Asset; reasons?: { kind: string; message: string }[] };
-  "garbage/ListDeletedAssets": Paged<{
-    assets?: {
-      asset: Asset;
-      number: Int;
-      deletedAt: Int;
-      deletedBy?: string;
-      collected?: boolean;
-      expiresInSeconds: Int;
-    }[];
-  }>;
-  "garbage/PurgeDeletedAssets": object;
+  "garbage/ListDeletedAssets": Paged<{ assets?: Deleted[] }>;
+  "garbage/PurgeDeletedAssets": { purged: Int };
   "garbage/UndeleteAsset": object;
   "label/ChangeLabels": object;
   "image/InspectAsset": { description: string; warning?: string };
@@ -174,16 +199,8 @@ interface Responses {
   "prefetch/ListHosts": { agents?: Agent[]; unreachableNodeIds?: string[] };
   "prefetch/LocateAsset": { asset: Asset; hosts?: Host[] };
   "prefetch/PrefetchAsset": object;
-  "quota/ListQuotas": {
-    quotas?: {
-      subject: { caller?: string; label?: { key: string; value?: string } };
-      maxBytes: Int;
-      maxAssets: Int;
-      usedBytes: Int;
-      usedAssets: Int;
-      deletedBytes: Int;
-    }[];
-  };
+  "quota/ListQuotas": { quotas?: Quota[] };
+  "search/FindAssets": { assets?: Asset[]; total: Int; moreThanTotal?: boolean };
   "signature/GetSignatures": { signatures?: string[]; rule?: string; refusal?: string };
   "transfer/OpenUpload": Uploaded;
   "transfer/GetUpload": Uploaded;

@@ -13,7 +13,7 @@ const PASSING = ["unavailable", "deadline_exceeded", "aborted", "canceled"];
 const varint = (value) => (value < 128 ? [value] : [128 + (value % 128), ...varint(Math.floor(value / 128))]);
 
 /** A field of Protobuf with a length; JSON would need base64. @type {(tag: number, ...parts: BlobPart[]) => Blob} */
-function field(tag, ...parts) {
+export function field(tag, ...parts) {
   const content = new Blob(parts);
   return new Blob([new Uint8Array([(tag << 3) | 2, ...varint(content.size)]), content]);
 }

@@ -1,33 +1,27 @@
 import { call, ifFound } from "../api.js";
 import { may } from "../caller.js";
-import { card, columns, command, h, labels, note, pairs, quoted, state, title } from "../dom.js";
-import { parseLabels, size, time, word } from "../format.js";
+import { address, card, columns, command, copyable, h, labels, note, pairs, quoted, state, title } from "../dom.js";
+import { download } from "../download.js";
+import { age, parseLabels, size, time, word } from "../format.js";
 import { action, field, tick, unlessChanged } from "../forms.js";
 import { live } from "../live.js";
+import { channelsByAsset } from "../names.js";
 import { status } from "./assets.js";
 import { eventCard } from "./audit.js";
-import { undelete } from "./deleted.js";
+import { deletion, undelete } from "./deleted.js";
 import { HOST_KINDS, hostCard } from "./hosts.js";
 import { leaseCard } from "./leases.js";
 
 /** @param {Asset} asset */
-const deletion = ({ id, name, sizeBytes }) =>
+const saving = (asset) =>
   action(
-    "Delete",
-    name,
+    "Download",
+    asset.name,
     () => [
-      note(
-        `This deletes asset ${id}. It can be undeleted for the configured time (UNDELETE_WINDOW; not below format level 4). After that, its ${size(sizeBytes)} are freed unless another asset or a backup needs them.`,
-      ),
-      note("An asset is not deleted while it is leased, or the present or next target of a channel."),
-      tick("Now: delete for good, with all earlier deleted assets of this id (--now)", "now"),
-      command(`asset delete ${quoted(id)}`),
+      note(`This saves ${size(asset.sizeBytes)} in your browser's downloads. It counts as a use of the asset.`),
+      command(`asset download ${quoted(asset.id)}`),
     ],
-    async ({ now }) => {
-      const answer = await call("asset/DeleteAsset", { id, now: Boolean(now) });
-      if (!answer.deleted) throw new Error(answer.message);
-      location.hash = "assets";
-    },
+    (_, dialog) => download(asset, dialog),
   );
 
 /** @type {(asset: Asset, present: Responses["label/GetLabels"]) => HTMLElement} */
@@ -59,7 +53,7 @@ function relabel({ id, name }, { labels: all = {}, revision = 0 }) {
 /** @param {Asset} asset */
 async function changes(asset) {
   const present = await ifFound(call("label/GetLabels", { assetId: asset.id }));
-  return h("div", { class: "row" }, present && relabel(asset, present), deletion(asset));
+  return [present && relabel(asset, present), deletion([asset], () => (location.hash = "assets"))];
 }
 
 /** @param {string} id */
@@ -95,17 +89,29 @@ async function details(id) {
   const { asset, reasons = [] } = await call("garbage/ExplainAsset", { assetId: id });
   const deleted = reasons.some((reason) => reason.kind === "KIND_DELETED");
   return [
-    title(asset.name, may("operator") && (deleted ? undelete(asset) : await changes(asset))),
+    title(
+      asset.name,
+      h(
+        "div",
+        { class: "row" },
+        !deleted && saving(asset),
+        may("operator") && (deleted ? undelete([{ asset }]) : await changes(asset)),
+      ),
+    ),
     columns(
       card(
         "Asset",
         pairs("facts", {
-          Id: id,
+          Id: copyable(asset.id, "id"),
           Type: word(asset.type),
           Status: deleted ? state("deleted", "bad") : status(asset),
-          Labels: labels(asset.labels),
+          Channels:
+            (await channelsByAsset())
+              .get(asset.id)
+              ?.map((name) => h("a", { class: "label channel", href: address("channel", { name }) }, name)) ?? "none",
+          Labels: labels(asset.labels, "assets"),
           Created: [time(asset.createdAt), asset.createdBy && ` by ${asset.createdBy}`],
-          "Last used": time(asset.lastAccessedAt),
+          "Last used": `${time(asset.lastAccessedAt)}, ${age(asset.lastAccessedAt)} ago`,
         }),
         command(deleted ? "asset deleted" : `asset get ${quoted(id)}`),
       ),
@@ -116,7 +122,7 @@ async function details(id) {
           ...(!deleted && { Content: await content(id) }),
           Store: word(asset.backend),
           Location: h("code", {}, asset.location),
-          "SHA-256": h("code", {}, asset.checksum),
+          "SHA-256": copyable(asset.checksum, "checksum"),
           Collection: reasons.map((reason) =>
             h("p", {}, `${reason.message[0].toUpperCase()}${reason.message.slice(1)}.`),
           ),

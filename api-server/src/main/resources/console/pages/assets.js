@@ -1,121 +1,115 @@
 import { call } from "../api.js";
+import { selection } from "../bulk.js";
 import { may } from "../caller.js";
-import { address, assetLink, command, h, labels, note, quoted, replace, state, title } from "../dom.js";
-import { TYPES, count, number, parseLabels, size, splitLabels, word } from "../format.js";
-import { action, choice, field, filters } from "../forms.js";
+import { address, button, command, h, labels, note, quoted, replace, state, title } from "../dom.js";
+import { TYPES, age, count, number, parseLabels, size, splitLabels, time, word } from "../format.js";
+import { choice, field, filters } from "../forms.js";
 import { longTable } from "../longtable.js";
-import { upload } from "../upload.js";
+import { channelsByAsset, identity } from "../names.js";
+import { pullAction, uploadAction } from "./adding.js";
+import { deletion } from "./deleted.js";
+
+/** The orders by column. With a minus, an order is turned round. */
+const SORTS = { Name: "name", Size: "size", Age: "age", "Last use": "last-use" };
+
+const ORDERS = [
+  ["", "newest first"],
+  ["-age", "oldest first"],
+  ["size", "largest first"],
+  ["-size", "smallest first"],
+  ["name", "name, A to Z"],
+  ["-name", "name, Z to A"],
+  ["last-use", "used last"],
+  ["-last-use", "unused longest"],
+];
 
 /** @param {Asset} asset */
 export const status = (asset) => state(word(asset.status), word(asset.status) === "available" ? "good" : "bad");
 
-function uploadAction() {
-  const file = h("input", { type: "file", required: "" });
-  const progress = h("div", { role: "status" });
-  return action(
-    "Upload",
-    "an asset",
-    () => [
-      h("label", {}, "File", file),
-      field("Name", "name", { placeholder: "that of the file" }),
-      choice(
-        "Type",
-        "type",
-        TYPES.map((type) => [type]),
-      ),
-      field("Labels", "labels", { placeholder: "arch=x86_64, os=debian" }),
-      note("The file becomes a new asset. If you close this or reload the tab, enter the same again to resume."),
-      command("asset upload FILE --resumable --type=TYPE"),
-      progress,
-    ],
-    async (form, closed) => {
-      const [chosen] = file.files ?? [];
-      const metadata = {
-        name: form.name ?? chosen.name,
-        type: TYPES.indexOf(form.type) + 1,
-        labels: parseLabels(form.labels),
-        createdBy: "console",
-      };
-      const { id } = await upload(
-        chosen,
-        metadata,
-        (bytes, trouble) =>
-          replace(progress, [
-            h("progress", { max: String(chosen.size), value: String(bytes), "aria-label": "Uploaded" }),
-            note(`${size(bytes)} of ${size(chosen.size)}${trouble ? `; trying again: ${trouble}` : ""}`),
-          ]),
-        closed,
-      );
-      location.hash = address("asset", { id });
-    },
-  );
+/** @param {Int} seconds */
+export const since = (seconds) => h("span", { title: time(seconds) }, age(seconds));
+
+/** A heading that sorts by its column. @type {(query: Labels, column: string) => HTMLElement | undefined} */
+function sorter(query, column) {
+  const sort = /** @type {Labels} */ (SORTS)[column];
+  if (!sort) return;
+  const present = query.sort || "age";
+  const next = present === sort ? `-${sort}` : sort === "age" ? "" : sort;
+  const rising = (sort === "name" || sort === "age") === (present === sort);
+  /** @type {Labels} */
+  const order = [sort, `-${sort}`].includes(present) ? { "aria-sort": rising ? "ascending" : "descending" } : {};
+  return h("th", { scope: "col", ...order }, h("a", { href: address("assets", { ...query, sort: next }) }, column));
 }
-
-const pullAction = () =>
-  action(
-    "Pull",
-    "from a URL or a registry",
-    () => [
-      field("Source", "source", { required: "", placeholder: "https://… or oci://docker.io/library/nginx:latest" }),
-      field("SHA-256 of a file, or the URL of its SHA256SUMS", "checksum"),
-      choice("Type", "type", [["", "what the bytes are"], ...TYPES.map((type) => [type])]),
-      field("Name", "name", { placeholder: "that of the source" }),
-      field("Labels", "labels", { placeholder: "arch=x86_64, os=debian" }),
-      may("operator") && field("Channel to move", "channel", { placeholder: "none" }),
-      note("The cluster fetches and unpacks it. A container image becomes an ext4 file system."),
-      command("asset pull SOURCE"),
-    ],
-    async ({ source, checksum = "", type, name, labels: text, channel }) => {
-      await call("image/PullAsset", {
-        source: source.trim(),
-        [checksum.includes("://") ? "checksumsUrl" : "checksum"]: checksum.trim(),
-        channel,
-        metadata: { name, type: TYPES.indexOf(type) + 1, labels: parseLabels(text), createdBy: "console" },
-      });
-      location.hash = "builds";
-    },
-  );
-
-/** @type {Record<string, (asset: Asset) => Content>} */
-const CELLS = {
-  Name: (asset) => assetLink(asset.id, asset.name),
-  Type: (asset) => word(asset.type),
-  Status: status,
-  Size: (asset) => size(asset.sizeBytes),
-  Leases: (asset) => count(asset.referenceCount),
-  Labels: (asset) => labels(asset.labels),
-};
 
 /** @param {Labels} query */
 export function assets(query) {
   const heading = h("h2", {}, "Found");
+  const sort = query.sort?.replace(/^-/, "");
+  const reverse = query.sort?.startsWith("-");
+  const chosen = selection((/** @type {Asset[]} */ all, clear) => [deletion(all, clear), button("Clear", clear)]);
+  /** @type {Map<string, string[]>} */
+  let channels = new Map();
+  /** @type {Record<string, (asset: Asset) => Content>} */
+  const cells = {
+    Name: (asset) =>
+      h(
+        "div",
+        { class: "lead" },
+        may("operator") && chosen.box(asset.id, asset.id, asset),
+        identity(asset, channels.get(asset.id)),
+      ),
+    Type: (asset) => [
+      word(asset.type),
+      word(asset.status) === "available"
+        ? number(asset.referenceCount) > 0 && note(`${count(asset.referenceCount)} leased`)
+        : h("p", {}, status(asset)),
+    ],
+    Size: (asset) => size(asset.sizeBytes),
+    Age: (asset) => since(asset.createdAt),
+    "Last use": (asset) => since(asset.lastAccessedAt),
+    Labels: (asset) => h("div", { class: "labels" }, labels(asset.labels, "assets")),
+  };
+  const words = query.text?.split(/\s+/).filter(Boolean) ?? [];
   return [
     title("Assets", may("producer") && h("div", { class: "row" }, pullAction(), uploadAction())),
     filters(
       "assets",
       query,
-      field("Name or id", "text"),
+      field("Search", "text", { type: "search", placeholder: "name, id, label, channel or checksum" }),
       choice("Type", "type", [["", "any"], ...TYPES.map((type) => [type])]),
       field("Labels", "labels", { placeholder: "arch=x86_64, default=true" }),
+      choice("Order", "sort", ORDERS),
     ),
     h(
       "section",
       {},
-      heading,
-      longTable("assets", ["ASSET", "LEASE"], CELLS, async (offset) => {
-        const found = await call("console/SearchAssets", {
-          text: query.text,
-          type: TYPES.indexOf(query.type) + 1,
-          labelSelector: parseLabels(query.labels),
-          offset,
-        });
-        replace(heading, `${count(found.total)} found`);
-        return { rows: found.assets ?? [], total: number(found.total) };
-      }),
+      h("div", { class: "row spread found" }, heading, chosen.bar),
+      longTable(
+        "assets",
+        ["ASSET", "LEASE", "CHANNEL"],
+        cells,
+        (column) => sorter(query, column),
+        async (offset) => {
+          const request = {
+            text: query.text?.trim(),
+            type: TYPES.indexOf(query.type) + 1,
+            labelSelector: parseLabels(query.labels),
+            sort: sort ? `SORT_${sort.toUpperCase().replace("-", "_")}` : undefined,
+            reverse,
+            offset,
+          };
+          const [found, byAsset] = await Promise.all([call("search/FindAssets", request), channelsByAsset()]);
+          channels = byAsset;
+          replace(heading, `${found.moreThanTotal ? "More than " : ""}${count(found.total)} found`);
+          return { rows: found.assets ?? [], total: number(found.total) };
+        },
+      ),
       command(
         "asset list",
-        { type: query.type, label: splitLabels(query.labels) },
-        query.text && ` -o wide | grep -iF -e ${quoted(query.text)}`,
+        { type: query.type, label: splitLabels(query.labels), sort },
+        [reverse && "--reverse", words.some((each) => each.startsWith("-")) && "--", ...words.map(quoted)]
+          .map((each) => (each ? ` ${each}` : ""))
+          .join(""),
       ),
     ),
   ];

@@ -1,8 +1,9 @@
 import { call } from "../api.js";
-import { card, command, h, nextPage, state, table, title } from "../dom.js";
+import { address, card, command, h, nextPage, state, table, title } from "../dom.js";
 import { number, time } from "../format.js";
-import { field, filters } from "../forms.js";
+import { choice, field, filters } from "../forms.js";
 import { live } from "../live.js";
+import { ACTIONS, actionName, sentence } from "../words.js";
 
 /** @type {(heading: string, query: Labels) => HTMLElement} */
 export function eventCard(heading, query) {
@@ -15,9 +16,11 @@ export function eventCard(heading, query) {
         table(page.nextPageToken ? "events on this page" : "events", page.events, {
           Time: (event) => time(number(event.timeMillis) / 1000),
           Caller: (event) => event.caller,
-          Action: (event) => event.action,
+          Action: ({ action, method }) =>
+            h("a", { href: address("audit", { method: action }), title: method }, actionName(action)),
           Ids: (event) => h("p", {}, event.ids?.join(", ")),
-          Outcome: (event) => (event.refusal ? state(event.refusal, "bad") : state("done", "good")),
+          Outcome: (event) =>
+            event.refusal ? state(`Refused: ${sentence(event.refusal).toLowerCase()}`, "bad") : state("done", "good"),
         }),
         nextPage("audit", query, page.nextPageToken),
       ];
@@ -33,7 +36,12 @@ export const audit = (query) => [
     "audit",
     query,
     field("Caller", "caller"),
-    field("Method", "method", { placeholder: "DeleteAsset" }),
+    choice("Action", "method", [
+      ["", "any"],
+      ...[...new Set([...Object.keys(ACTIONS), query.method])]
+        .filter(Boolean)
+        .map((action) => [action, actionName(action)]),
+    ]),
     field("Id", "id"),
   ),
   eventCard("Changes, the latest first", query),

@@ -1,4 +1,5 @@
 import { call } from "../api.js";
+import { settings } from "../caller.js";
 import { card, command, h, note, state, table, title } from "../dom.js";
 import { number, size, time, word } from "../format.js";
 import { action } from "../forms.js";
@@ -10,11 +11,11 @@ const backUp = () =>
     "the registry",
     () => [
       note(
-        "The leader writes a copy of the registry to BACKUP_LOCATION, and keeps its blobs. Backups beyond BACKUP_KEEP are then deleted, the oldest first.",
+        `The leader writes a copy of the registry, and keeps the bytes of its assets. The latest ${settings.backupsKept} backups stay; older ones are deleted.`,
       ),
       command("backup create"),
     ],
-    () => call("backup/CreateBackup"),
+    () => call("backup/CreateBackup").then(() => "The backup is complete."),
   );
 
 export const backups = () =>
@@ -24,7 +25,7 @@ export const backups = () =>
       title("Backups", answer.hasPlace && backUp()),
       card(
         "The latest first",
-        !answer.hasPlace && note("BACKUP_LOCATION is not set, so only the command line can make backups."),
+        !answer.hasPlace && note("The nodes have no place for backups, so only the command line can make backups."),
         table(
           "backups",
           answer.backups?.sort((a, b) => number(b.begunAt) - number(a.begunAt)),

@@ -1,12 +1,13 @@
 import { call } from "../api.js";
-import { assetLink, card, command, h, note, state, table, title } from "../dom.js";
+import { card, command, h, message, note, state, table, title } from "../dom.js";
 import { count, number, time } from "../format.js";
 import { live } from "../live.js";
+import { named } from "../names.js";
 
 const SHOWN_MAX = 200;
 
 /** The node sorts them by a hash, so the latest may be on any page. */
-async function latest() {
+export async function latestBuilds() {
   const all = [];
   let pageToken = "";
   do {
@@ -22,7 +23,8 @@ export const builds = () => [
   card(
     "The last seven days",
     live(["BUILD", "CLOCK"], async () => {
-      const all = await latest();
+      const all = await latestBuilds();
+      const show = await named(all.slice(0, SHOWN_MAX).map((build) => build.assetId));
       return [
         table("builds", all.slice(0, SHOWN_MAX), {
           Image: (build) => build.dockerImage,
@@ -32,7 +34,7 @@ export const builds = () => [
             h("progress", { max: "100", value: count(build.progressPercent), "aria-label": build.dockerImage }),
           Requested: (build) => time(build.requestedAt),
           "Step or result": (build) =>
-            build.assetId ? assetLink(build.assetId) : h("p", {}, build.errorMessage || build.currentStep),
+            build.assetId ? show(build.assetId) : message(build.errorMessage || build.currentStep || ""),
         }),
         all.length > SHOWN_MAX && note(`These are the latest ${SHOWN_MAX}.`),
       ];

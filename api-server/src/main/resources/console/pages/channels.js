@@ -1,9 +1,10 @@
 import { call, ifFound } from "../api.js";
 import { may } from "../caller.js";
-import { address, assetLink, card, columns, command, h, note, pairs, quoted, state, table, title } from "../dom.js";
+import { address, card, columns, command, h, message, note, pairs, quoted, state, table, title } from "../dom.js";
 import { count, number, time } from "../format.js";
-import { action, field, tick, unlessChanged } from "../forms.js";
+import { action, danger, field, tick, unlessChanged } from "../forms.js";
 import { live } from "../live.js";
+import { named, picker } from "../names.js";
 import { HOST_KINDS, hostCard, hostsField } from "./hosts.js";
 
 /** @param {{note?: Note}} move */
@@ -16,7 +17,7 @@ const why = (move) => [
 ];
 
 /** @param {Warming} warming */
-const waiting = ({ error }) => (error ? [state("given up", "bad"), note(error)] : state("warming", "warn"));
+const waiting = ({ error }) => (error ? [state("given up", "bad"), message(error)] : state("warming", "warn"));
 
 /** @param {Channel} [channel] without one, a channel is created */
 function move(channel) {
@@ -26,7 +27,7 @@ function move(channel) {
     channel?.name ?? "a channel",
     () => [
       !channel && field("Name, with a slash", "name", { required: "", placeholder: "ubuntu/stable" }),
-      field("Target", "target", { required: "", placeholder: "the id of an asset, or another channel" }),
+      picker("Target", "target", channel?.current?.assetId),
       field("Reason", "reason"),
       tick("Warm first: move when the hosts have the asset, or give up after an hour", "warm"),
       hostsField("Hosts to warm first"),
@@ -79,7 +80,7 @@ const rollBack = ({ name, current, warming }, to) =>
 
 /** @param {Channel} channel */
 const deletion = ({ name }) =>
-  action(
+  danger(
     "Delete",
     name,
     () => [
@@ -98,6 +99,7 @@ const deletion = ({ name }) =>
 async function details(name) {
   const { channel, history = [] } = await call("channel/GetChannel", { name });
   const { current, warming } = channel;
+  const show = await named([current?.assetId, warming?.assetId]);
   const previous = history.find((each) => each.revision === current?.previousRevision);
   return [
     title(
@@ -110,7 +112,7 @@ async function details(name) {
         "Target",
         current
           ? pairs("facts", {
-              Asset: assetLink(current.assetId),
+              Asset: show(current.assetId),
               Revision: count(current.revision),
               Moved: `${time(current.movedAt)} by ${who(current)}`,
               Reason: why(current),
@@ -124,7 +126,7 @@ async function details(name) {
         card(
           "Next target",
           pairs("facts", {
-            Asset: assetLink(warming.assetId),
+            Asset: show(warming.assetId),
             State: waiting(warming),
             Hosts: `${number(warming.percent) ? `${warming.percent}% of ` : ""}${warming.hosts || "all"}`,
             Asked: `${time(warming.askedAt)} by ${who(warming)}`,
@@ -139,11 +141,12 @@ async function details(name) {
 async function moves(name) {
   const { channel, history } = (await ifFound(call("channel/GetChannel", { name }))) ?? {};
   if (!channel) return;
+  const show = await named(history?.map((each) => each.assetId) ?? []);
   return card(
     "History",
     table("moves", history, {
       Revision: (each) => count(each.revision),
-      Target: (each) => assetLink(each.assetId),
+      Target: (each) => show(each.assetId),
       Moved: (each) => time(each.movedAt),
       By: who,
       Reason: why,
@@ -172,19 +175,21 @@ export const channels = () => [
   title("Channels", may("operator") && move()),
   card(
     "By name",
-    live(["CHANNEL"], async () =>
-      table("channels", (await call("channel/ListChannels")).channels, {
+    live(["CHANNEL"], async () => {
+      const { channels: all = [] } = await call("channel/ListChannels");
+      const show = await named(all.flatMap(({ current, warming }) => [current?.assetId, warming?.assetId]));
+      return table("channels", all, {
         Channel: ({ name }) => h("a", { href: address("channel", { name }) }, name),
         Target: ({ current, warming }) => [
-          current && assetLink(current.assetId),
-          warming && h("div", {}, "Next: ", assetLink(warming.assetId), " ", waiting(warming)),
+          current && show(current.assetId),
+          warming && h("div", {}, note("Next:"), show(warming.assetId), waiting(warming)),
         ],
         Revision: ({ current }) => current && count(current.revision),
         Moved: ({ current }) => current && time(current.movedAt),
         By: ({ current }) => current && who(current),
         Reason: ({ current }) => current && why(current),
-      }),
-    ),
+      });
+    }),
     command("channel list"),
   ),
 ];

@@ -1,7 +1,7 @@
 import { call } from "../api.js";
 import { may } from "../caller.js";
 import { leaders, overTime } from "../charts.js";
-import { card, columns, command, h, note, pairs, state, table, title } from "../dom.js";
+import { card, columns, command, h, message, note, pairs, state, table, title } from "../dom.js";
 import { count, number, size } from "../format.js";
 import { action } from "../forms.js";
 import { live } from "../live.js";
@@ -19,11 +19,11 @@ const handOver = ({ nodeId }) =>
   );
 
 /** @param {Member} member */
-const isBehind = ({ formatLevel, formatLevelMax }) => number(formatLevel) < number(formatLevelMax);
+export const isBehind = ({ formatLevel, formatLevelMax }) => number(formatLevel) < number(formatLevelMax);
 
 /** @param {Member} member */
 const level = (member) =>
-  isBehind(member) ? state(`${member.formatLevel} of ${member.formatLevelMax}`, "warn") : count(member.formatLevel);
+  isBehind(member) ? state("can be upgraded", "warn") : h("span", { title: `level ${member.formatLevel}` }, "latest");
 
 async function members() {
   const { nodes } = await call("cluster/GetClusterStatus");
@@ -31,11 +31,14 @@ async function members() {
   const rows = table("members", nodes, {
     Node: (node) => h("strong", {}, node.nodeId),
     Role: (node) => node.role,
-    State: (node) => [node.ready ? state("ready", "good") : state("not ready", "bad"), node.error && note(node.error)],
+    State: (node) => [
+      node.ready ? state("ready", "good") : state("not ready", "bad"),
+      node.error && message(node.error),
+    ],
     Address: (node) => node.apiAddress,
     Term: (node) => !node.error && count(node.term),
     "Entries behind": (node) => !node.error && count(Math.max(0, committed - number(node.appliedIndex))),
-    Level: (node) => !node.error && level(node),
+    "Data format": (node) => !node.error && level(node),
     Version: (node) => node.version,
     Leadership: may("operator") && ((node) => node.role === "follower" && handOver(node)),
   });

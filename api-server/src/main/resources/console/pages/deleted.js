@@ -1,24 +1,123 @@
-import { call } from "../api.js";
-import { assetLink, card, command, h, nextPage, note, quoted, table } from "../dom.js";
-import { size, span, time } from "../format.js";
-import { action } from "../forms.js";
+// Deleting assets, and bringing them back.
+import { CallError, call } from "../api.js";
+import { forEach, preview, selection } from "../bulk.js";
+import { settings } from "../caller.js";
+import { card, command, h, labels, nextPage, note, quoted, table } from "../dom.js";
+import { age, assetCount, lasting, number, size, span, time } from "../format.js";
+import { action, danger, tick } from "../forms.js";
 import { live } from "../live.js";
+import { identity } from "../names.js";
 
-/** @type {(asset: Asset, number?: Int) => HTMLElement} */
-export const undelete = ({ id, name }, number) =>
-  action(
-    "Undelete",
-    name,
+const IDS_SHOWN_MAX = 5;
+
+/** @param {Asset[]} assets */
+const called = (assets) => (assets.length === 1 ? assets[0].name : assetCount(assets.length));
+
+/** @param {Asset[]} assets */
+const ids = (assets) => (assets.length > IDS_SHOWN_MAX ? "ID..." : assets.map(({ id }) => quoted(id)).join(" "));
+
+/** Says whether a deletion can be undone, and offers to make it final. @param {Int} bytes */
+export const finality = (bytes) =>
+  number(settings.undeleteSeconds)
+    ? [
+        note(`You can undo this for ${lasting(settings.undeleteSeconds)}. Then up to ${size(bytes)} are freed.`),
+        tick("Now: delete for good, so that this cannot be undone", "now"),
+      ]
+    : h("p", { class: "bad" }, `This cannot be undone. Up to ${size(bytes)} are freed.`);
+
+/** @type {(assets: Asset[], done: () => void) => HTMLElement} */
+export const deletion = (assets, done) =>
+  danger(
+    "Delete",
+    called(assets),
     () => [
-      note(`This brings asset ${id} back with its bytes, labels and signatures, but without its leases.`),
-      command(`asset undelete ${quoted(id)}`, { number: number?.toString() }),
+      preview(assets),
+      finality(assets.reduce((sum, asset) => sum + number(asset.sizeBytes), 0)),
+      tick("Force: end the leases, even if VMs still use them", "force"),
+      note("The present or next target of a channel is never deleted."),
+      command(`asset delete ${ids(assets)}`),
     ],
-    () => call("garbage/UndeleteAsset", { assetId: id, number }),
+    async ({ now, force }, dialog) => {
+      const what = called(assets);
+      await forEach(
+        assets,
+        async ({ id }) => {
+          const { deleted, message } = await call("asset/DeleteAsset", {
+            id,
+            now: Boolean(now),
+            force: Boolean(force),
+          });
+          if (!deleted) throw new CallError({ code: "failed_precondition", message });
+        },
+        dialog,
+      );
+      done();
+      return `Deleted ${what}.`;
+    },
   );
+
+/** @type {(deleted: {asset: Asset, number?: Int}[], dialog: Dialog) => Promise<string>} */
+async function bringBack(deleted, dialog) {
+  const what = called(deleted.map(({ asset }) => asset));
+  await forEach(deleted, ({ asset, number }) => call("garbage/UndeleteAsset", { assetId: asset.id, number }), dialog);
+  return `Undeleted ${what}.`;
+}
+
+const COMES_BACK = "Bytes, labels and signatures come back. Leases do not.";
+
+/** @type {(deleted: {asset: Asset, number?: Int}[], done?: () => void) => HTMLElement} */
+export function undelete(deleted, done) {
+  const assets = deleted.map(({ asset }) => asset);
+  return action(
+    "Undelete",
+    called(assets),
+    () => [
+      preview(assets),
+      note(COMES_BACK),
+      command(`asset undelete ${ids(assets)}`, { number: deleted.length === 1 ? deleted[0].number?.toString() : "" }),
+    ],
+    async (_, dialog) => {
+      const news = await bringBack(deleted, dialog);
+      done?.();
+      return news;
+    },
+  );
+}
+
+/** A collection may reach beyond the page that is shown. @param {Int} collection */
+async function collected(collection) {
+  const all = [];
+  let pageToken = "";
+  do {
+    const page = await call("garbage/ListDeletedAssets", { pageSize: 1000, pageToken });
+    all.push(...(page.assets ?? []).filter((deleted) => deleted.collection === collection));
+    pageToken = page.nextPageToken ?? "";
+  } while (pageToken);
+  return all;
+}
+
+/** @param {Int} collection */
+function undo(collection) {
+  /** @type {Promise<Deleted[]>} */
+  let found;
+  return action(
+    "Undo",
+    `the collection of ${time(number(collection) / 1000)}`,
+    () => {
+      const list = h("div", {}, note("Loading…"));
+      found = collected(collection);
+      found.then((all) =>
+        list.replaceChildren(note(`This undeletes ${assetCount(all.length)}.`), preview(all.map(({ asset }) => asset))),
+      );
+      return [list, note(COMES_BACK), command("asset undelete", { collection: String(collection) })];
+    },
+    async (_, dialog) => bringBack(await found, dialog),
+  );
+}
 
 /** @param {Asset} [asset] without one, all are purged */
 const purge = (asset) =>
-  action(
+  danger(
     asset ? "Purge" : "Purge all",
     asset?.name ?? "deleted assets",
     () => [
@@ -27,27 +126,55 @@ const purge = (asset) =>
       ),
       command(`asset purge ${asset ? quoted(asset.id) : "--all"}`),
     ],
-    () => call("garbage/PurgeDeletedAssets", asset ? { assetId: asset.id } : { all: true }),
+    async () => {
+      const { purged } = await call("garbage/PurgeDeletedAssets", asset ? { assetId: asset.id } : { all: true });
+      return `Purged ${assetCount(purged)}.`;
+    },
   );
 
 /** For operators. @param {Labels} query */
-export const deletedCard = (query) =>
-  card(
+export function deletedCard(query) {
+  const chosen = selection((/** @type {Deleted[]} */ all, clear) => undelete(all, clear));
+  return card(
     "Deleted assets that can be undeleted",
+    chosen.bar,
     live(["ASSET", "CLOCK"], async () => {
-      const page = await call("garbage/ListDeletedAssets", { pageSize: 50, pageToken: query.page });
+      const { assets = [], nextPageToken } = await call("garbage/ListDeletedAssets", {
+        pageSize: 50,
+        pageToken: query.page,
+      });
+      const collections = [...new Set(assets.map(({ collection }) => collection))].filter(number);
       return [
-        page.assets?.length ? h("div", {}, purge()) : undefined,
-        table("deleted assets", page.assets, {
-          Name: ({ asset }) => assetLink(asset.id, asset.name),
+        collections.map((collection) =>
+          h(
+            "div",
+            { class: "row chosen" },
+            `Garbage was collected at ${time(number(collection) / 1000)}.`,
+            undo(collection),
+          ),
+        ),
+        table("deleted assets", assets, {
+          Name: (deleted) =>
+            h(
+              "div",
+              { class: "lead" },
+              chosen.box(`${deleted.number} ${deleted.asset.id}`, deleted.asset.id, deleted),
+              identity(deleted.asset),
+            ),
+          Labels: ({ asset }) => h("p", {}, labels(asset.labels)),
           Size: ({ asset }) => size(asset.sizeBytes),
-          Deleted: (deleted) => time(deleted.deletedAt),
-          By: (deleted) => (deleted.collected ? "garbage collection" : deleted.deletedBy),
+          Age: ({ asset }) => age(asset.createdAt),
+          Deleted: (deleted) => [
+            `${age(deleted.deletedAt)} ago`,
+            h("div", { class: "muted" }, deleted.collected ? "as garbage" : `by ${deleted.deletedBy}`),
+          ],
           "Time left": (deleted) => span(deleted.expiresInSeconds),
-          Actions: ({ asset, number }) => [undelete(asset, number), " ", purge(asset)],
+          Actions: (deleted) => [undelete([deleted]), " ", purge(deleted.asset)],
         }),
-        nextPage("garbage", query, page.nextPageToken),
+        nextPage("garbage", query, nextPageToken),
+        assets.length > 0 && h("div", {}, purge()),
       ];
     }),
     command("asset deleted"),
   );
+}

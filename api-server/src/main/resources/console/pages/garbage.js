@@ -1,49 +1,47 @@
 import { call } from "../api.js";
-import { assetLink, card, command, h, note, pairs, table, title } from "../dom.js";
-import { count, size, time, word } from "../format.js";
-import { action, choice, filters, tick } from "../forms.js";
+import { settings } from "../caller.js";
+import { card, command, h, labels, note, pairs, table, title } from "../dom.js";
+import { age, assetCount, count, lasting, size, word } from "../format.js";
+import { choice, danger, filters } from "../forms.js";
 import { live } from "../live.js";
-import { deletedCard } from "./deleted.js";
+import { identity } from "../names.js";
+import { deletedCard, finality } from "./deleted.js";
 
 const SHOWN_MAX = 500;
-const AGES = [
-  ["", "the configured time"],
-  ["3600", "1 hour"],
-  ["86400", "1 day"],
-  ["604800", "7 days"],
-  ["2592000", "30 days"],
-];
+const AGES = ["3600", "86400", "604800", "2592000"];
 
 /** @param {Labels} query */
 async function dryRun(query) {
   const request = { deleteUnreferenced: true, maxAgeSeconds: query.age };
   const options = { "max-age": query.age && `${query.age}s` };
   const { deletedAssets = [], bytesFreed } = await call("asset/GarbageCollect", { ...request, dryRun: true });
-  const collect = action(
+  const collect = danger(
     "Collect",
     "garbage",
     () => [
       note(
         `This deletes assets that are idle at that moment, and that no lease or channel keeps. The dry run listed ${count(deletedAssets.length)}.`,
       ),
-      note(
-        `They can be undeleted for the configured time (UNDELETE_WINDOW; not below format level 4). Their ${size(bytesFreed)} are freed after that.`,
-      ),
-      tick("Now: delete for good, so that they cannot be undeleted (--now)", "now"),
+      finality(bytesFreed),
       command("gc --delete-unreferenced", options),
     ],
-    ({ now }) => call("asset/GarbageCollect", { ...request, now: Boolean(now) }),
+    async ({ now }) => {
+      const done = await call("asset/GarbageCollect", { ...request, now: Boolean(now) });
+      return `Collected ${assetCount(done.deletedAssets?.length)}, ${size(done.bytesFreed)}.`;
+    },
   );
   return [
     pairs("figures", { "Would be deleted": count(deletedAssets.length), "Would be freed": size(bytesFreed) }),
     card(
-      "Dry run",
+      "Dry run: unused assets that no lease or channel keeps",
       deletedAssets.length > 0 && h("div", {}, collect),
       table("assets to collect", deletedAssets.slice(0, SHOWN_MAX), {
-        Name: (asset) => assetLink(asset.id, asset.name),
+        Name: (asset) => identity(asset),
+        Labels: (asset) => h("p", {}, labels(asset.labels, "assets")),
         Type: (asset) => word(asset.type),
         Size: (asset) => size(asset.sizeBytes),
-        Why: (asset) => `no lease, and unused since ${time(asset.lastAccessedAt)}`,
+        Age: (asset) => age(asset.createdAt),
+        "Unused for": (asset) => age(asset.lastAccessedAt),
       }),
       deletedAssets.length > SHOWN_MAX &&
         note(
@@ -60,11 +58,10 @@ export const garbage = (query) => [
   filters(
     "garbage",
     query,
-    choice(
-      "Unused for",
-      "age",
-      AGES.some(([age]) => age === (query.age ?? "")) ? AGES : [...AGES, [query.age, `${query.age} s`]],
-    ),
+    choice("Unused for", "age", [
+      ["", `${lasting(settings.maxAgeSeconds)} (as configured)`],
+      ...[...new Set([...AGES, query.age])].filter(Boolean).map((seconds) => [seconds, lasting(seconds)]),
+    ]),
   ),
   live([], () => dryRun(query)),
   deletedCard(query),

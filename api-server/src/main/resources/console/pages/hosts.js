@@ -1,6 +1,6 @@
 import { call, ifFound } from "../api.js";
 import { may } from "../caller.js";
-import { card, command, h, labels, note, pairs, quoted, state, table, title } from "../dom.js";
+import { card, command, h, labels, message, note, pairs, quoted, state, table, title } from "../dom.js";
 import { count, number, size, span, word } from "../format.js";
 import { action, field, filters } from "../forms.js";
 import { live, refresh } from "../live.js";
@@ -35,7 +35,7 @@ function hostState(host) {
   if (text === "absent") return h("span", { class: "state muted" }, text);
   return [
     state(text, text === "present" ? "good" : BUSY.includes(text) ? "warn" : "bad"),
-    host.error && note(host.error),
+    host.error && message(host.error),
   ];
 }
 
@@ -111,7 +111,7 @@ async function agentList(selector) {
         Version: (agent) => agent.version,
         Cache: (agent) => `${size(agent.cacheBytes)} of ${size(agent.cacheMaxBytes)}`,
         "Offline answers": (agent) => count(agent.offlineAnswers),
-        Labels: (agent) => labels(agent.labels),
+        Labels: (agent) => h("p", {}, labels(agent.labels, "hosts")),
       }),
       command("host list", { hosts: selector }),
     ),

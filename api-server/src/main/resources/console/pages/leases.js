@@ -1,21 +1,22 @@
 import { call } from "../api.js";
 import { may } from "../caller.js";
 import { bars } from "../charts.js";
-import { address, assetLink, card, columns, command, h, nextPage, note, quoted, table, title } from "../dom.js";
+import { address, card, columns, command, h, nextPage, note, quoted, table, title } from "../dom.js";
 import { count, time, until } from "../format.js";
-import { action, field, filters } from "../forms.js";
+import { danger, field, filters } from "../forms.js";
 import { live } from "../live.js";
+import { named } from "../names.js";
 
 /** @param {Lease} lease */
 const release = ({ id, assetId, acquiredBy }) =>
-  action(
+  danger(
     "Release",
     `the lease of ${acquiredBy}`,
     () => [
       note(`Without a lease, ${assetId} can be deleted or collected, even if ${acquiredBy} still uses it.`),
       command(`lease release ${quoted(id)}`),
     ],
-    () => call("asset/ReleaseAsset", { leaseId: id }),
+    () => call("asset/ReleaseAsset", { leaseId: id }).then(() => `Released the lease of ${acquiredBy}.`),
   );
 
 /** @param {Labels} query */
@@ -29,10 +30,11 @@ export const leaseCard = (query) =>
         sessionId: query.session,
         pageToken: query.page,
       });
+      const show = await named(query.asset ? [] : (page.leases?.map((lease) => lease.assetId) ?? []));
       return [
         table("leases", page.leases, {
           Holder: (lease) => lease.acquiredBy,
-          Asset: !query.asset && ((lease) => assetLink(lease.assetId)),
+          Asset: !query.asset && ((lease) => show(lease.assetId)),
           Since: (lease) => time(lease.acquiredAt),
           Until: (lease) => until(lease.expiresInMillis),
           Session: (lease) => lease.sessionId,

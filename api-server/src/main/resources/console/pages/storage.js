@@ -1,7 +1,7 @@
 import { call } from "../api.js";
 import { may } from "../caller.js";
 import { bars, overTime } from "../charts.js";
-import { card, columns, command, labels, note, pairs, table, title } from "../dom.js";
+import { card, columns, command, h, note, pairs, state, table, title } from "../dom.js";
 import { TYPES, count, number, size } from "../format.js";
 import { live } from "../live.js";
 
@@ -32,12 +32,28 @@ async function usage() {
   return columns(card("By type", bars(types, "bytes", size)), card("By label", bars(used.labels, "bytes", size)));
 }
 
-/** @type {(used: Int, most: Int, format: (value: Int) => string) => string} */
-const share = (used, most, format) => (number(most) ? `${format(used)} of ${format(most)}` : format(used));
+/** @type {(used: Int, most: Int, format: (value: Int) => string) => Content} */
+const share = (used, most, format) =>
+  number(most)
+    ? [
+        h("div", {}, `${format(used)} of ${format(most)}`),
+        h("progress", { max: String(most), value: String(number(used)), "aria-label": "Used" }),
+      ]
+    : format(used);
+
+/** @param {Quota} quota */
+export const subject = ({ subject: { label, caller = "" } }) => (label ? `${label.key}=${label.value ?? ""}` : caller);
+
+/** @type {(used: Int, most: Int) => boolean} */
+const reaches = (used, most) => number(most) > 0 && number(used) >= number(most);
+
+/** @param {Quota} quota */
+export const isFull = (quota) => reaches(quota.usedBytes, quota.maxBytes) || reaches(quota.usedAssets, quota.maxAssets);
 
 const quotas = async () =>
   table("quotas", (await call("quota/ListQuotas")).quotas, {
-    For: ({ subject }) => (subject.label ? labels({ [subject.label.key]: subject.label.value ?? "" }) : subject.caller),
+    For: subject,
+    State: (quota) => (isFull(quota) ? state("used up: uploads are refused", "bad") : state("has room", "good")),
     Size: (quota) => share(quota.usedBytes, quota.maxBytes, size),
     Assets: (quota) => share(quota.usedAssets, quota.maxAssets, count),
     "Deleted, not counted": (quota) => size(quota.deletedBytes),
@@ -45,7 +61,7 @@ const quotas = async () =>
 
 export const storage = () => [
   title("Storage"),
+  may("operator") && card("Quotas", live(["CLOCK", "ASSET"], quotas), command("quota list")),
   live(["CLOCK", "ASSET"], space),
   live(["ASSET"], usage),
-  may("operator") && card("Quotas", live(["CLOCK", "ASSET"], quotas), command("quota list")),
 ];

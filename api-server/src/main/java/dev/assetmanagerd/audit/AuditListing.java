@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 
 /** What operators may ask about who changed what. */
 public final class AuditListing implements AuditServiceGrpc.AsyncService {
-  private static final Pattern METHOD = Pattern.compile("[A-Za-z]*(/?[A-Za-z]+)?");
+  private static final Pattern METHOD = Pattern.compile("[A-Za-z]*(/?[A-Za-z]+)?|[a-z_]+");
 
   private final RegistryAccess registry;
 
@@ -45,7 +45,7 @@ public final class AuditListing implements AuditServiceGrpc.AsyncService {
       throw ApiErrors.invalid(
           "method",
           request.getMethod(),
-          "must be the name of a method, such as AcquireAsset or AssetManagerService/AcquireAsset");
+          "must be a method, such as AcquireAsset or AssetManagerService/AcquireAsset, or an action, such as acquire_asset");
     }
     String token = request.getPageToken();
     return new AuditQuery(

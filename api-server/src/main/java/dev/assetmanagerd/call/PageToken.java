@@ -31,6 +31,9 @@ public final class PageToken {
   private static final int DIGEST_BYTES = 12;
   private static final int HEADER_BYTES = 1 + DIGEST_BYTES;
 
+  /** Enough for an id and a name, by which a search may sort. */
+  private static final int CURSOR_BYTES_MAX = 2048;
+
   private PageToken() {}
 
   public static String encode(
@@ -100,7 +103,7 @@ public final class PageToken {
       throw refused(field, token);
     }
     int idBytes = bytes.length - HEADER_BYTES - bytesBeforeId;
-    if (idBytes < 1 || idBytes > Fields.MAX_ID_CHARS) {
+    if (idBytes < 1 || idBytes > CURSOR_BYTES_MAX) {
       throw refused(field, token);
     }
     return ByteBuffer.wrap(bytes).position(HEADER_BYTES);

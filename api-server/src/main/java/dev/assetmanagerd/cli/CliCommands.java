@@ -10,11 +10,14 @@ import dev.assetmanagerd.cli.asset.OpenUploadCommands;
 import dev.assetmanagerd.cli.asset.QuotaCommands;
 import dev.assetmanagerd.cli.backup.BackupCommands;
 import dev.assetmanagerd.cli.backup.BackupFiles;
+import dev.assetmanagerd.cli.base.AssetNames;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.cli.cluster.AuditCommands;
 import dev.assetmanagerd.cli.cluster.ClusterCommands;
+import dev.assetmanagerd.cli.cluster.ContextCommands;
+import dev.assetmanagerd.cli.help.CommandHelp;
 import dev.assetmanagerd.cli.importer.ImportCommand;
 import dev.assetmanagerd.cli.lease.LeaseCommands;
 import dev.assetmanagerd.cli.lease.SessionCommands;
@@ -40,6 +43,7 @@ public final class CliCommands {
           .put("quota", QuotaCommands.class)
           .put("cluster", ClusterCommands.class)
           .put("audit", AuditCommands.class)
+          .put("context", ContextCommands.class)
           .put("import", ImportCommand.class)
           .buildOrThrow();
 
@@ -76,14 +80,21 @@ public final class CliCommands {
   }
 
   /**
-   * Lets the commands that were added take choices in any case, parse durations and labels, and
-   * report wrong usage in one line.
+   * Lets the commands that were added take names for ids and choices in any case, parse durations
+   * and labels, and report wrong usage in one line.
    */
   public static CommandLine configure(CommandLine root) {
+    addNames(root);
+    CommandHelp.configure(root);
     return root.setCaseInsensitiveEnumValuesAllowed(true)
         .registerConverter(Duration.class, new Values.Durations())
         .registerConverter(Values.Label.class, new Values.Labels())
         .setParameterExceptionHandler((failure, arguments) -> wrongUsage(failure));
+  }
+
+  private static void addNames(CommandLine command) {
+    AssetNames.addOption(command.getCommandSpec());
+    command.getSubcommands().values().forEach(CliCommands::addNames);
   }
 
   private static int wrongUsage(ParameterException failure) {

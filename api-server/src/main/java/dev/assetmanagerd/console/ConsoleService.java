@@ -5,6 +5,7 @@ import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.console.v1.ConsoleServiceGrpc;
 import dev.assetmanagerd.console.v1.GetOverviewRequest;
 import dev.assetmanagerd.console.v1.GetOverviewResponse;
@@ -12,7 +13,7 @@ import dev.assetmanagerd.console.v1.GetUsageRequest;
 import dev.assetmanagerd.console.v1.GetUsageResponse;
 import dev.assetmanagerd.console.v1.SearchAssetsRequest;
 import dev.assetmanagerd.console.v1.SearchAssetsResponse;
-import dev.assetmanagerd.raft.RaftNodeOptions;
+import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.table.Survey;
 import io.grpc.stub.StreamObserver;
 import java.util.Locale;
@@ -21,7 +22,7 @@ import java.util.function.Function;
 
 /** Answers the calls that only the console makes. */
 public final class ConsoleService implements ConsoleServiceGrpc.AsyncService, AutoCloseable {
-  private final RaftNodeOptions node;
+  private final NodeConfig config;
   private final RegistryAccess registry;
   private final LastHour lastHour;
 
@@ -31,8 +32,8 @@ public final class ConsoleService implements ConsoleServiceGrpc.AsyncService, Au
    */
   private final ExecutorService threads = Threads.pool("console-%d", 1);
 
-  public ConsoleService(RaftNodeOptions node, RegistryAccess registry, LastHour lastHour) {
-    this.node = node;
+  public ConsoleService(NodeConfig config, RegistryAccess registry, LastHour lastHour) {
+    this.config = config;
     this.registry = registry;
     this.lastHour = lastHour;
   }
@@ -45,8 +46,8 @@ public final class ConsoleService implements ConsoleServiceGrpc.AsyncService, Au
         response,
         () ->
             GetOverviewResponse.newBuilder()
-                .setClusterId(node.clusterId())
-                .setNodeId(node.nodeId())
+                .setClusterId(config.cluster().clusterId())
+                .setNodeId(config.cluster().nodeId())
                 .setCaller(caller.name())
                 .addAllRoles(
                     caller.roles().stream()
@@ -54,6 +55,12 @@ public final class ConsoleService implements ConsoleServiceGrpc.AsyncService, Au
                         .map(role -> role.name().toLowerCase(Locale.ROOT))
                         .toList())
                 .addAllSamples(lastHour.samples())
+                .setUndeleteSeconds(
+                    registry.readLocal(view -> view.has(Feature.UNDELETE))
+                        ? config.garbage().undeleteWindow().toSeconds()
+                        : 0)
+                .setMaxAgeSeconds(config.garbage().maxAge().toSeconds())
+                .setBackupsKept(config.backups().keep())
                 .build());
   }
 

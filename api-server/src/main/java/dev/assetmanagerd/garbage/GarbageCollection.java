@@ -29,6 +29,7 @@ import io.micrometer.core.instrument.Counter;
 import java.time.Clock;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 import java.util.function.UnaryOperator;
@@ -67,6 +68,9 @@ final class GarbageCollection {
   private final Counter assetsMarked;
   private final Counter bytesFreed;
   private final LongConsumer durations;
+
+  /** Tells collections apart, even if the clock stands still or steps back. */
+  private final AtomicLong lastBegun = new AtomicLong();
 
   /** When the last collection was completed, in Unix time; 0 if there was none. */
   private volatile long lastSeconds;
@@ -157,14 +161,13 @@ final class GarbageCollection {
     long start = nanoClock.getAsLong();
     long idleSeconds = options.maxAge().toSeconds();
     int leases = expireLeases(term, null);
+    MarkDeleting deletion = deletion(idleSeconds, false);
     int assets = 0;
     long bytes = 0;
     List<Asset> found = candidates(idleSeconds, null, Integer.MAX_VALUE);
     while (!found.isEmpty() && leader.holds(term)) {
       DeletionMarked marked =
-          mark(term, found, idleSeconds, false, command -> command, null)
-              .outcome()
-              .getDeletionMarked();
+          mark(term, found, deletion, command -> command, null).outcome().getDeletionMarked();
       assets += marked.getMarkedCount();
       bytes += marked.getBytesFreed();
       found = candidates(idleSeconds, last(found), Integer.MAX_VALUE);
@@ -206,6 +209,7 @@ final class GarbageCollection {
   private GarbageCollectResponse mark(
       CallScope scope, long term, long idleSeconds, boolean now, Deadline deadline) {
     GarbageCollectResponse.Builder response = GarbageCollectResponse.newBuilder();
+    MarkDeleting deletion = deletion(idleSeconds, now);
     int bytes = 0;
     Asset after = null;
     try {
@@ -216,8 +220,7 @@ final class GarbageCollection {
         }
         int position = number;
         Committed committed =
-            mark(
-                term, found, idleSeconds, now, command -> scope.keyed(command, position), deadline);
+            mark(term, found, deletion, command -> scope.keyed(command, position), deadline);
         scope.wrote(committed.index());
         DeletionMarked marked = committed.outcome().getDeletionMarked();
         if (marked.getMarkedCount() == 0 && marked.getRefusedCount() == 0) {
@@ -246,11 +249,20 @@ final class GarbageCollection {
     return assets.get(assets.size() - 1);
   }
 
+  /** What all commands of one collection have in common. */
+  private MarkDeleting deletion(long idleSeconds, boolean now) {
+    return MarkDeleting.newBuilder()
+        .setMinIdleSeconds(idleSeconds)
+        .setUndeleteMillis(now ? 0 : options.undeleteWindow().toMillis())
+        .setReason(MarkDeleting.Reason.REASON_GARBAGE)
+        .setCollection(lastBegun.updateAndGet(last -> Math.max(last + 1, clock.millis())))
+        .build();
+  }
+
   private Committed mark(
       long term,
       List<Asset> found,
-      long idleSeconds,
-      boolean now,
+      MarkDeleting deletion,
       UnaryOperator<Command.Builder> keyed,
       @Nullable Deadline deadline) {
     if (!found.isEmpty()) {
@@ -259,11 +271,7 @@ final class GarbageCollection {
     Command.Builder command =
         Command.newBuilder()
             .setMarkDeleting(
-                MarkDeleting.newBuilder()
-                    .addAllAssetIds(found.stream().map(Asset::getId).toList())
-                    .setMinIdleSeconds(idleSeconds)
-                    .setUndeleteMillis(now ? 0 : options.undeleteWindow().toMillis())
-                    .setReason(MarkDeleting.Reason.REASON_GARBAGE));
+                deletion.toBuilder().addAllAssetIds(found.stream().map(Asset::getId).toList()));
     Committed committed = propose(term, keyed.apply(command), deadline);
     DeletionMarked marked = committed.outcome().getDeletionMarked();
     if (marked.getMarkedCount() > 0 && !committed.outcome().getReplayed()) {

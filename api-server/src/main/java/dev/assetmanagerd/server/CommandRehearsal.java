@@ -22,6 +22,7 @@ public final class CommandRehearsal {
   private static final List<String> COMMANDS =
       List.of(
           "asset list --label a=b --timeout 1m",
+          "asset list a --sort size",
           "asset get a",
           "asset get a -o json",
           "asset acquire a --by b",

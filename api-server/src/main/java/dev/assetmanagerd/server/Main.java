@@ -2,6 +2,8 @@ package dev.assetmanagerd.server;
 
 import dev.assetmanagerd.cli.CliCommands;
 import dev.assetmanagerd.cli.base.StandardOutput;
+import dev.assetmanagerd.cli.help.CompletionCommand;
+import dev.assetmanagerd.cli.help.HelpCommand;
 import dev.assetmanagerd.dev.DevCommand;
 import dev.assetmanagerd.host.HostCommands;
 import dev.assetmanagerd.process.ProgramVersion;
@@ -54,7 +56,8 @@ public final class Main implements Callable<Integer> {
   public static CommandLine commandLine() {
     CommandLine root = new CommandLine(new Main());
     HostCommands.addTo(root);
-    root.addSubcommand("help", new CommandLine.HelpCommand())
+    root.addSubcommand("help", new HelpCommand())
+        .addSubcommand(new CompletionCommand())
         .addSubcommand(SERVE, new ServeCommand())
         .addSubcommand(AGENT, new AgentCommand())
         .addSubcommand("dev", new DevCommand(Main.class.getName()))

@@ -8,6 +8,7 @@ import dev.assetmanagerd.asset.AssetSettings;
 import dev.assetmanagerd.asset.LabelService;
 import dev.assetmanagerd.asset.LeaderRegistrar;
 import dev.assetmanagerd.asset.LocalCopies;
+import dev.assetmanagerd.asset.SearchService;
 import dev.assetmanagerd.asset.SignatureCheck;
 import dev.assetmanagerd.asset.SignatureService;
 import dev.assetmanagerd.audit.AuditListing;
@@ -54,6 +55,7 @@ import dev.assetmanagerd.pull.Pulls;
 import dev.assetmanagerd.raft.IndexOffset;
 import dev.assetmanagerd.raft.RaftNode;
 import dev.assetmanagerd.raft.ReplicatedRegistry;
+import dev.assetmanagerd.search.v1.SearchServiceGrpc;
 import dev.assetmanagerd.setup.Backups;
 import dev.assetmanagerd.setup.Closing;
 import dev.assetmanagerd.setup.OpenedStore;
@@ -179,6 +181,7 @@ record NodeFeatures(
     AssetFeature assets = AssetFeature.start(node, in);
     node.serve(LeaseServiceGrpc.bindService(new LeaseService(registry, config.leases())));
     node.serve(BuildServiceGrpc.bindService(new BuildListing(registry)));
+    node.serve(SearchServiceGrpc.bindService(node.closeAtStop(new SearchService(registry))));
     node.serve(AuditServiceGrpc.bindService(new AuditListing(registry)));
     node.serve(LabelServiceGrpc.bindService(new LabelService(registry, in.signatures())));
     node.serve(SignatureServiceGrpc.bindService(new SignatureService(registry, in.signatures())));
@@ -258,7 +261,7 @@ record NodeFeatures(
       var registry = new RegistryAccess(member.raft(), Answers.DEFAULT_TIMEOUT, node.io());
       var lastHour =
           node.closeAtStop(new LastHour(member.raft(), resources.metrics(), node.clock()));
-      var console = node.closeAtStop(new ConsoleService(member.options(), registry, lastHour));
+      var console = node.closeAtStop(new ConsoleService(resources.config(), registry, lastHour));
       node.servePlain(ConsoleServiceGrpc.bindService(console));
     }
   }

@@ -19,6 +19,7 @@ import dev.assetmanagerd.config.BackupOptions;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.ProcessEnvironment;
+import dev.assetmanagerd.config.StorageOptions;
 import dev.assetmanagerd.storage.blob.Hashing;
 import dev.assetmanagerd.storage.bounded.BoundedSteps;
 import java.io.FilterInputStream;
@@ -106,14 +107,14 @@ public final class Backups {
   /** Reads a backup from a file or URL for the command line. */
   public static BackupFiles.Contents readFile(String location, boolean checkBlobs)
       throws IOException {
+    NodeConfig config = checkBlobs ? withStore() : null;
     Path work = Files.createTempDirectory("assetmanagerd-backup");
     MessageDigest digest = Hashing.newSha256();
     try (InputStream in = openAnywhere(location);
         var counted = new CountingInputStream(new DigestInputStream(in, digest))) {
       UnpackedBackup found = BackupReader.read(counted, work);
       String sha256 = Hashing.finish(digest).hex();
-      BlobCheck blobs =
-          checkBlobs ? checkBlobs(configured(), found) : new BlobCheck(0, 0, List.of());
+      BlobCheck blobs = config != null ? checkBlobs(config, found) : new BlobCheck(0, 0, List.of());
       return contents(location, found.manifest(), counted.getCount(), sha256, blobs);
     } catch (BadBackupException e) {
       throw new BadFileException(location + ": " + e.getMessage(), e);
@@ -190,6 +191,19 @@ public final class Backups {
         }
       }
     };
+  }
+
+  /** Without the node's variables, the default directory would lack every blob. */
+  private static NodeConfig withStore() throws IOException {
+    NodeConfig config = configured();
+    Optional<Path> root = config.storage().root();
+    if (root.isPresent() && Files.notExists(root.get())) {
+      throw new IOException(
+          "--blobs needs the node's environment variables to find the store, such as %s and %s; there is no directory %s. Run it on a node's host with these variables, or give the id of a backup that the cluster keeps"
+              .formatted(
+                  StorageOptions.STORAGE_BACKEND, StorageOptions.LOCAL_STORAGE_PATH, root.get()));
+    }
+    return config;
   }
 
   private static NodeConfig configured() throws IOException {

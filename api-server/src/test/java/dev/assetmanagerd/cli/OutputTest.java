@@ -8,6 +8,7 @@ import com.sun.jna.Native;
 import com.sun.jna.NativeLong;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.FilePermissions;
+import dev.assetmanagerd.cli.help.CompletionCommand;
 import dev.assetmanagerd.server.Main;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -249,6 +250,65 @@ class OutputTest {
   void closedPipeEndsACommandQuietly() throws Exception {
     assertThat(shell("am asset download a --to - | head -c 1 >first"))
         .isEqualTo(new CliRun(0, "", ""));
+  }
+
+  @Test
+  @Tag("slow")
+  void tablesAndProgressFitTheTerminal() throws Exception {
+    String name = "ubuntu-24.04-server-cloudimg-amd64-日本語-with-a-very-long-name.ext4";
+    Files.write(directory.resolve("file"), BYTES);
+    Files.writeString(directory.resolve("name"), name);
+
+    String upload =
+        inTerminal(
+            80,
+            "am asset upload file --type rootfs --id long --name \"$(cat name)\" --label team=data >id");
+    String list = inTerminal(170, "am asset list");
+    String asked = inTerminal(80, "am asset delete --label team=data");
+
+    assertThat(upload.lines())
+        .filteredOn(line -> line.contains("%"))
+        .isNotEmpty()
+        .allMatch(line -> line.length() < 80)
+        .last()
+        .asString()
+        .startsWith("ubuntu-24")
+        .contains("100%");
+    assertThat(list).contains(name, "team=data");
+    assertThat(asked).contains("Delete these 1 assets? [y/N]", "asset long deleted");
+  }
+
+  /** Runs a command in a terminal, in which somebody types "y". */
+  private String inTerminal(int columns, String command) throws Exception {
+    CliRun ran =
+        shell(
+            "export -f am; echo y | LC_ALL=C.UTF-8 SHELL=$BASH script -qec 'stty cols %d; %s' /dev/null"
+                .formatted(columns, command));
+    assertThat(ran.exitCode()).as(ran.out()).isZero();
+    return ran.out();
+  }
+
+  @Test
+  @Tag("slow")
+  void bashCompletesAValue() throws Exception {
+    Files.writeString(
+        directory.resolve("script"), CompletionCommand.script(CompletionCommand.Shell.bash));
+
+    CliRun ran =
+        shell(
+            ". script; COMP_LINE='am asset list --type=r' COMP_POINT=99; _assetmanagerd am r; echo ${COMPREPLY[*]}");
+
+    assertThat(ran.out()).isEqualTo("rootfs\n");
+  }
+
+  @Test
+  @Tag("slow")
+  void checkOfBlobsSaysThatItNeedsTheNodesVariables() throws Exception {
+    CliRun ran =
+        shell(
+            "touch backup; UNKEY_ASSETMANAGERD_LOCAL_STORAGE_PATH=$PWD/none am backup verify backup --blobs");
+
+    assertThat(ran.err()).contains("--blobs needs the node's environment variables");
   }
 
   private static CliRun tryDownload(Path target) {

@@ -91,6 +91,18 @@ class SignatureCommandsTest {
   }
 
   @Test
+  void signatureThatNoRuleAcceptsGetsAWarning() throws Exception {
+    cli.upload("a");
+    assertThat(cli.run("asset add-signature a " + signature("a", trusted)).err())
+        .contains("warning: no rule of the node's policy applies");
+    cli.ok("asset label a env=prod");
+
+    assertThat(cli.run("asset add-signature a " + signature("a", other)).err())
+        .contains("warning: no rule accepts this signature");
+    assertThat(cli.run("asset add-signature a " + signature("a", trusted)).err()).isEmpty();
+  }
+
+  @Test
   void registeringNeedsItToo() throws Exception {
     Files.copy(cli.image("a"), cli.node.blobDirectory().resolve("a.img"));
     String register = "asset register a.img --name a --type rootfs --label env=prod";

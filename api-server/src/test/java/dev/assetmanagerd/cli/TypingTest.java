@@ -112,7 +112,7 @@ class TypingTest {
   @Test
   void tablesFitATerminalAndCommandsTakeTheirShortIds() {
     String name = "long-".repeat(14);
-    String id = upload("--name=" + name, "--id=" + name + "id").get("id").getAsString();
+    String id = upload("--name=" + name, "--id=01KD3F5N8ZQ0M7T2V6W419XQ2A").get("id").getAsString();
     String shortId = firstId(run("asset", "list"));
     assertThat(shortId).contains("~");
     String session = firstId(run("session", "open", name));
@@ -127,6 +127,14 @@ class TypingTest {
     assertThat(run("asset", "list", "-o", "wide").out()).contains(id, name + " ");
     assertThat(run("audit", "list", "--id", shortId).out()).contains("register_asset");
     assertThat(run("lease", "release", lease).out()).contains(id);
+  }
+
+  @Test
+  void idsThatPeopleChoseStayWhole() {
+    String id = "vmlinux-5.10.230-release-candidate-aarch64";
+    upload("--id=" + id, "--name=" + id);
+
+    assertThat(firstId(run("asset", "list"))).isEqualTo(id);
   }
 
   @Test

@@ -68,13 +68,46 @@ class WatchCommandTest {
     }
   }
 
+  @Test
+  void eachLineBeginsWithItsTime(@TempDir Path one, @TempDir Path two) throws Exception {
+    try (ServiceFixture cluster = ServiceFixture.in(one);
+        Watches watches =
+            new Watches(cluster.registry, history, () -> OptionalLong.of(0), nanos::get);
+        ServiceFixture node = ServiceFixture.in(two, () -> WatchServiceGrpc.bindService(watches))) {
+      commit(1);
+      PrintWriter out = new PrintWriter(printed);
+      var exitCode =
+          CompletableFuture.supplyAsync(
+              () ->
+                  CliRun.execute(
+                      out,
+                      out,
+                      "asset",
+                      "watch",
+                      "--after=0",
+                      "--endpoint=127.0.0.1:" + node.port()));
+      awaitLines(1);
+      out.close();
+      commit(2);
+
+      assertThat(exitCode).succeedsWithin(PATIENCE);
+      assertThat(printed.toString()).startsWith("2023-11-14T22:13:20Z ");
+    }
+  }
+
   private static void stop(Watches node) {
     node.close();
     await().atMost(PATIENCE).until(() -> node.count() == 0);
   }
 
   private void commit(int index) {
-    history.add(index, List.of(Change.newBuilder().setId(Integer.toString(index)).build()));
+    history.add(
+        index,
+        List.of(
+            Change.newBuilder()
+                .setTimeMillis(1_700_000_000_123L)
+                .setId(Integer.toString(index))
+                .build()));
     history.applied(index);
   }
 

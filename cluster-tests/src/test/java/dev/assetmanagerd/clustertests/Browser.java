@@ -122,6 +122,13 @@ final class Browser implements AutoCloseable {
             "return axe.run({preload: false}).then(r => r.violations.map(v => v.id + v.nodes[0].html))");
   }
 
+  /** The buttons and messages that one would have to scroll sideways for. */
+  List<?> besideTheScreen() {
+    return (List<?>)
+        driver.executeScript(
+            "return [...document.querySelectorAll('main :is(button, .state, .message)')].filter(e => e.getBoundingClientRect().right > innerWidth).map(e => e.outerHTML)");
+  }
+
   void picture(String name) throws IOException {
     Files.write(
         Files.createDirectories(Path.of("target", "console")).resolve(name + ".png"),

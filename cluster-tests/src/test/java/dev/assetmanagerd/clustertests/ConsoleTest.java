@@ -1,6 +1,7 @@
 package dev.assetmanagerd.clustertests;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import com.google.common.util.concurrent.Futures;
 import com.google.common.util.concurrent.ListenableFuture;
@@ -28,6 +29,8 @@ import dev.assetmanagerd.lease.v1.AcquireLeasesRequest;
 import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
 import dev.assetmanagerd.lease.v1.OpenSessionRequest;
 import dev.assetmanagerd.prefetch.v1.Agent;
+import dev.assetmanagerd.quota.v1.QuotaServiceGrpc;
+import dev.assetmanagerd.quota.v1.SetQuotaRequest;
 import dev.assetmanagerd.storage.blob.Hashing;
 import java.io.IOException;
 import java.io.InputStream;
@@ -101,19 +104,7 @@ class ConsoleTest {
                     .with("ACCESS_TOKENS_FILE", tokens.toString())
                     .with("BACKUP_LOCATION", "file://" + backups));
     client = new AssetClient(cluster::nodes, 0, Duration.ofSeconds(30));
-    for (String arch : List.of("aarch64", "x86_64")) {
-      upload("initrd-6.1-" + arch, AssetType.ASSET_TYPE_INITRD, Map.of("arch", arch));
-      upload(
-          "vmlinux-6.1-" + arch,
-          AssetType.ASSET_TYPE_KERNEL,
-          Map.of("arch", arch, "default", "true"));
-      for (String image : List.of("alpine:3.21", "debian:12", "python:3.13", "ubuntu:24.04")) {
-        upload(
-            image.replace(':', '-') + "-" + arch,
-            AssetType.ASSET_TYPE_ROOTFS,
-            Map.of("arch", arch, "docker_image", image));
-      }
-    }
+    SampleImages.addTo(cluster, client);
     for (int vm = 1; vm <= 7; vm++) {
       String host = "host-" + (1 + vm / 3);
       var session =
@@ -134,6 +125,13 @@ class ConsoleTest {
     }
     move("default/rootfs", "alpine-3.21-x86_64");
     move("default/rootfs", "ubuntu-24.04-x86_64");
+    move("api/stable", SampleImages.id("api", 4));
+    move("api/stable", SampleImages.id("api", 5));
+    move("api/next", SampleImages.id("api", 6));
+    move("worker/stable", SampleImages.id("worker", 3));
+    var quota = SetQuotaRequest.newBuilder().setMaxAssets(3);
+    quota.getSubjectBuilder().getLabelBuilder().setKey("team").setValue("data");
+    client.over(channel -> QuotaServiceGrpc.newBlockingStub(channel).setQuota(quota.build()));
     upload("retired", AssetType.ASSET_TYPE_ROOTFS, Map.of());
     client.call(stub -> stub.deleteAsset(DeleteAssetRequest.newBuilder().setId("retired").build()));
   }
@@ -193,10 +191,11 @@ class ConsoleTest {
     browser.screen(width, colours);
     for (String page :
         List.of(
+            "overview",
             "assets",
             "asset?id=ubuntu-24.04-x86_64",
             "channels",
-            "channel?name=default/rootfs",
+            "channel?name=api/stable",
             "hosts",
             "leases",
             "builds",
@@ -213,6 +212,10 @@ class ConsoleTest {
       assertThat((Long) browser.driver.executeScript("return document.documentElement.scrollWidth"))
           .as(page)
           .isLessThanOrEqualTo(width);
+      assertThat(browser.besideTheScreen()).as(page).isEmpty();
+      assertThat(browser.texts("main").toString())
+          .as(page)
+          .doesNotContainPattern("[A-Z]{4,}_[A-Z]{4,}|mark_deleting|format level");
       assertThat(browser.violations()).as(page).isEmpty();
     }
     assertThat(
@@ -228,11 +231,11 @@ class ConsoleTest {
     upload("marked", AssetType.ASSET_TYPE_KERNEL, Map.of("note", MARKUP));
     browser.open(cluster.follower(), "assets");
 
-    browser.type("[name=labels]", "note=" + MARKUP, Keys.ENTER);
+    browser.type("[name=labels]", "note=\"" + MARKUP + "\"", Keys.ENTER);
 
     browser.awaitText(".command", "--label='note=<img src=x onerror=alert('\\''x'\\'')>'");
     browser.awaitText("h2", "1 found");
-    assertThat(browser.texts("tbody a, .label")).containsExactly("marked", "note=" + MARKUP);
+    assertThat(browser.texts("tbody a")).containsExactly("marked", "note=" + MARKUP);
     assertThat(browser.texts("main img")).isEmpty();
   }
 
@@ -249,10 +252,14 @@ class ConsoleTest {
                     .setAcquiredBy("vm-new")
                     .build()));
     browser.awaitText("[aria-label=leases]", "vm-new");
+    assertThat(browser.texts("[data-name=Until]")).containsExactly("no expiry");
     browser.press("Delete");
     browser.confirm();
 
-    browser.awaitText("dialog [role=alert]", "1 ");
+    browser.awaitText("dialog [role=alert]", "delete with force");
+    assertThat(browser.texts("dialog label")).anyMatch(label -> label.startsWith("Force"));
+    assertThat(browser.texts("dialog").toString()).contains("You can undo this for 2 hours");
+    assertThat(browser.texts("dialog .danger")).containsExactly("Delete");
     assertThat(browser.violations()).isEmpty();
     browser.picture("refusal");
     assertThat(client.listAll()).extracting(Asset::getId).contains("held");
@@ -272,7 +279,9 @@ class ConsoleTest {
     browser.open(cluster.follower(), "channels");
     browser.press("Create");
     browser.type("[name=name]", "web/stable");
-    browser.type("[name=target]", "ubuntu-24.04-x86_64");
+    browser.type("[name=target]", "ubuntu:24.04 x86");
+    browser.awaitText(".picker :only-child", "docker_image=ubuntu:24.04");
+    browser.type(".picker [data-id='ubuntu-24.04-x86_64']", Keys.ENTER);
     browser.type("[name=reason]", MARKUP, Keys.ENTER);
     browser.awaitText("[aria-label=moves]", MARKUP);
     assertThat(browser.texts("main img")).isEmpty();
@@ -290,7 +299,8 @@ class ConsoleTest {
     browser.confirm();
     browser.awaitText("[aria-label=moves]", "Back to revision 1");
     assertThat(browser.texts("[aria-label=moves] a"))
-        .containsExactly("ubuntu-24.04-x86_64", "python-3.13-x86_64", "ubuntu-24.04-x86_64");
+        .as("names, not ids")
+        .containsExactly("ubuntu-24.04", "python-3.13", "ubuntu-24.04");
   }
 
   @Test
@@ -404,6 +414,7 @@ class ConsoleTest {
     browser.open(follower, "assets");
     browser.press("Upload");
     browser.type("[type=file]", file.toString());
+    browser.type("dialog [name=type]", "rootfs");
     ChromiumNetworkConditions slow = new ChromiumNetworkConditions();
     slow.setUploadThroughput(8 << 20);
     browser.driver.setNetworkConditions(slow);
@@ -428,6 +439,140 @@ class ConsoleTest {
   }
 
   @Test
+  void firstPageTellsWhatIsWrongAndWhatRollsOut() {
+    browser.open(cluster.follower(), "");
+
+    assertThat(browser.texts(".findings li")).contains("The quota of team=data is used up");
+    assertThat(browser.texts(".figures").toString()).contains("Members ready3 of 3");
+    browser.awaitText("tbody tr", "moved ");
+    browser.type(".findings [href='#storage']", Keys.ENTER);
+    browser.awaitText("section:first-of-type .state.bad", "used up");
+  }
+
+  @Test
+  void versionsAreFoundSortedAndToldApart() {
+    browser.screen(1280, "light");
+    browser.open(cluster.follower(), "assets?text=api/stable");
+    assertThat(browser.texts("tbody tr"))
+        .singleElement()
+        .asString()
+        .contains(SampleImages.id("api", 5), "api/stable", "2 d", "version=1.4.5");
+
+    browser.type("tbody [title='team=web']", Keys.ENTER);
+    browser.awaitText("h2", "6 found");
+    browser.type("th [href*='sort=-age']", Keys.ENTER);
+    browser.awaitText("tbody tr:first-child", "version=1.4.1");
+    assertThat(browser.texts(".command").toString())
+        .contains("--label=team=web --sort=age --reverse");
+    assertThat(
+            browser.driver.executeScript(
+                "return [...document.querySelectorAll('.labels')].some(e => e.scrollHeight > e.clientHeight)"))
+        .as("labels are cut")
+        .isEqualTo(false);
+  }
+
+  @Test
+  void filesGetTheTypeOfTheirBytesAndAreDeletedTogether() throws Exception {
+    byte[] ext4 = new byte[4096];
+    ext4[1080] = 0x53;
+    ext4[1081] = (byte) 0xef;
+    Path rootfs = Files.write(directory.resolve("batch-a.img"), ext4);
+    Path kernel = Files.writeString(directory.resolve("batch-b"), "\177ELF");
+    browser.open(cluster.follower(), "assets?text=batch-");
+    browser.press("Upload");
+    browser.type("[type=file]", rootfs + "\n" + kernel);
+    browser.type("dialog [name=labels]", "arch=x86_64 os=linux", Keys.ENTER);
+    browser.awaitText("dialog [role=alert]", "is ambiguous");
+    browser.type(
+        "dialog [name=labels]", Keys.chord(Keys.CONTROL, "a"), "arch=x86_64, os=linux", Keys.ENTER);
+    browser.awaitText("h2", "2 found");
+    assertThat(client.listAll())
+        .filteredOn(asset -> asset.getName().startsWith("batch-"))
+        .allMatch(asset -> asset.getLabelsCount() == 2)
+        .extracting(Asset::getType)
+        .containsExactlyInAnyOrder(AssetType.ASSET_TYPE_ROOTFS, AssetType.ASSET_TYPE_KERNEL);
+
+    browser.type("tbody tr:nth-child(1) input", Keys.SPACE);
+    browser.type("tbody tr:nth-child(2) input", Keys.SPACE);
+    browser.press("Delete 2 assets");
+    browser.awaitText("dialog .preview", "batch-a.img");
+    browser.confirm();
+    browser.awaitText("h2", "0 found");
+  }
+
+  @Test
+  void unknownFileNeedsATypeAndComesBackAsADownload() throws Exception {
+    Path file = directory.resolve("odd.bin");
+    Files.copy(new RandomContent(2, 700_000).open(), file);
+    Path saved = Files.createDirectory(directory.resolve("saved"));
+    browser.driver.executeCdpCommand(
+        "Browser.setDownloadBehavior",
+        Map.of("behavior", "allow", "downloadPath", saved.toString()));
+    browser.screen(390, "light");
+    browser.open(cluster.follower(), "assets");
+    browser.press("Upload");
+    browser.type("[type=file]", file.toString());
+    browser.type("#signature", Files.write(directory.resolve("odd.sig"), new byte[64]).toString());
+    browser.type("[name=id]", "odd", Keys.ENTER);
+    browser.awaitText("dialog [role=alert]", "do not tell. Choose one.");
+    browser.picture("upload-390");
+    assertThat(
+            browser.driver.executeScript(
+                "return document.querySelector('dialog [role=alert]').getBoundingClientRect().bottom < innerHeight"))
+        .as("the error is on the screen")
+        .isEqualTo(true);
+    assertThat(browser.violations()).isEmpty();
+    browser.type("dialog [name=type]", "initrd");
+    browser.confirm();
+    browser.awaitText(".facts", "Signatures1");
+
+    browser.press("Copy the id");
+    browser.awaitText("#news", "Copied the id.");
+    browser.press("Download");
+    browser.confirm();
+    await()
+        .atMost(Duration.ofSeconds(60))
+        .untilAsserted(
+            () -> assertThat(saved.resolve("odd.bin")).exists().hasSameBinaryContentAs(file));
+  }
+
+  @Test
+  void shownActionFiltersTheAuditTrail() {
+    browser.open(cluster.follower(), "audit?id=retired");
+
+    browser.type("tbody [href$='method=mark_deleting']", Keys.ENTER);
+
+    browser.awaitText(".command", "--method=mark_deleting");
+    browser.awaitText("tbody", "retired");
+    assertThat(browser.texts("[data-name=Action]")).containsOnly("Delete asset");
+  }
+
+  @Test
+  void pageOfADeadNodeKeepsItsDataAndLeadsToTheOthers() throws Exception {
+    Node node = cluster.follower();
+    browser.screen(1280, "light");
+    browser.open(node, "channels");
+    cluster.kill(node);
+    try {
+      browser.awaitText("#outage", "may be out of date. Open it at n");
+      browser.awaitText(".old", "Old data");
+      assertThat(browser.texts("tbody a")).contains("api/stable");
+      assertThat(browser.violations()).isEmpty();
+      browser.picture("outage");
+
+      browser.type("#outage a", Keys.ENTER);
+      browser.awaitText("#connection", "Live");
+      browser.type("nav [href='#overview']", Keys.ENTER);
+      browser.awaitText(".findings li", "Member " + node.id() + " is not ready");
+      assertThat(browser.texts(".findings .message > p")).containsExactly("It does not answer.");
+      browser.picture("trouble");
+    } finally {
+      cluster.start(node);
+      cluster.awaitReady();
+    }
+  }
+
+  @Test
   void operatorBacksUpAndHandsLeadershipOver() {
     Node next = cluster.follower();
     browser.open(next, "backups");
@@ -445,13 +590,14 @@ class ConsoleTest {
   @Order(Integer.MAX_VALUE) // it deletes sample assets
   void collectingDeletesWhatTheDryRunListedAndKeepsLeasedAssets() throws Exception {
     browser.open(cluster.follower(), "garbage?age=1");
-    assertThat(browser.texts("tbody a"))
+    assertThat(browser.texts("tbody code"))
         .contains("debian-12-x86_64")
         .doesNotContain("vmlinux-6.1-x86_64");
 
     browser.press("Collect");
     browser.confirm();
 
+    browser.awaitText("#news", "Collected ");
     browser.awaitText("main", "There are no assets to collect.");
     browser.awaitText("[aria-label='deleted assets']", "debian-12-x86_64");
     assertThat(client.listAll())
@@ -459,6 +605,15 @@ class ConsoleTest {
         .extracting(Asset::getId)
         .contains("vmlinux-6.1-x86_64")
         .doesNotContain("debian-12-x86_64");
+
+    browser.press("Undo the collection");
+    browser.awaitText("dialog .preview", "debian-12-x86_64");
+    browser.confirm();
+    browser.awaitText("#news", "Undeleted ");
+    assertThat(client.listAll())
+        .extracting(Asset::getId)
+        .contains("debian-12-x86_64", "alpine-3.21-aarch64")
+        .doesNotContain("retired");
   }
 
   @Test
@@ -471,6 +626,7 @@ class ConsoleTest {
 
     for (String page :
         List.of(
+            "overview",
             "cluster",
             "assets",
             "asset?id=ubuntu-24.04-x86_64",
@@ -481,7 +637,11 @@ class ConsoleTest {
             "storage",
             "garbage")) {
       browser.open(node, page);
-      assertThat(browser.texts("main [type=button], [role=alert]")).as(page).isEmpty();
+      assertThat(
+              browser.texts(
+                  "main [type=button]:not(.copy, [aria-label^=Download]), main input[type=checkbox], [role=alert]"))
+          .as(page)
+          .isEmpty();
     }
     assertThat(browser.texts("nav a")).doesNotContain("Garbage", "Audit", "Backups");
     assertThat(browser.driver.executeScript("return document.cookie + localStorage.length"))

@@ -54,6 +54,9 @@ public final class FormatLevels {
     if (!command.getRequestBuild().getPull().isEmpty() || command.getRegisterAsset().hasBuilt()) {
       kind = Math.max(kind, Feature.PULLS.level());
     }
+    if (command.getMarkDeleting().getCollection() != 0) {
+      kind = Math.max(kind, Feature.COLLECTIONS.level());
+    }
     return command.hasRaiseFormatLevel()
         ? Math.max(kind, command.getRaiseFormatLevel().getLevel())
         : kind;
@@ -74,12 +77,15 @@ public final class FormatLevels {
    * with an older program would refuse the whole command because of them.
    */
   public static Command fitted(Command command, int level) {
-    if (Feature.UNDELETE.isIn(level)) {
+    if (Feature.COLLECTIONS.isIn(level)) {
       return command;
     }
     Command.Builder fitted = command.toBuilder();
     if (command.hasMarkDeleting()) {
-      fitted.getMarkDeletingBuilder().clearUndeleteMillis().clearPurgeDeleted();
+      fitted.getMarkDeletingBuilder().clearCollection();
+      if (!Feature.UNDELETE.isIn(level)) {
+        fitted.getMarkDeletingBuilder().clearUndeleteMillis().clearPurgeDeleted();
+      }
     }
     return (Feature.AUDIT.isIn(level) ? fitted : fitted.clearOrigin()).build();
   }

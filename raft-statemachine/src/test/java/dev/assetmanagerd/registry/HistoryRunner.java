@@ -299,7 +299,7 @@ final class HistoryRunner implements AutoCloseable {
     List<String> tables =
         sql.list(
             "SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT LIKE 'sqlite%'"
-                + " AND name <> 'progress'",
+                + " AND name <> 'progress' AND name NOT LIKE 'asset_trigrams%'",
             row -> row.text(1));
     sql.update("BEGIN IMMEDIATE");
     tables.forEach(table -> sql.update("DELETE FROM " + table));

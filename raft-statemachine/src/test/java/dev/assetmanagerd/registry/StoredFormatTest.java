@@ -45,6 +45,8 @@ class StoredFormatTest {
           "(label_counts|type_counts|deleted_labels)\\..*",
           "deleted_assets\\.(id|backend|location|checksum|size_bytes|owner)",
           "asset_labels\\.(created_at|type)",
+          "asset_texts.number",
+          "asset_trigrams\\w*\\..*",
           "sessions.lease_count",
           "progress\\.(id|applied_term|applied_index)",
           "audit_policy.id",

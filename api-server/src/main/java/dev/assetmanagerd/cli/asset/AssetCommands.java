@@ -1,21 +1,18 @@
 package dev.assetmanagerd.cli.asset;
 
+import com.google.common.collect.ArrayListMultimap;
+import com.google.common.collect.ListMultimap;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.AcquireAssetRequest;
 import dev.assetmanagerd.api.v1.AcquireAssetResponse;
-import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
-import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
-import dev.assetmanagerd.api.v1.DeleteAssetRequest;
-import dev.assetmanagerd.api.v1.GetAssetRequest;
-import dev.assetmanagerd.api.v1.ListAssetsRequest;
 import dev.assetmanagerd.api.v1.RegisterAssetRequest;
 import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.channel.v1.ChannelServiceGrpc;
+import dev.assetmanagerd.channel.v1.ListChannelsRequest;
+import dev.assetmanagerd.cli.base.AssetTable;
 import dev.assetmanagerd.cli.base.ChangeCommand;
-import dev.assetmanagerd.cli.base.ExitCodes;
-import dev.assetmanagerd.cli.base.PagedCommand;
-import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.cli.lease.LeaseCommands;
@@ -23,7 +20,6 @@ import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.image.v1.ImageServiceGrpc;
 import dev.assetmanagerd.image.v1.InspectAssetRequest;
-import io.grpc.Status;
 import java.io.PrintWriter;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -49,8 +45,8 @@ import picocli.CommandLine.Parameters;
       PullCommand.class,
       DownloadCommand.class,
       AssetCommands.RegisterCommand.class,
-      AssetCommands.ListCommand.class,
-      AssetCommands.GetCommand.class,
+      ListCommand.class,
+      GetCommand.class,
       WatchCommand.class,
       AssetCommands.AcquireCommand.class,
       LeaseCommands.ReleaseCommand.class,
@@ -63,31 +59,29 @@ import picocli.CommandLine.Parameters;
       SignatureCommands.AddCommand.class,
       SignatureCommands.RemoveCommand.class,
       SignatureCommands.VerifyCommand.class,
-      AssetCommands.DeleteCommand.class,
+      DeleteCommand.class,
       UndeleteCommands.ListCommand.class,
       UndeleteCommands.UndeleteCommand.class,
       UndeleteCommands.PurgeCommand.class
     })
 public final class AssetCommands {
-  static Table table(List<Asset> assets) {
-    Table table =
-        new Table("ID", "NAME", "TYPE", "STATUS", "SIZE", "SHA-256", "REFS", "CREATED", "LABELS")
-            .wideOnly("SHA-256", "CREATED", "LABELS")
-            .ids("ID")
-            .cut("NAME");
-    for (Asset asset : assets) {
-      table.add(
-          asset.getId(),
-          asset.getName(),
-          Values.nameOf(asset.getType(), "ASSET_TYPE_"),
-          Values.nameOf(asset.getStatus(), "ASSET_STATUS_"),
-          Table.size(asset.getSizeBytes()),
-          asset.getChecksum(),
-          asset.getReferenceCount(),
-          Table.time(asset.getCreatedAt()),
-          Table.labels(asset.getLabelsMap()));
+  /** The channels that point to each asset, or wait to. */
+  static ListMultimap<String, String> channels(NodeClient client) {
+    ListMultimap<String, String> byAsset = ArrayListMultimap.create();
+    var response =
+        client.read(
+            ChannelServiceGrpc.getListChannelsMethod(),
+            ListChannelsRequest.getDefaultInstance(),
+            Duration.ofSeconds(3));
+    for (var channel : response.getChannelsList()) {
+      if (channel.hasCurrent()) {
+        byAsset.put(channel.getCurrent().getAssetId(), channel.getName());
+      }
+      if (channel.hasWarming()) {
+        byAsset.put(channel.getWarming().getAssetId(), channel.getName() + "(next)");
+      }
     }
-    return table;
+    return byAsset;
   }
 
   /** Says what an asset's bytes are, and prints a warning if they cannot boot. */
@@ -227,74 +221,7 @@ public final class AssetCommands {
               .addAllMoreSignatures(asset.moreSignatures())
               .build();
       var response = change(client, AssetManagerServiceGrpc.getRegisterAssetMethod(), request);
-      return print(response, table(List.of(response.getAsset())));
-    }
-  }
-
-  @Command(name = "list", description = "Lists assets, newest first.")
-  static final class ListCommand extends PagedCommand {
-    @Option(
-        names = "--type",
-        paramLabel = "TYPE",
-        converter = Values.Types.class,
-        completionCandidates = Values.Types.class,
-        description = "Only this type: kernel, rootfs, initrd or disk-image.")
-    private AssetType type = AssetType.ASSET_TYPE_UNSPECIFIED;
-
-    @Option(
-        names = "--status",
-        paramLabel = "STATUS",
-        converter = Values.Statuses.class,
-        completionCandidates = Values.Statuses.class,
-        description = "Only this status: uploading, available, deleting or error.")
-    private AssetStatus status = AssetStatus.ASSET_STATUS_UNSPECIFIED;
-
-    @Option(
-        names = "--label",
-        paramLabel = "KEY=VALUE",
-        description = "Only assets with this label. May be given several times; all must match.")
-    private List<Values.Label> labels = new ArrayList<>();
-
-    @Override
-    protected Page page(NodeClient client, int size, String token) {
-      var request =
-          ListAssetsRequest.newBuilder()
-              .setType(type)
-              .setStatus(status)
-              .putAllLabelSelector(Values.Label.map(labels))
-              .setPageSize(size)
-              .setPageToken(token)
-              .build();
-      var page = client.read(AssetManagerServiceGrpc.getListAssetsMethod(), request);
-      List<Asset> assets = page.getAssetsList();
-      return new Page("assets", assets, table(assets), page.getNextPageToken());
-    }
-  }
-
-  @Command(name = "get", description = "Shows one asset.")
-  static final class GetCommand extends RemoteCommand {
-    @Parameters(paramLabel = "ID|CHANNEL", description = "The asset.")
-    private String id = "";
-
-    @Option(
-        names = "--ensure-local",
-        description =
-            "Makes sure that the node's host has the bytes in a file, and prints its path.")
-    private boolean ensureLocal;
-
-    @Override
-    protected int run(NodeClient client) {
-      var request = GetAssetRequest.newBuilder().setId(id).setEnsureLocal(ensureLocal).build();
-      var response = client.read(AssetManagerServiceGrpc.getGetAssetMethod(), request);
-      int exitCode = print(response, table(List.of(response.getAsset())));
-      if (forPeople() && !ensureLocal) {
-        content(client, response.getAsset().getId(), err())
-            .ifPresent(words -> out().println("The file is " + words + "."));
-      }
-      if (ensureLocal && forPeople()) {
-        out().println(response.getLocalPath());
-      }
-      return exitCode;
+      return print(response, AssetTable.of(List.of(response.getAsset())));
     }
   }
 
@@ -323,38 +250,6 @@ public final class AssetCommands {
                   AssetManagerServiceGrpc.newBlockingStub(terms.session.in(channel))
                       .acquireAsset(request));
       return print(response, response.getLeaseId());
-    }
-  }
-
-  @Command(
-      name = "delete",
-      description = {
-        "Deletes an asset. It can be undeleted for the time that the node configures.",
-        "If it is leased and --force is not given, or if a channel points to it, it is kept and the exit code is 5."
-      })
-  static final class DeleteCommand extends ChangeCommand {
-    @Parameters(paramLabel = "ID", description = "Id of the asset.")
-    private String id = "";
-
-    @Option(names = "--force", description = "Ends the leases of the asset and deletes it.")
-    private boolean force;
-
-    @Option(
-        names = "--now",
-        description = "Deletes it for good, with all earlier deleted assets of this id.")
-    private boolean now;
-
-    @Override
-    protected int run(NodeClient client) {
-      var request = DeleteAssetRequest.newBuilder().setId(id).setForce(force).setNow(now).build();
-      var response = change(client, AssetManagerServiceGrpc.getDeleteAssetMethod(), request);
-      if (structured() || response.getDeleted()) {
-        print(response, response.getMessage());
-      }
-      if (!response.getDeleted()) {
-        throw new CallFailedException(Status.Code.FAILED_PRECONDITION, response.getMessage());
-      }
-      return ExitCodes.OK;
     }
   }
 }

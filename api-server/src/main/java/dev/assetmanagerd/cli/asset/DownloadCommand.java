@@ -1,10 +1,12 @@
 package dev.assetmanagerd.cli.asset;
 
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.cli.base.AssetTable;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.OutputFile;
 import dev.assetmanagerd.cli.base.Progress;
 import dev.assetmanagerd.cli.base.RemoteCommand;
+import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
@@ -47,11 +49,11 @@ final class DownloadCommand extends RemoteCommand {
 
   @Option(
       names = "--to",
-      paramLabel = "FILE|-",
+      paramLabel = "FILE|DIR|-",
       description = {
         "The file, which is replaced. Incomplete bytes are kept in FILE.part. A device or a FIFO is"
             + " written to. -: standard output.",
-        "Default: a file in this directory, named like the id or the channel."
+        "In a directory, the file is named like the id or the channel. Default: this directory."
       })
   private String to = "";
 
@@ -99,13 +101,22 @@ final class DownloadCommand extends RemoteCommand {
       if (target.isStandardOutput()) {
         return ExitCodes.OK;
       }
-      return print(
+      print(
           DownloadHeader.newBuilder()
               .setAsset(asset)
               .setOffset(offset)
               .setLength(sink.receivedBytes())
               .build(),
-          AssetCommands.table(List.of(asset)));
+          AssetTable.of(List.of(asset)));
+      if (forPeople()) {
+        out()
+            .println(
+                "wrote "
+                    + Table.size(sink.receivedBytes())
+                    + " to "
+                    + Table.shown(target.toString()));
+      }
+      return ExitCodes.OK;
     } catch (CallFailedException e) {
       if (target.isStandardOutput() && outputIsClosed()) {
         return ExitCodes.OK;
@@ -128,7 +139,9 @@ final class DownloadCommand extends RemoteCommand {
     if (to.equals(STANDARD_OUTPUT)) {
       return OutputFile.STANDARD_OUTPUT;
     }
-    Path target = Path.of(to.isEmpty() ? id.replace('/', '-') : to).toAbsolutePath();
+    Path named = Path.of(to).toAbsolutePath();
+    Path target =
+        Files.isDirectory(named) ? named.toRealPath().resolve(id.replace('/', '-')) : named;
     require(!Files.isDirectory(target), "--to: %s is a directory", target);
     return OutputFile.of(target);
   }

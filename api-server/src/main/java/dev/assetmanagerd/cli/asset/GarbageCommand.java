@@ -3,6 +3,7 @@ package dev.assetmanagerd.cli.asset;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.GarbageCollectRequest;
 import dev.assetmanagerd.api.v1.GarbageCollectResponse;
+import dev.assetmanagerd.cli.base.AssetTable;
 import dev.assetmanagerd.cli.base.ChangeCommand;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.Table;
@@ -26,7 +27,8 @@ import picocli.CommandLine.Parameters;
 /** {@code gc}: collects garbage, explains what is garbage, and compares store and registry. */
 @Command(
     name = "gc",
-    description = "Ends expired leases. With --delete-unreferenced, also deletes unused assets.",
+    description =
+        "Ends expired leases. With --delete-unreferenced, also deletes unused assets; \"asset undelete --collection last\" undoes that.",
     subcommands = {GarbageCommand.ExplainCommand.class, GarbageCommand.SweepCommand.class})
 public final class GarbageCommand extends ChangeCommand {
   @Option(
@@ -59,7 +61,7 @@ public final class GarbageCommand extends ChangeCommand {
         channel ->
             AssetManagerServiceGrpc.newBlockingStub(maxAge.in(channel)).garbageCollect(request);
     GarbageCollectResponse response = dryRun ? client.read(call) : change(client, call);
-    Table deleted = AssetCommands.table(response.getDeletedAssetsList());
+    Table deleted = AssetTable.of(response.getDeletedAssetsList());
     if (!forPeople()) {
       return print(response, deleted);
     }

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.cli.asset;
 
+import dev.assetmanagerd.cli.base.AssetNames;
 import dev.assetmanagerd.cli.base.ChangeCommand;
 import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.cli.base.Values;
@@ -38,7 +39,7 @@ final class LabelCommands {
       description =
           "Sets and removes labels of an asset. Without any, shows the labels and their revision.")
   static final class LabelCommand extends EditCommand {
-    @Parameters(index = "0", paramLabel = "ID", description = "Id of the asset.")
+    @Parameters(index = "0", paramLabel = "ID|CHANNEL", description = "The asset.")
     private String id = "";
 
     @Parameters(index = "1..*", paramLabel = "KEY=VALUE", description = "Labels to set.")
@@ -58,6 +59,7 @@ final class LabelCommands {
 
     @Override
     protected int run(NodeClient client) {
+      id = AssetNames.targetOf(id, client);
       if (labels.isEmpty() && removed.isEmpty() && expected == null) {
         return show(client);
       }
@@ -93,14 +95,14 @@ final class LabelCommands {
     @Option(
         names = "--from",
         required = true,
-        paramLabel = "ID",
+        paramLabel = "ID|CHANNEL",
         description = "The asset that has the label. If it does not, the exit code is 5.")
     private String from = "";
 
     @Option(
         names = "--to",
         required = true,
-        paramLabel = "ID",
+        paramLabel = "ID|CHANNEL",
         description = "The asset that gets the label.")
     private String to = "";
 
@@ -109,11 +111,14 @@ final class LabelCommands {
       return edit(
           client,
           Edit.newBuilder()
-              .setAssetId(from)
+              .setAssetId(AssetNames.targetOf(from, client))
               .putExpectedLabels(label.key(), label.value())
               .addRemove(label.key())
               .build(),
-          Edit.newBuilder().setAssetId(to).putSet(label.key(), label.value()).build());
+          Edit.newBuilder()
+              .setAssetId(AssetNames.targetOf(to, client))
+              .putSet(label.key(), label.value())
+              .build());
     }
   }
 }

@@ -2,11 +2,11 @@ package dev.assetmanagerd.cli.asset;
 
 import com.google.common.base.Splitter;
 import com.google.protobuf.Struct;
-import com.google.protobuf.Value;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
 import dev.assetmanagerd.cli.base.ChangeCommand;
+import dev.assetmanagerd.cli.base.Structs;
 import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.cli.lease.LeaseCommands;
 import dev.assetmanagerd.client.NodeClient;
@@ -105,9 +105,9 @@ final class PrepareCommand extends ChangeCommand {
         id -> table.add(id, response.getAssetPathsOrDefault(id, "-"), leases.getOrDefault(id, "")));
     return print(
         Struct.newBuilder()
-            .putFields("assetPaths", value(response.getAssetPathsMap()))
-            .putFields("channelAssets", value(response.getChannelAssetsMap()))
-            .putFields("leases", value(leases))
+            .putFields("assetPaths", Structs.of(response.getAssetPathsMap()))
+            .putFields("channelAssets", Structs.of(response.getChannelAssetsMap()))
+            .putFields("leases", Structs.of(leases))
             .build(),
         table);
   }
@@ -130,12 +130,5 @@ final class PrepareCommand extends ChangeCommand {
     return text == null
         ? Map.of()
         : Splitter.on(',').trimResults().withKeyValueSeparator('=').split(text);
-  }
-
-  private static Value value(Map<String, String> texts) {
-    Struct.Builder fields = Struct.newBuilder();
-    texts.forEach(
-        (key, text) -> fields.putFields(key, Value.newBuilder().setStringValue(text).build()));
-    return Value.newBuilder().setStructValue(fields).build();
   }
 }

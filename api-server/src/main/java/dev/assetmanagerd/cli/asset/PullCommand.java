@@ -8,6 +8,7 @@ import dev.assetmanagerd.api.v1.GetAssetRequest;
 import dev.assetmanagerd.api.v1.GetAssetResponse;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.build.v1.AutomaticBuild;
+import dev.assetmanagerd.cli.base.AssetTable;
 import dev.assetmanagerd.cli.base.ChangeCommand;
 import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.cli.base.Values;
@@ -135,7 +136,7 @@ final class PullCommand extends ChangeCommand {
     GetAssetResponse response =
         withRetries(client, () -> client.read(AssetManagerServiceGrpc.getGetAssetMethod(), get));
     var unused = AssetCommands.content(client, get.getId(), err());
-    return print(response, AssetCommands.table(List.of(response.getAsset())));
+    return print(response, AssetTable.of(List.of(response.getAsset())));
   }
 
   private PullAssetResponse begin(NodeClient client) {

@@ -9,6 +9,7 @@ import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.signature.v1.AddSignatureRequest;
 import dev.assetmanagerd.signature.v1.GetSignaturesRequest;
+import dev.assetmanagerd.signature.v1.GetSignaturesResponse;
 import dev.assetmanagerd.signature.v1.RemoveSignaturesRequest;
 import dev.assetmanagerd.signature.v1.SignatureDetails;
 import dev.assetmanagerd.signature.v1.SignatureServiceGrpc;
@@ -61,7 +62,7 @@ final class SignatureCommands {
       description =
           "Adds a detached signature to an asset, and tells whether the node now accepts the asset.")
   static final class AddCommand extends ChangeCommand {
-    @Parameters(index = "0", paramLabel = "ID", description = "Id of the asset.")
+    @Parameters(index = "0", paramLabel = "ASSET-ID", description = "Id of the asset.")
     private String id = "";
 
     @Parameters(index = "1", paramLabel = "FILE", converter = Signatures.class, description = FORMS)
@@ -71,7 +72,36 @@ final class SignatureCommands {
     protected int run(NodeClient client) {
       var request = AddSignatureRequest.newBuilder().setAssetId(id).setSignature(signature).build();
       var response = change(client, SignatureServiceGrpc.getAddSignatureMethod(), request);
-      return print(response, result("added", response.getRefusal()));
+      print(response, result("added", response.getRefusal()));
+      out().flush();
+      if (response.getRefusal().isEmpty()) {
+        warnIfUseless(client);
+      }
+      return ExitCodes.OK;
+    }
+
+    private void warnIfUseless(NodeClient client) {
+      var request = GetSignaturesRequest.newBuilder().setAssetId(id).setWithDetails(true).build();
+      GetSignaturesResponse verdict;
+      try {
+        verdict = client.read(SignatureServiceGrpc.getGetSignaturesMethod(), request);
+      } catch (CallFailedException e) {
+        err().println("warning: the signature was not checked: " + e.getMessage());
+        return;
+      }
+      // It is not in the list if its signer has signed before.
+      int added = verdict.getSignaturesList().indexOf(signature);
+      if (verdict.getRule().isEmpty()) {
+        err()
+            .println(
+                "warning: no rule of the node's policy applies to this asset, so the signature has no effect");
+      } else if (added >= 0
+          && added < verdict.getDetailsCount()
+          && verdict.getDetails(added).getSignersCount() == 0) {
+        err()
+            .println(
+                "warning: no rule accepts this signature: its signer is not in the node's policy, or it is for other bytes");
+      }
     }
   }
 
@@ -102,7 +132,7 @@ final class SignatureCommands {
 
   @Command(name = "remove-signature", description = "Removes signatures from an asset.")
   static final class RemoveCommand extends ChangeCommand {
-    @Parameters(index = "0", paramLabel = "ID", description = "Id of the asset.")
+    @Parameters(index = "0", paramLabel = "ASSET-ID", description = "Id of the asset.")
     private String id = "";
 
     @Parameters(

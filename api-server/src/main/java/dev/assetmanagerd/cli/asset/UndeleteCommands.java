@@ -1,25 +1,55 @@
 package dev.assetmanagerd.cli.asset;
 
+import dev.assetmanagerd.cli.base.AssetNames;
+import dev.assetmanagerd.cli.base.BulkCommand;
 import dev.assetmanagerd.cli.base.ChangeCommand;
 import dev.assetmanagerd.cli.base.PagedCommand;
 import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.garbage.v1.DeletedAsset;
 import dev.assetmanagerd.garbage.v1.GarbageServiceGrpc;
 import dev.assetmanagerd.garbage.v1.ListDeletedAssetsRequest;
+import dev.assetmanagerd.garbage.v1.ListDeletedAssetsResponse;
 import dev.assetmanagerd.garbage.v1.PurgeDeletedAssetsRequest;
 import dev.assetmanagerd.garbage.v1.UndeleteAssetRequest;
 import io.grpc.Status;
+import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** {@code asset deleted}, {@code asset undelete} and {@code asset purge}. */
 final class UndeleteCommands {
   private UndeleteCommands() {}
+
+  private static Table table(List<DeletedAsset> assets) {
+    Table table =
+        new Table("ID", "NUMBER", "NAME", "SIZE", "DELETED", "BY", "TIME LEFT", "COLLECTION")
+            .wideOnly("DELETED")
+            .fromWidth(100, "COLLECTION")
+            .ids("ID")
+            .cut("NAME", "BY");
+    for (DeletedAsset deleted : assets) {
+      table.add(
+          deleted.getAsset().getId(),
+          deleted.getNumber(),
+          deleted.getAsset().getName(),
+          Table.size(deleted.getAsset().getSizeBytes()),
+          Table.time(deleted.getDeletedAt()),
+          deleted.getCollected() ? "gc" : deleted.getDeletedBy(),
+          Table.span(Duration.ofSeconds(deleted.getExpiresInSeconds())),
+          deleted.getCollection() == 0 ? "" : deleted.getCollection());
+    }
+    return table;
+  }
 
   @Command(
       name = "deleted",
@@ -30,43 +60,116 @@ final class UndeleteCommands {
       var request =
           ListDeletedAssetsRequest.newBuilder().setPageSize(size).setPageToken(token).build();
       var page = client.read(GarbageServiceGrpc.getListDeletedAssetsMethod(), request);
-      Table table =
-          new Table("ID", "NUMBER", "NAME", "SIZE", "DELETED", "BY", "TIME LEFT")
-              .wideOnly("DELETED")
-              .ids("ID")
-              .cut("NAME", "BY");
-      for (DeletedAsset deleted : page.getAssetsList()) {
-        table.add(
-            deleted.getAsset().getId(),
-            deleted.getNumber(),
-            deleted.getAsset().getName(),
-            Table.size(deleted.getAsset().getSizeBytes()),
-            Table.time(deleted.getDeletedAt()),
-            deleted.getCollected() ? "gc" : deleted.getDeletedBy(),
-            Table.span(Duration.ofSeconds(deleted.getExpiresInSeconds())));
-      }
-      return new Page("assets", page.getAssetsList(), table, page.getNextPageToken());
+      return new Page(
+          "assets", page.getAssetsList(), table(page.getAssetsList()), page.getNextPageToken());
     }
   }
 
   @Command(
       name = "undelete",
-      description = "Brings a deleted asset back, with its bytes, labels and signatures.")
-  static final class UndeleteCommand extends ChangeCommand {
-    @Parameters(paramLabel = "ID", description = "Id of the asset.")
-    private String id = "";
+      description = "Brings deleted assets back, with their bytes, labels and signatures.")
+  static final class UndeleteCommand extends BulkCommand {
+    @Parameters(paramLabel = AssetNames.DELETED, description = "Ids of the assets.")
+    private List<String> ids = new ArrayList<>();
 
     @Option(
         names = "--number",
         paramLabel = "N",
-        description = "Which deletion of this id, from \"asset deleted\". Default: the latest.")
+        description = "Which deletion of one id, from \"asset deleted\". Default: the latest.")
     private long number;
 
+    @Option(
+        names = "--collection",
+        paramLabel = "last|N",
+        description =
+            "In place of ids: all that one garbage collection deleted. \"asset deleted -o wide\" shows N.")
+    private String collection = "";
+
+    @Option(
+        names = "--label",
+        paramLabel = "KEY=VALUE",
+        description =
+            "In place of ids: all deleted assets with this label. May be given several times; all must match.")
+    private List<Values.Label> labels = new ArrayList<>();
+
+    @Mixin private Consent consent = new Consent();
+
     @Override
-    protected int run(NodeClient client) {
-      var request = UndeleteAssetRequest.newBuilder().setAssetId(id).setNumber(number).build();
+    protected boolean isForSeveral() {
+      return ids.size() != 1;
+    }
+
+    @Override
+    protected int run(NodeClient client) throws IOException {
+      require(
+          ids.isEmpty() != (collection.isEmpty() && labels.isEmpty()),
+          "give either ids, or --collection or --label");
+      require(number == 0 || !isForSeveral(), "--number needs exactly one id");
+      require(
+          collection.matches("|last|[1-9][0-9]{0,17}"),
+          "--collection: \"%s\" is neither last nor a number",
+          collection);
+      if (!ids.isEmpty() && !dryRun) {
+        return forEach(
+            client, ids.stream().distinct().toList(), id -> id, id -> undelete(client, id, number));
+      }
+      List<DeletedAsset> chosen = chosen(AssetNames.deletions(client));
+      if (chosen.isEmpty() || chosen.size() < Set.copyOf(ids).size()) {
+        throw new CallFailedException(
+            Status.Code.NOT_FOUND,
+            ids.isEmpty()
+                ? "no deleted asset matches"
+                : "only " + chosen.size() + " of these ids can be undeleted");
+      }
+      if (dryRun) {
+        return print(
+            ListDeletedAssetsResponse.newBuilder().addAllAssets(chosen).build(), table(chosen));
+      }
+      confirm(consent, table(chosen), "Undelete these " + chosen.size() + " assets?");
+      return forEach(
+          client,
+          chosen,
+          each -> each.getAsset().getId(),
+          each -> undelete(client, each.getAsset().getId(), each.getNumber()));
+    }
+
+    /** Of each id, the latest deletion that matches. */
+    private List<DeletedAsset> chosen(List<DeletedAsset> all) {
+      long wanted =
+          collection.equals("last")
+              ? all.stream()
+                  .filter(DeletedAsset::getCollected)
+                  .mapToLong(DeletedAsset::getCollection)
+                  .findFirst()
+                  .orElse(-1)
+              : collection.isEmpty() ? -1 : Long.parseLong(collection);
+      if (wanted == 0) {
+        throw new CallFailedException(
+            Status.Code.UNIMPLEMENTED,
+            "the node runs an older program, which does not tell collections apart");
+      }
+      Set<String> named = Set.copyOf(ids);
+      Set<String> seen = new HashSet<>();
+      return all.stream()
+          .filter(each -> collection.isEmpty() || each.getCollection() == wanted)
+          .filter(each -> named.isEmpty() || named.contains(each.getAsset().getId()))
+          .filter(each -> number == 0 || each.getNumber() == number)
+          .filter(
+              each ->
+                  labels.stream()
+                      .allMatch(
+                          label ->
+                              label
+                                  .value()
+                                  .equals(each.getAsset().getLabelsMap().get(label.key()))))
+          .filter(each -> seen.add(each.getAsset().getId()))
+          .toList();
+    }
+
+    private void undelete(NodeClient client, String id, long deletion) {
+      var request = UndeleteAssetRequest.newBuilder().setAssetId(id).setNumber(deletion).build();
       var response = change(client, GarbageServiceGrpc.getUndeleteAssetMethod(), request);
-      return print(response, AssetCommands.table(List.of(response.getAsset())));
+      printAsset(response, response.getAsset(), "undeleted");
     }
   }
 
@@ -74,7 +177,10 @@ final class UndeleteCommands {
       name = "purge",
       description = "Frees the bytes of deleted assets. They can no longer be undeleted.")
   static final class PurgeCommand extends ChangeCommand {
-    @Parameters(arity = "0..1", paramLabel = "ID", description = "Id of a deleted asset.")
+    @Parameters(
+        arity = "0..1",
+        paramLabel = AssetNames.DELETED,
+        description = "Id of a deleted asset.")
     private String id = "";
 
     @Option(names = "--all", description = "Purges all deleted assets.")

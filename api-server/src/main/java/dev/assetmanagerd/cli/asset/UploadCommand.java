@@ -1,12 +1,15 @@
 package dev.assetmanagerd.cli.asset;
 
+import com.google.protobuf.Struct;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.api.v1.UploadAssetRequest;
 import dev.assetmanagerd.api.v1.UploadAssetResponse;
-import dev.assetmanagerd.cli.base.ChangeCommand;
+import dev.assetmanagerd.cli.base.BulkCommand;
 import dev.assetmanagerd.cli.base.Progress;
+import dev.assetmanagerd.cli.base.Structs;
+import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
@@ -18,7 +21,10 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -29,20 +35,21 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "upload",
     description = {
-      "Stores a file as a new asset. The exit code is 5 if the file changes meanwhile, and 8 if the stored bytes differ from it.",
+      "Stores each file as a new asset. The exit code is 5 if the file changes meanwhile, and 8 if the stored bytes differ from it.",
       "Zeros are not sent, and nothing is if the cluster has the same bytes.",
       "With --resumable, an interrupted upload continues at the next node, or when the command is"
           + " run again.",
       "With --direct, the bytes go straight to a store such as S3 instead of through a node."
     })
-final class UploadCommand extends ChangeCommand {
+final class UploadCommand extends BulkCommand {
   private static final int MIN_CHUNK_BYTES = 1 << 10;
   private static final int MAX_CHUNK_BYTES = 1 << 20;
 
   @Parameters(
+      arity = "1..*",
       paramLabel = "FILE",
-      description = "A file, a pipe or a block device. -: standard input.")
-  private Path file = Path.of("");
+      description = "Files, pipes or block devices. -: standard input.")
+  private List<Path> files = new ArrayList<>();
 
   @Option(
       names = "--name",
@@ -100,18 +107,41 @@ final class UploadCommand extends ChangeCommand {
   }
 
   @Override
+  protected boolean isForSeveral() {
+    return files.size() > 1;
+  }
+
+  @Override
   protected int run(NodeClient client) throws IOException {
     checkOptions();
-    if (Files.isRegularFile(file) && !decompress && !isStandardInput()) {
-      return run(client, file);
+    if (dryRun) {
+      return preview();
+    }
+    return forEach(client, files, Path::toString, file -> store(client, file));
+  }
+
+  private int preview() throws IOException {
+    Table table = new Table("FILE", "SIZE", "NAME");
+    Map<String, String> names = new LinkedHashMap<>();
+    for (Path file : files) {
+      names.put(file.toString(), nameOf(file));
+      table.add(file, Files.isRegularFile(file) ? Table.size(Files.size(file)) : "", nameOf(file));
+    }
+    return print(Struct.newBuilder().putFields("names", Structs.of(names)).build(), table);
+  }
+
+  private void store(NodeClient client, Path file) throws IOException {
+    if (Files.isRegularFile(file) && !decompress && !isStandardInput(file)) {
+      store(client, file, nameOf(file));
+      return;
     }
     Path copy =
         TemporaryCopy.of(
-            isStandardInput() ? System.in : new FileInputStream(file.toFile()),
+            isStandardInput(file) ? System.in : new FileInputStream(file.toFile()),
             decompress,
             temporary);
     try {
-      return run(client, copy);
+      store(client, copy, nameOf(file));
     } finally {
       Files.deleteIfExists(copy);
       Files.deleteIfExists(copy.resolveSibling(copy.getFileName() + ".upload"));
@@ -119,12 +149,12 @@ final class UploadCommand extends ChangeCommand {
   }
 
   /** A file with this name, which older versions would upload, still counts. */
-  private boolean isStandardInput() {
+  private static boolean isStandardInput(Path file) {
     return file.toString().equals("-") && Files.notExists(file);
   }
 
-  private int run(NodeClient client, Path regular) throws IOException {
-    UploadAssetMetadata.Builder details = metadata();
+  private void store(NodeClient client, Path regular, String assetName) throws IOException {
+    UploadAssetMetadata.Builder details = metadata().setName(assetName);
     UploadedFile source = UploadedFile.read(regular);
     UploadAssetMetadata metadata = details.setSizeBytes(source.before().size()).build();
     String checksum = source.sha256();
@@ -140,9 +170,7 @@ final class UploadCommand extends ChangeCommand {
           "the node stored %s, but the checksum of the file is %s"
               .formatted(stored.getChecksum(), checksum));
     }
-    return print(
-        UploadAssetResponse.newBuilder().setAsset(stored).build(),
-        AssetCommands.table(List.of(stored)));
+    printAsset(UploadAssetResponse.newBuilder().setAsset(stored).build(), stored, "uploaded");
   }
 
   private Asset upload(
@@ -179,13 +207,22 @@ final class UploadCommand extends ChangeCommand {
         chunkBytes >= MIN_CHUNK_BYTES && chunkBytes <= MAX_CHUNK_BYTES,
         "--chunk-size: must be from 1024 to 1048576, not %d",
         chunkBytes);
+    for (Path file : files) {
+      require(
+          isStandardInput(file) || (Files.isReadable(file) && !Files.isDirectory(file)),
+          "FILE: %s is not a readable file",
+          file);
+      require(
+          !isStandardInput(file) || !name.isEmpty() || !asset.id.isEmpty(),
+          "standard input needs --name or --id");
+    }
     require(
-        isStandardInput() || (Files.isReadable(file) && !Files.isDirectory(file)),
-        "FILE: %s is not a readable file",
-        file);
-    require(
-        !isStandardInput() || !name.isEmpty() || !asset.id.isEmpty(),
-        "standard input needs --name or --id");
+        !isForSeveral()
+            || (name.isEmpty()
+                && asset.id.isEmpty()
+                && asset.signature().isEmpty()
+                && state == null),
+        "--name, --id, --signature and --state need exactly one file");
     require(!(resumable && direct), "--resumable and --direct exclude each other");
     require(base.isEmpty() || !direct, "--base and --direct exclude each other");
     require(state == null || resumable, "--state needs --resumable");
@@ -198,16 +235,18 @@ final class UploadCommand extends ChangeCommand {
     return state == null ? regular.resolveSibling(regular.getFileName() + ".upload") : state;
   }
 
-  private String defaultName() {
+  private String nameOf(Path file) {
+    if (!name.isEmpty()) {
+      return name;
+    }
     String ofFile = String.valueOf(file.getFileName());
-    return isStandardInput()
+    return isStandardInput(file)
         ? asset.id
         : decompress ? Decompression.nameWithoutSuffix(ofFile) : ofFile;
   }
 
   private UploadAssetMetadata.Builder metadata() {
     return UploadAssetMetadata.newBuilder()
-        .setName(name.isEmpty() ? defaultName() : name)
         .setType(asset.type)
         .putAllLabels(Values.Label.map(asset.labels))
         .setCreatedBy(asset.createdBy)

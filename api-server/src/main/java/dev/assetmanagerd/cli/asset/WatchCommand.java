@@ -55,7 +55,7 @@ final class WatchCommand extends RemoteCommand {
 
   @Option(
       names = "--id",
-      paramLabel = "ID",
+      paramLabel = "ASSET-ID",
       description = "Only for this asset. May be given several times.")
   private List<String> ids = new ArrayList<>();
 
@@ -93,17 +93,23 @@ final class WatchCommand extends RemoteCommand {
     }
     String kind = Values.nameOf(change.getKind(), "KIND_");
     String action = Values.nameOf(change.getAction(), "ACTION_");
+    String time = change.getTimeMillis() == 0 ? "-" : Table.time(change.getTimeMillis() / 1000);
     if (forPeople()) {
       out()
           .println(
               Table.shown(
-                  "%-10s %-7s %-7s %s  %s"
+                  "%-20s %-10s %-7s %-7s %s  %s"
                       .formatted(
-                          change.getPosition(), kind, action, change.getId(), detail(change))));
+                          time,
+                          change.getPosition(),
+                          kind,
+                          action,
+                          change.getId(),
+                          detail(change))));
       return;
     }
-    Table row = new Table("ID", "POSITION", "KIND", "ACTION", "DETAIL");
-    row.add(change.getId(), change.getPosition(), kind, action, detail(change));
+    Table row = new Table("ID", "POSITION", "KIND", "ACTION", "DETAIL", "TIME");
+    row.add(change.getId(), change.getPosition(), kind, action, detail(change), time);
     print(row, false);
   }
 

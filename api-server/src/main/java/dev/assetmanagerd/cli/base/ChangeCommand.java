@@ -1,5 +1,6 @@
 package dev.assetmanagerd.cli.base;
 
+import com.google.common.hash.Hashing;
 import dev.assetmanagerd.client.NodeClient;
 import io.grpc.Channel;
 import io.grpc.MethodDescriptor;
@@ -18,13 +19,29 @@ public abstract class ChangeCommand extends RemoteCommand {
       })
   private String idempotencyKey = "";
 
+  private String item = "";
+
+  /**
+   * Gives the next calls a key of their own, for one of several items; empty for the key as it was
+   * given.
+   */
+  final void keyFor(String item) {
+    this.item = item;
+  }
+
+  private String key() {
+    return item.isEmpty()
+        ? idempotencyKey
+        : Hashing.sha256().hashUnencodedChars(idempotencyKey + " " + item).toString();
+  }
+
   protected final boolean hasIdempotencyKey() {
     return !idempotencyKey.isEmpty();
   }
 
   /** Makes a call that changes something, with the idempotency key if there is one. */
   protected final <T> T change(NodeClient client, Function<Channel, T> call) {
-    return hasIdempotencyKey() ? client.changeOnce(idempotencyKey, call) : client.change(call);
+    return hasIdempotencyKey() ? client.changeOnce(key(), call) : client.change(call);
   }
 
   protected final <Q, S> S change(NodeClient client, MethodDescriptor<Q, S> method, Q request) {

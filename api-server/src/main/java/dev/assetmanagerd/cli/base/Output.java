@@ -2,7 +2,7 @@ package dev.assetmanagerd.cli.base;
 
 /** How results are printed. */
 public enum Output {
-  /** The main columns, in 80 characters. */
+  /** The main columns, in the width of the terminal. */
   table,
   /** All columns, uncut. */
   wide,

@@ -1,11 +1,7 @@
 package dev.assetmanagerd.cli.base;
 
-import com.google.common.base.Strings;
 import dev.assetmanagerd.storage.index.ByteCounts;
-import java.io.IOException;
 import java.io.PrintWriter;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.Locale;
 import java.util.function.LongSupplier;
 import picocli.CommandLine.Option;
@@ -32,15 +28,19 @@ public final class Progress implements AutoCloseable {
     private Style style = Style.auto;
 
     public Progress start(String name, long totalBytes, PrintWriter err) {
-      Style chosen =
-          style != Style.auto ? style : standardErrorIsTerminal() ? Style.tty : Style.none;
+      Style chosen = style != Style.auto ? style : Terminal.ERROR.exists() ? Style.tty : Style.none;
       return new Progress(chosen, name, totalBytes, err, System::nanoTime);
     }
   }
 
   private static final long BAR_INTERVAL_NANOS = 100_000_000L;
   private static final long LINE_INTERVAL_NANOS = 5_000_000_000L;
+  private static final long MEASURE_INTERVAL_NANOS = 2_000_000_000L;
   private static final int BAR_CHARS = 24;
+  private static final int NAME_CHARS = 20;
+
+  /** Room for the usual figures, so that the bar does not jump. */
+  private static final int FIGURES_CHARS = 40;
 
   private final Style style;
   private final String name;
@@ -53,23 +53,17 @@ public final class Progress implements AutoCloseable {
   private long earlierBytes;
   private ByteCounts counts = new ByteCounts();
   private int drawnChars;
+  private boolean partsAreHidden;
+  private int width;
+  private long measuredNanos;
 
   Progress(Style style, String name, long totalBytes, PrintWriter err, LongSupplier nanoTime) {
     this.style = style;
-    this.name = name;
+    this.name = Table.shown(name);
     this.totalBytes = totalBytes;
     this.err = err;
     this.nanoTime = nanoTime;
     restart(0);
-  }
-
-  private static boolean standardErrorIsTerminal() {
-    try {
-      String target = Files.readSymbolicLink(Path.of("/proc/self/fd/2")).toString();
-      return target.startsWith("/dev/pts/") || target.startsWith("/dev/tty");
-    } catch (IOException | UnsupportedOperationException e) {
-      return false;
-    }
   }
 
   /**
@@ -111,41 +105,68 @@ public final class Progress implements AutoCloseable {
     }
     shownNanos = now;
     if (style == Style.tty) {
-      String line = name + " " + bar() + " " + figures(now) + " ";
-      drawnChars = Math.max(drawnChars, line.length());
-      err.print("\r" + Strings.padEnd(line, drawnChars, ' '));
+      if (width == 0 || now - measuredNanos > MEASURE_INTERVAL_NANOS) {
+        width = Terminal.ERROR.width() - 1; // some terminals wrap after the last column
+        measuredNanos = now;
+      }
+      String figures = figures(now);
+      partsAreHidden = figures.length() + parts().length() + NAME_CHARS >= width;
+      String line = line(partsAreHidden ? figures : figures + parts());
+      int chars = Terminal.widthOf(line);
+      err.print("\r" + line + " ".repeat(Math.max(0, Math.min(drawnChars, width) - chars)));
+      drawnChars = chars;
     } else {
-      err.println(name + " " + figures(now));
+      err.println(name + " " + figures(now) + parts());
     }
     err.flush();
   }
 
-  private String bar() {
-    int filled = (int) (BAR_CHARS * fraction());
-    return "[" + "=".repeat(filled) + " ".repeat(BAR_CHARS - filled) + "]";
+  /** The figures come first when there is little room, then a part of the name, then the bar. */
+  private String line(String figures) {
+    int room = width - Math.max(FIGURES_CHARS, figures.length()) - 1;
+    if (room < 5) {
+      return figures.substring(0, Math.min(width, figures.length()));
+    }
+    int barChars = Math.min(BAR_CHARS, room - Math.min(Terminal.widthOf(name), NAME_CHARS) - 3);
+    if (barChars < 5) {
+      return Terminal.cut(name, room, "…") + " " + figures;
+    }
+    int filled = (int) (barChars * fraction());
+    return "%s [%s%s] %s"
+        .formatted(
+            Terminal.cut(name, room - barChars - 3, "…"),
+            "=".repeat(filled),
+            " ".repeat(barChars - filled),
+            figures);
   }
 
   private String figures(long now) {
     double seconds = Math.max(1e-3, (now - startNanos) / 1e9);
     return String.format(
         Locale.ROOT,
-        "%3d%% %s of %s, %s/s%s",
+        "%3d%% %s of %s, %s/s",
         (int) (100 * fraction()),
         Table.size(sentBytes),
         Table.size(totalBytes),
-        Table.size((long) ((sentBytes - earlierBytes) / seconds)),
-        parts(counts.moved(), counts.skipped(), counts.reused()));
+        Table.size((long) ((sentBytes - earlierBytes) / seconds)));
+  }
+
+  private String parts() {
+    return parts(counts.moved(), counts.skipped(), counts.reused());
   }
 
   private double fraction() {
     return totalBytes == 0 ? 1 : Math.min(1, (double) sentBytes / totalBytes);
   }
 
-  /** Ends the line of the bar. */
+  /** Ends the line of the bar, and adds what did not fit into it. */
   @Override
   public void close() {
     if (drawnChars > 0) {
       err.println();
+      if (partsAreHidden && !parts().isEmpty()) {
+        err.println(parts().strip());
+      }
       err.flush();
     }
   }

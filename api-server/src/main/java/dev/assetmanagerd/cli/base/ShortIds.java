@@ -7,6 +7,8 @@ import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
 import io.grpc.Status;
 import java.util.List;
 import java.util.Set;
+import java.util.function.UnaryOperator;
+import java.util.regex.Pattern;
 import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
@@ -18,12 +20,17 @@ import picocli.CommandLine.Model.OptionSpec;
 public final class ShortIds {
   static final String GAP = "~";
 
-  private static final Set<String> LABELS =
-      Set.of("ID", "ID|CHANNEL", "ASSET-ID", "LEASE-ID", "SESSION-ID");
+  private static final Set<String> LABELS = Set.of("ID", "LEASE-ID", "SESSION-ID");
+  private static final Pattern GENERATED = Pattern.compile("[0-9A-Z]{26}");
 
   private ShortIds() {}
 
-  /** Replaces the short ids among the arguments of a command by whole ones. */
+  /** Whether the cluster has made an id. Those that people choose are never shortened. */
+  static boolean isGenerated(String id) {
+    return GENERATED.matcher(id).matches();
+  }
+
+  /** Replaces the short ids and the names among the arguments of a command by whole ids. */
   static void expand(CommandSpec command, NodeClient client) {
     for (ArgSpec argument : command.args()) {
       // Except as filters, these name something new, or something of another program.
@@ -31,12 +38,22 @@ public final class ShortIds {
           argument instanceof OptionSpec option
               && option.longestName().endsWith("-id")
               && !command.name().equals("list");
-      if (!free && LABELS.contains(argument.paramLabel())) {
+      boolean asset = AssetNames.LABELS.contains(argument.paramLabel());
+      UnaryOperator<String> expand =
+          id ->
+              asset && id.startsWith(AssetNames.PREFIX)
+                  ? AssetNames.idOf(
+                      id.substring(AssetNames.PREFIX.length()),
+                      argument.paramLabel().equals(AssetNames.DELETED),
+                      client,
+                      command.commandLine().getErr())
+                  : whole(id, client);
+      if (asset || (!free && LABELS.contains(argument.paramLabel()))) {
         Object value = argument.getValue();
         argument.setValue(
             value instanceof List<?> ids
-                ? ids.stream().map(id -> whole(id.toString(), client)).toList()
-                : whole(value.toString(), client));
+                ? ids.stream().map(id -> expand.apply(id.toString())).toList()
+                : expand.apply(value.toString()));
       }
     }
   }

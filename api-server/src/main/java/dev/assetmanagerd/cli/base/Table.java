@@ -1,28 +1,29 @@
 package dev.assetmanagerd.cli.base;
 
 import com.google.common.base.Joiner;
-import com.google.common.base.Strings;
 import dev.assetmanagerd.text.DurationText;
 import java.io.PrintWriter;
+import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * Rows to print. To fit 80 characters, a table leaves out some columns and shortens others. Long
+ * Rows to print. To fit the terminal, a table leaves out some columns and shortens others. Long
  * text in its last column goes below its row.
  */
 public final class Table {
   private static final String[] BINARY_UNITS = {"B", "KiB", "MiB", "GiB", "TiB"};
 
-  private static final int WIDTH = 80;
   private static final int GAP = 2;
   private static final int NARROWEST = 11;
   private static final Pattern UNPRINTABLE =
@@ -34,6 +35,8 @@ public final class Table {
   private final List<String> header;
   private final List<List<String>> rows = new ArrayList<>();
   private List<String> wideOnly = List.of();
+  private final Map<String, Integer> fromWidth = new HashMap<>();
+  private List<String> notInCsv = List.of();
   private List<String> ids = List.of();
   private List<String> cut = List.of();
 
@@ -45,6 +48,18 @@ public final class Table {
   /** Names the columns that the narrow table leaves out. */
   public Table wideOnly(String... columns) {
     wideOnly = List.of(columns);
+    return this;
+  }
+
+  /** Names a column that is left out of narrower terminals. */
+  public Table fromWidth(int width, String column) {
+    fromWidth.put(column, width);
+    return this;
+  }
+
+  /** Names the columns that are only for people. */
+  public Table notInCsv(String... columns) {
+    notInCsv = List.of(columns);
     return this;
   }
 
@@ -79,37 +94,53 @@ public final class Table {
       case name -> printed.forEach(row -> out.println(shown(row.get(0))));
       case csv ->
           printed.forEach(
-              row -> out.println(String.join(",", row.stream().map(Table::csv).toList())));
+              row ->
+                  out.println(
+                      IntStream.range(0, row.size())
+                          .filter(i -> !notInCsv.contains(header.get(i)))
+                          .mapToObj(i -> csv(row.get(i)))
+                          .collect(Collectors.joining(","))));
       default -> printAligned(out, printed, output != Output.wide);
     }
   }
 
   private void printAligned(PrintWriter out, List<List<String>> printed, boolean narrow) {
+    int width = narrow ? Terminal.OUTPUT.width() : Integer.MAX_VALUE;
     List<Integer> columns =
         IntStream.range(0, header.size())
             .filter(i -> !narrow || !wideOnly.contains(header.get(i)))
+            .filter(i -> width >= fromWidth.getOrDefault(header.get(i), 0))
             .boxed()
             .toList();
     int last = columns.get(columns.size() - 1);
     int[] widths = new int[header.size()];
+    int[] least = new int[header.size()];
     for (int i : columns) {
-      rows.forEach(row -> widths[i] = Math.max(widths[i], shown(row.get(i)).length()));
+      for (List<String> row : rows) {
+        String cell = shown(row.get(i));
+        widths[i] = Math.max(widths[i], Terminal.widthOf(cell));
+        least[i] = Math.max(least[i], mayShorten(i, cell) ? NARROWEST : Terminal.widthOf(cell));
+      }
     }
     if (narrow) {
-      if (!mayShorten(last)) {
+      if (!ids.contains(header.get(last)) && !cut.contains(header.get(last))) {
         widths[last] = Math.min(widths[last], NARROWEST);
       }
-      fit(columns, widths);
+      fit(columns, widths, least, width);
     }
     for (List<String> row : printed) {
       StringBuilder line = new StringBuilder();
       String below = "";
       for (int i : columns) {
         String cell = shorten(shown(row.get(i)), i, widths[i]);
-        if (narrow && i == last && cell.length() > Math.max(widths[i], WIDTH - line.length())) {
+        if (narrow
+            && i == last
+            && Terminal.widthOf(cell)
+                > Math.max(widths[i], width - Terminal.widthOf(line.toString()))) {
           below = cell;
         } else {
-          line.append(Strings.padEnd(cell, widths[i] + GAP, ' '));
+          line.append(cell)
+              .append(" ".repeat(Math.max(0, widths[i] - Terminal.widthOf(cell)) + GAP));
         }
       }
       out.println(line.toString().stripTrailing());
@@ -117,30 +148,26 @@ public final class Table {
     }
   }
 
-  private void fit(List<Integer> columns, int[] widths) {
-    for (int over = IntStream.of(widths).sum() + GAP * (columns.size() - 1) - WIDTH;
+  private static void fit(List<Integer> columns, int[] widths, int[] least, int width) {
+    for (int over = IntStream.of(widths).sum() + GAP * (columns.size() - 1) - width;
         over > 0;
         over--) {
       columns.stream()
-          .filter(i -> mayShorten(i) && widths[i] > NARROWEST)
+          .filter(i -> widths[i] > least[i])
           .max(Comparator.comparingInt(i -> widths[i]))
           .ifPresent(widest -> widths[widest]--);
     }
   }
 
-  private boolean mayShorten(int column) {
-    return ids.contains(header.get(column)) || cut.contains(header.get(column));
+  private boolean mayShorten(int column, String cell) {
+    return cut.contains(header.get(column))
+        || (ids.contains(header.get(column)) && ShortIds.isGenerated(cell));
   }
 
   private String shorten(String cell, int column, int width) {
-    if (cell.length() <= width || !mayShorten(column)) {
-      return cell;
-    }
-    int tail = (width - 1) / 2;
-    return shown(
-        cell.substring(0, width - 1 - tail)
-            + (ids.contains(header.get(column)) ? ShortIds.GAP : "…")
-            + cell.substring(cell.length() - tail));
+    return mayShorten(column, cell)
+        ? Terminal.cut(cell, width, ids.contains(header.get(column)) ? ShortIds.GAP : "…")
+        : cell;
   }
 
   /**
@@ -161,6 +188,16 @@ public final class Table {
 
   public static String span(Duration duration) {
     return DurationText.rounded(duration.isNegative() ? Duration.ZERO : duration);
+  }
+
+  /** The time since a moment, in one unit. */
+  public static String age(long unixSeconds) {
+    long seconds = Math.max(0, Clock.systemUTC().instant().getEpochSecond() - unixSeconds);
+    return seconds < 120
+        ? seconds + "s"
+        : seconds < 7200
+            ? seconds / 60 + "m"
+            : seconds < 172_800 ? seconds / 3600 + "h" : seconds / 86_400 + "d";
   }
 
   /** Formats a size with one decimal, in the largest binary unit of which there is at least one. */

@@ -4,6 +4,7 @@ import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.client.Endpoint;
+import dev.assetmanagerd.search.v1.FindAssetsRequest;
 import dev.assetmanagerd.text.AmbiguousTextException;
 import dev.assetmanagerd.text.DurationText;
 import dev.assetmanagerd.text.SizeText;
@@ -195,6 +196,12 @@ public final class Values {
     return (name.startsWith(prefix) ? name.substring(prefix.length()) : name)
         .toLowerCase(Locale.ROOT)
         .replace('_', '-');
+  }
+
+  public static final class Sorts extends Names<FindAssetsRequest.Sort> {
+    Sorts() {
+      super(FindAssetsRequest.Sort.class, "SORT_");
+    }
   }
 
   public static final class Kinds extends Names<Change.Kind> {

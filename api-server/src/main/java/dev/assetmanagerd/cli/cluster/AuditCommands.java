@@ -31,12 +31,12 @@ public final class AuditCommands {
     @Option(
         names = "--method",
         paramLabel = "METHOD",
-        description = "Only calls of this method, such as DeleteAsset.")
+        description = "Only calls of this method or action, such as DeleteAsset or mark_deleting.")
     private String method = "";
 
     @Option(
         names = "--id",
-        paramLabel = "ID",
+        paramLabel = "ANY-ID",
         description = "Only calls that concern this asset, lease, session, upload or backup.")
     private String id = "";
 

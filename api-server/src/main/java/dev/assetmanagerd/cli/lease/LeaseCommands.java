@@ -3,6 +3,7 @@ package dev.assetmanagerd.cli.lease;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.ReleaseAssetRequest;
+import dev.assetmanagerd.cli.base.AssetNames;
 import dev.assetmanagerd.cli.base.ChangeCommand;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.PagedCommand;
@@ -157,7 +158,10 @@ public final class LeaseCommands {
 
   @Command(name = "list", description = "Lists the leases that match all options, ordered by id.")
   static final class ListCommand extends PagedCommand {
-    @Option(names = "--asset", paramLabel = "ASSET-ID", description = "Only leases on this asset.")
+    @Option(
+        names = "--asset",
+        paramLabel = "ID|CHANNEL",
+        description = "Only leases on this asset.")
     private String assetId = "";
 
     @Option(names = "--by", paramLabel = "WHO", description = "Only leases of this holder.")
@@ -177,6 +181,7 @@ public final class LeaseCommands {
 
     @Override
     protected Page page(NodeClient client, int size, String token) {
+      assetId = AssetNames.targetOf(assetId, client);
       var request =
           ListLeasesRequest.newBuilder()
               .setAssetId(assetId)

@@ -18,6 +18,7 @@ public final class Main {
           "upload",
           "transfer",
           "list",
+          "search",
           "failover",
           "pauses",
           "overload",
@@ -79,6 +80,7 @@ public final class Main {
       case "keepalive" -> new KeepaliveBench(options, report).run();
       case "upload" -> new UploadBench(options, report).run();
       case "list" -> new ListBench(options, report).run();
+      case "search" -> new SearchBench(options, report).run();
       case "s3" -> new S3Bench(options, report).run();
       case "prepare" -> new PrepareBench(options, report).run();
       case "transfer" -> new TransferBench(options, report, quick).run();

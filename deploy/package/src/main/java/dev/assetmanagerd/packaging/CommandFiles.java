@@ -1,10 +1,10 @@
 package dev.assetmanagerd.packaging;
 
+import dev.assetmanagerd.cli.help.CompletionCommand;
 import dev.assetmanagerd.server.Main;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import picocli.AutoComplete;
 import picocli.CommandLine;
 
 /** Writes the manual pages of all commands, and the completion of them for bash. */
@@ -22,7 +22,7 @@ public final class CommandFiles {
     Path completions = Files.createDirectories(share.resolve("bash-completion/completions"));
     Files.writeString(
         completions.resolve(program.getCommandName()),
-        AutoComplete.bash(program.getCommandName(), program));
+        CompletionCommand.script(CompletionCommand.Shell.bash));
     Path pages = Files.createDirectories(share.resolve("man/man1"));
     write(new ManPage(program.getCommandSpec(), arguments[1]), pages);
   }

@@ -1,6 +1,8 @@
 package dev.assetmanagerd.packaging;
 
+import dev.assetmanagerd.cli.help.CommandHelp;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.stream.Collectors;
@@ -34,8 +36,11 @@ record ManPage(CommandSpec command, String version) {
         + section("NAME", escaped(name()) + " \\- " + summary() + "\n")
         + section("SYNOPSIS", ".nf\n" + lines(synopsis()) + ".fi\n")
         + section("DESCRIPTION", lines(plain(command.usageMessage().description())))
+        + section("EXAMPLES", lines(String.join("\n\n", CommandHelp.examples(command))))
         + section("ARGUMENTS", entries(command.positionalParameters().stream()))
-        + section("OPTIONS", entries(command.options().stream()))
+        + section(
+            "OPTIONS",
+            entries(command.options().stream().sorted(Comparator.comparing(CommandHelp::isCommon))))
         + section("COMMANDS", commands())
         + section("MORE", lines(plain(command.usageMessage().footer())))
         + section("SEE ALSO", "/usr/share/doc/assetmanagerd/api/cli.md\n");

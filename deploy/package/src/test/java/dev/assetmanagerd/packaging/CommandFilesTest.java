@@ -25,7 +25,7 @@ class CommandFilesTest {
         .startsWith(".TH \"ASSETMANAGERD\" 1 \"\" \"assetmanagerd 1.2.3\"")
         .contains("\\fBassetmanagerd\\-asset\\fR(1)");
     assertThat(page("assetmanagerd-asset-upload"))
-        .contains(".SH ARGUMENTS", "\\fB\\-\\-type\\fR=\\fITYPE\\fR");
+        .contains(".SH EXAMPLES", ".SH ARGUMENTS", "\\fB\\-\\-type\\fR=\\fITYPE\\fR");
   }
 
   @Test
@@ -37,7 +37,7 @@ class CommandFilesTest {
   void bashCompletesTheCommands() throws Exception {
     Path script = root.resolve("usr/share/bash-completion/completions/assetmanagerd");
 
-    assertThat(Files.readString(script)).contains("complete -F", "--idempotency-key");
+    assertThat(Files.readString(script)).contains("complete -F", "completion --line");
   }
 
   @Test

@@ -111,8 +111,14 @@ public final class AuditSearch {
     return (from == null || timeMillis >= from)
         && (until == null || timeMillis < until)
         && (query.caller() == null || change.getOrigin().getCaller().equals(query.caller()))
-        && (query.method() == null || isMethod(change.getOrigin().getMethod(), query.method()))
+        && (query.method() == null
+            || isMethod(change.getOrigin().getMethod(), query.method())
+            || action(change).equals(query.method()))
         && (query.id() == null || change.getIdsList().contains(query.id()));
+  }
+
+  private static String action(AuditedChange change) {
+    return Command.getDescriptor().findFieldByNumber(change.getAction()).getName();
   }
 
   private static boolean isMethod(String called, String wanted) {
@@ -125,7 +131,7 @@ public final class AuditSearch {
         .setTimeMillis(entry.getTimeMillis())
         .setCaller(change.getOrigin().getCaller())
         .setMethod(change.getOrigin().getMethod())
-        .setAction(Command.getDescriptor().findFieldByNumber(change.getAction()).getName())
+        .setAction(action(change))
         .addAllIds(change.getIdsList())
         .setRefusal(change.getRefusal())
         .setRequestId(change.getRequestId())

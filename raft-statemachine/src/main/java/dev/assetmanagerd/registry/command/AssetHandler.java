@@ -30,6 +30,7 @@ import dev.assetmanagerd.registry.table.KeptBlobs;
 import dev.assetmanagerd.registry.table.LabelRows;
 import dev.assetmanagerd.registry.table.PullRows;
 import dev.assetmanagerd.registry.table.QuotaBook;
+import dev.assetmanagerd.registry.table.SearchIndex;
 import dev.assetmanagerd.registry.table.Table;
 import dev.assetmanagerd.registry.table.Tally;
 import java.util.List;
@@ -62,7 +63,8 @@ final class AssetHandler {
               "SELECT id, used_at FROM assets ORDER BY id",
               "TI",
               // Assets that exist already count as used at this moment.
-              "ALTER TABLE assets ADD COLUMN used_at INTEGER NOT NULL DEFAULT " + Table.CLOCK));
+              "ALTER TABLE assets ADD COLUMN used_at INTEGER NOT NULL DEFAULT " + Table.CLOCK),
+          SearchIndex.TABLE);
 
   static final RegistryFeature<AssetHandler> FEATURE =
       new RegistryFeature<>(
@@ -418,6 +420,7 @@ final class AssetHandler {
     AssetUse.begin(sql, asset.getId(), time);
     tally.assetAdded(asset.getTypeValue(), asset.getStatusValue(), asset.getSizeBytes());
     LabelRows.insert(sql, asset);
+    SearchIndex.update(sql, asset.getId(), time);
   }
 
   private static AuditedChange.@Nullable Builder event(RegisterAsset command, Outcome outcome) {

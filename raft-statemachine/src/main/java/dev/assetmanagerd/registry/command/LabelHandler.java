@@ -20,6 +20,7 @@ import dev.assetmanagerd.registry.table.LabelRows;
 import dev.assetmanagerd.registry.table.Listing;
 import dev.assetmanagerd.registry.table.QuotaBook;
 import dev.assetmanagerd.registry.table.QuotaBook.Relabelled;
+import dev.assetmanagerd.registry.table.SearchIndex;
 import dev.assetmanagerd.registry.table.Table;
 import java.util.ArrayList;
 import java.util.List;
@@ -103,6 +104,7 @@ public final class LabelHandler {
       long revision = LabelRows.revision(sql, asset.before().getId(), time.formatLevel());
       if (!asset.after().equals(asset.before())) {
         LabelRows.replace(sql, asset.after(), ++revision);
+        SearchIndex.update(sql, asset.after().getId(), time);
         changes.relabelled(asset.before());
       }
       changed.addRevisions(revision);

@@ -115,6 +115,7 @@ final class UndeleteHandler {
             .setDeletedAt(time.wallSeconds())
             .setDeletedBy(caller)
             .setCollected(command.getReason() == MarkDeleting.Reason.REASON_GARBAGE)
+            .setCollection(command.getCollection())
             .build();
     new DeletedRows(sql, time).add(record, time.after(command.getUndeleteMillis()));
   }

@@ -37,7 +37,11 @@ public enum Feature {
   /** Channels remember which hosts to keep warm, and can wait for a share of them. */
   WARM_HOSTS(5),
   /** Pulls, and the metadata of images that the leader has built. */
-  PULLS(5);
+  PULLS(5),
+  /** Indexes for searching and sorting assets. */
+  SEARCH(5),
+  /** Deleted assets remember the garbage collection that took them. */
+  COLLECTIONS(5);
 
   private final int level;
 

@@ -183,7 +183,9 @@ public final class DeletedRows {
 
   private DeletedAsset message(Deletion deletion) {
     DeletedRecord record = deletion.record();
+    boolean belowLevel5 = record.getCollected() && record.getCollection() == 0;
     return DeletedAsset.newBuilder()
+        .setCollection(belowLevel5 ? record.getDeletedAt() * 1000 : record.getCollection())
         .setAsset(record.getAsset().toBuilder().setStatus(AssetStatus.ASSET_STATUS_DELETING))
         .setNumber(deletion.number())
         .setDeletedAt(record.getDeletedAt())

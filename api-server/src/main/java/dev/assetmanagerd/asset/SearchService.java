@@ -1,0 +1,107 @@
+package dev.assetmanagerd.asset;
+
+import com.google.common.base.Splitter;
+import com.google.common.primitives.Longs;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.call.Answers;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.PageToken;
+import dev.assetmanagerd.call.Pages;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.registry.table.AssetSearch;
+import dev.assetmanagerd.registry.table.AssetSearch.Position;
+import dev.assetmanagerd.registry.table.SearchFilter;
+import dev.assetmanagerd.search.v1.FindAssetsRequest;
+import dev.assetmanagerd.search.v1.FindAssetsResponse;
+import dev.assetmanagerd.search.v1.SearchServiceGrpc;
+import io.grpc.stub.StreamObserver;
+import java.util.List;
+import java.util.concurrent.ExecutorService;
+import org.jspecify.annotations.Nullable;
+
+/** Answers the searches of the command line and the console. */
+public final class SearchService implements SearchServiceGrpc.AsyncService, AutoCloseable {
+  private static final int WORDS_MAX = 8;
+  private static final int IDS_MAX = 1000;
+
+  private final RegistryAccess registry;
+
+  /** Searches take turns, so that calls of VMs still find a connection to the registry. */
+  private final ExecutorService threads = Threads.pool("search-%d", 1);
+
+  public SearchService(RegistryAccess registry) {
+    this.registry = registry;
+  }
+
+  @Override
+  public void findAssets(FindAssetsRequest request, StreamObserver<FindAssetsResponse> response) {
+    Answers.answerOn(threads, "text", response, () -> find(request));
+  }
+
+  private FindAssetsResponse find(FindAssetsRequest request) {
+    check(request);
+    FindAssetsRequest filters =
+        request.toBuilder().clearPageSize().clearPageToken().clearOffset().build();
+    Position last = position(request.getPageToken(), filters);
+    int size = Pages.size(request.getPageSize());
+    Answers.checkAwaited();
+    FindAssetsResponse.Builder response =
+        registry.readLinearizableAndWait(
+            registry.deadline(),
+            view -> new AssetSearch(view.context(), request, last).find(size + 1));
+    List<Asset> found = List.copyOf(response.getAssetsList());
+    response.clearAssets();
+    long bytes = 0;
+    for (Asset asset : found) {
+      bytes += asset.getSerializedSize();
+      int count = response.getAssetsCount();
+      if (count == size || (bytes > Pages.MAX_BYTES && count > 0)) {
+        Position end = Position.of(found.get(count - 1), request.getSort());
+        String cursor = end.createdAt() + " " + end.id() + " " + end.value();
+        return response.setNextPageToken(PageToken.encode(cursor, filters)).build();
+      }
+      response.addAssets(asset);
+    }
+    return response.build();
+  }
+
+  private static @Nullable Position position(String token, FindAssetsRequest filters) {
+    if (token.isEmpty()) {
+      return null;
+    }
+    List<String> parts =
+        Splitter.on(' ').limit(3).splitToList(PageToken.decode("page_token", token, filters));
+    Long createdAt = Longs.tryParse(parts.get(0));
+    if (createdAt == null || parts.size() < 3) {
+      throw PageToken.refused("page_token", token);
+    }
+    return new Position(parts.get(2), createdAt, parts.get(1));
+  }
+
+  private static void check(FindAssetsRequest request) {
+    String text = Fields.text("text", request.getText(), Fields.MAX_NAME_CHARS);
+    if (SearchFilter.words(text).size() > WORDS_MAX) {
+      throw ApiErrors.invalid("text", text, "must have at most " + WORDS_MAX + " words");
+    }
+    Fields.text("name", request.getName(), Fields.MAX_NAME_CHARS);
+    Fields.optionalId("id_prefix", request.getIdPrefix());
+    Fields.anyType("type", request.getTypeValue());
+    Fields.anyStatus("status", request.getStatusValue());
+    Fields.labels("label_selector", request.getLabelSelectorMap());
+    if (request.getIdsCount() > IDS_MAX) {
+      throw ApiErrors.invalid(
+          "ids", "has %d ids; at most %d are allowed".formatted(request.getIdsCount(), IDS_MAX));
+    }
+    request.getIdsList().forEach(id -> Fields.id("ids", id));
+    if (request.getSort() == FindAssetsRequest.Sort.UNRECOGNIZED) {
+      throw ApiErrors.invalid("sort", "is " + request.getSortValue() + "; must be from 0 to 4");
+    }
+  }
+
+  @Override
+  public void close() {
+    threads.shutdown();
+  }
+}

@@ -1,0 +1,118 @@
+package dev.assetmanagerd.cli.asset;
+
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
+import dev.assetmanagerd.api.v1.DeleteAssetRequest;
+import dev.assetmanagerd.api.v1.ListAssetsRequest;
+import dev.assetmanagerd.api.v1.ListAssetsResponse;
+import dev.assetmanagerd.cli.base.AssetNames;
+import dev.assetmanagerd.cli.base.AssetTable;
+import dev.assetmanagerd.cli.base.BulkCommand;
+import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.client.CallFailedException;
+import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.search.v1.FindAssetsRequest;
+import io.grpc.Status;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code asset delete}. */
+@Command(
+    name = "delete",
+    description = {
+      "Deletes assets. They can be undeleted for the time that the node configures.",
+      "If one is leased and --force is not given, or if a channel points to it, it is kept and the exit code is 5."
+    })
+final class DeleteCommand extends BulkCommand {
+  @Parameters(paramLabel = "ASSET-ID", description = "Ids of the assets.")
+  private List<String> ids = new ArrayList<>();
+
+  @Option(
+      names = "--label",
+      paramLabel = "KEY=VALUE",
+      description =
+          "In place of ids: all assets with this label. May be given several times; all must match.")
+  private List<Values.Label> labels = new ArrayList<>();
+
+  @Mixin private Consent consent = new Consent();
+
+  @Option(names = "--force", description = "Ends the leases of the assets and deletes them.")
+  private boolean force;
+
+  @Option(
+      names = "--now",
+      description = "Deletes them for good, with all earlier deleted assets of their ids.")
+  private boolean now;
+
+  @Override
+  protected boolean isForSeveral() {
+    return ids.size() != 1;
+  }
+
+  @Override
+  protected int run(NodeClient client) throws IOException {
+    require(ids.isEmpty() != labels.isEmpty(), "give either ids or --label");
+    if (!ids.isEmpty() && !dryRun) {
+      return forEach(client, ids.stream().distinct().toList(), id -> id, id -> delete(client, id));
+    }
+    List<Asset> chosen = ids.isEmpty() ? selected(client) : named(client);
+    if (dryRun) {
+      return print(
+          ListAssetsResponse.newBuilder().addAllAssets(chosen).build(), AssetTable.of(chosen));
+    }
+    if (chosen.isEmpty()) {
+      throw new CallFailedException(Status.Code.NOT_FOUND, "no asset has these labels");
+    }
+    confirm(
+        consent,
+        AssetTable.of(chosen),
+        "Delete these %d assets%s?".formatted(chosen.size(), now ? " for good" : ""));
+    return forEach(client, chosen, Asset::getId, asset -> delete(client, asset.getId()));
+  }
+
+  private List<Asset> selected(NodeClient client) {
+    require(Values.Label.map(labels).size() == labels.size(), "--label: a key is given twice");
+    List<Asset> all = new ArrayList<>();
+    var request =
+        ListAssetsRequest.newBuilder()
+            .putAllLabelSelector(Values.Label.map(labels))
+            .setPageSize(1000);
+    do {
+      var page = client.read(AssetManagerServiceGrpc.getListAssetsMethod(), request.build());
+      all.addAll(page.getAssetsList());
+      request.setPageToken(page.getNextPageToken());
+    } while (!request.getPageToken().isEmpty());
+    return all;
+  }
+
+  /** GetAsset would count as a use. */
+  private List<Asset> named(NodeClient client) {
+    List<Asset> all = new ArrayList<>();
+    for (String id : new LinkedHashSet<>(ids)) {
+      List<Asset> found =
+          AssetNames.find(client, FindAssetsRequest.newBuilder().addIds(id)).getAssetsList();
+      if (found.isEmpty()) {
+        throw new CallFailedException(Status.Code.NOT_FOUND, "there is no asset \"" + id + "\"");
+      }
+      all.addAll(found);
+    }
+    return all;
+  }
+
+  private void delete(NodeClient client, String id) {
+    var request = DeleteAssetRequest.newBuilder().setId(id).setForce(force).setNow(now).build();
+    var response = change(client, AssetManagerServiceGrpc.getDeleteAssetMethod(), request);
+    if (structured() || response.getDeleted()) {
+      print(response, response.getMessage());
+    }
+    if (!response.getDeleted()) {
+      throw new CallFailedException(Status.Code.FAILED_PRECONDITION, response.getMessage());
+    }
+  }
+}

@@ -1,0 +1,121 @@
+package dev.assetmanagerd.cli.asset;
+
+import com.google.common.base.Strings;
+import com.google.common.collect.ImmutableListMultimap;
+import com.google.common.collect.ListMultimap;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
+import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.api.v1.ListAssetsRequest;
+import dev.assetmanagerd.cli.base.AssetNames;
+import dev.assetmanagerd.cli.base.AssetTable;
+import dev.assetmanagerd.cli.base.PagedCommand;
+import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.client.CallFailedException;
+import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.search.v1.FindAssetsRequest;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code asset list}. */
+@Command(name = "list", description = "Lists and searches assets, the newest first.")
+final class ListCommand extends PagedCommand {
+  @Parameters(
+      paramLabel = "WORD",
+      description =
+          "Only assets that have each word in their name, id, labels or channels, or at the start of"
+              + " their checksum.")
+  private List<String> words = new ArrayList<>();
+
+  @Option(names = "--name", paramLabel = "ASSET-NAME", description = "Only assets with this name.")
+  private @Nullable String name;
+
+  @Option(
+      names = "--type",
+      paramLabel = "TYPE",
+      converter = Values.Types.class,
+      completionCandidates = Values.Types.class,
+      description = "Only this type: kernel, rootfs, initrd or disk-image.")
+  private AssetType type = AssetType.ASSET_TYPE_UNSPECIFIED;
+
+  @Option(
+      names = "--status",
+      paramLabel = "STATUS",
+      converter = Values.Statuses.class,
+      completionCandidates = Values.Statuses.class,
+      description = "Only this status: uploading, available, deleting or error.")
+  private AssetStatus status = AssetStatus.ASSET_STATUS_UNSPECIFIED;
+
+  @Option(
+      names = "--label",
+      paramLabel = "KEY=VALUE",
+      description = "Only assets with this label. May be given several times; all must match.")
+  private List<Values.Label> labels = new ArrayList<>();
+
+  @Option(
+      names = "--sort",
+      paramLabel = "ORDER",
+      converter = Values.Sorts.class,
+      completionCandidates = Values.Sorts.class,
+      description = "age (the newest first), size (the largest), name, or last-use (the latest).")
+  private FindAssetsRequest.Sort sort = FindAssetsRequest.Sort.SORT_UNSPECIFIED;
+
+  @Option(names = "--reverse", description = "Turns the order round.")
+  private boolean reverse;
+
+  private @Nullable ListMultimap<String, String> channels;
+
+  @Override
+  protected Page page(NodeClient client, int size, String token) {
+    if (words.isEmpty() && name == null && sort.getNumber() == 0 && !reverse) {
+      // Older nodes answer this call, too.
+      var request =
+          ListAssetsRequest.newBuilder()
+              .setType(type)
+              .setStatus(status)
+              .putAllLabelSelector(Values.Label.map(labels))
+              .setPageSize(size)
+              .setPageToken(token)
+              .build();
+      var page = client.read(AssetManagerServiceGrpc.getListAssetsMethod(), request);
+      return page(client, page.getAssetsList(), page.getNextPageToken());
+    }
+    // An empty variable in a script must not choose all assets.
+    require(!"".equals(name), "--name: must not be empty");
+    require(words.stream().noneMatch(String::isBlank), "WORD: must not be empty");
+    require(
+        status != AssetStatus.ASSET_STATUS_DELETING,
+        "--status deleting cannot be searched or sorted");
+    var page =
+        AssetNames.find(
+            client,
+            FindAssetsRequest.newBuilder()
+                .setText(String.join(" ", words))
+                .setName(Strings.nullToEmpty(name))
+                .setType(type)
+                .setStatus(status)
+                .putAllLabelSelector(Values.Label.map(labels))
+                .setSort(sort)
+                .setReverse(reverse)
+                .setPageSize(size)
+                .setPageToken(token));
+    return page(client, page.getAssetsList(), page.getNextPageToken());
+  }
+
+  private Page page(NodeClient client, List<Asset> assets, String next) {
+    if (channels == null) {
+      try {
+        channels = forPeople() ? AssetCommands.channels(client) : ImmutableListMultimap.of();
+      } catch (CallFailedException e) {
+        channels = ImmutableListMultimap.of(); // the node is older
+      }
+    }
+    boolean byUse = sort == FindAssetsRequest.Sort.SORT_LAST_USE;
+    return new Page("assets", assets, AssetTable.of(assets, channels, byUse), next);
+  }
+}

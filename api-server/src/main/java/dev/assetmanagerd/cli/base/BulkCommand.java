@@ -1,0 +1,120 @@
+package dev.assetmanagerd.cli.base;
+
+import com.google.protobuf.Message;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.client.CallFailedException;
+import dev.assetmanagerd.client.NodeClient;
+import io.grpc.Status;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Function;
+import picocli.CommandLine.Option;
+
+/** A command that does the same to several assets, one after the other. */
+public abstract class BulkCommand extends ChangeCommand {
+  /** After any other failure, the next asset would fail, too. */
+  private static final Set<Integer> OF_ONE_ASSET =
+      Set.of(ExitCodes.USAGE, ExitCodes.NOT_FOUND, ExitCodes.CONFLICT, ExitCodes.INTEGRITY);
+
+  /** The work for one item. */
+  protected interface Step<T> {
+    void run(T item) throws IOException;
+  }
+
+  @Option(names = "--dry-run", description = "Changes nothing, and only prints what is chosen.")
+  protected boolean dryRun;
+
+  private boolean hasHeader;
+
+  /** The option of commands that ask before they change what a selector has chosen. */
+  public static final class Consent {
+    @Option(
+        names = {"-y", "--yes"},
+        description = "Does not ask before it changes the selected assets.")
+    private boolean given;
+  }
+
+  /** Shows the selected assets, and asks at the terminal. Fails unless the user agrees. */
+  protected final void confirm(Consent consent, Table selected, String question)
+      throws IOException {
+    if (consent.given) {
+      return;
+    }
+    out().flush();
+    selected.print(err(), Output.table, true);
+    require(Terminal.INPUT.exists(), "%s Add --yes to do so", question);
+    err().print(question + " [y/N] ");
+    err().flush();
+    String answer =
+        new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8)).readLine();
+    if (answer == null || !answer.strip().matches("(?i)y(es)?")) {
+      throw new CallFailedException(Status.Code.CANCELLED, "nothing was changed");
+    }
+  }
+
+  /**
+   * Runs a step for each item, also after one was refused. Returns the exit code of the last
+   * failure if that ended the command, else that of the first.
+   *
+   * @param name tells the items apart, in errors and in their idempotency keys
+   */
+  protected final <T> int forEach(
+      NodeClient client, List<T> items, Function<T, String> name, Step<T> step) throws IOException {
+    int exitCode = ExitCodes.OK;
+    int done = 0;
+    for (T item : items) {
+      keyFor(isForSeveral() ? name.apply(item) : "");
+      try {
+        if (isForSeveral() && output() == Output.yaml) {
+          out().println("---");
+        }
+        step.run(item);
+        done++;
+      } catch (CallFailedException e) {
+        if (!isForSeveral()) {
+          throw e;
+        }
+        out().flush();
+        err().println(errorLine(client, e) + " [" + Table.shown(name.apply(item)) + "]");
+        if (!OF_ONE_ASSET.contains(ExitCodes.of(e))) {
+          exitCode = ExitCodes.of(e);
+          break;
+        }
+        exitCode = exitCode == ExitCodes.OK ? ExitCodes.of(e) : exitCode;
+      }
+    }
+    if (exitCode != ExitCodes.OK) {
+      err().println(done + " of " + items.size() + " succeeded");
+    }
+    return exitCode;
+  }
+
+  /**
+   * Prints the result for one asset. Of several, people get a line each, and programs a row or a
+   * document.
+   */
+  protected final void printAsset(Message response, Asset asset, String verb) {
+    if (structured()) {
+      printJson(toJson(response));
+    } else if (isForSeveral() && output() == Output.table) {
+      out().println(verb + " " + asset.getId() + " (" + Table.shown(asset.getName()) + ")");
+    } else {
+      print(AssetTable.of(List.of(asset)), !hasHeader);
+      hasHeader = true;
+    }
+    out().flush();
+  }
+
+  /** Whether the arguments can stand for more than one asset. */
+  protected abstract boolean isForSeveral();
+
+  @Override
+  public Duration defaultTimeout() {
+    return isForSeveral() ? Duration.ofHours(1) : super.defaultTimeout();
+  }
+}

@@ -1,0 +1,57 @@
+package dev.assetmanagerd.cli.base;
+
+import com.google.common.base.Strings;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParseResult;
+
+/** Chooses a context, and gives its settings to the options of a command. */
+final class ContextOption {
+  @Option(
+      names = "--context",
+      paramLabel = "CONTEXT",
+      defaultValue = "${env:ASSETMANAGERD_CONTEXT:-}",
+      description =
+          "The cluster, from \"context list\". Default: ASSETMANAGERD_CONTEXT, else the current context,"
+              + " unless endpoints are given.")
+  private String name = "";
+
+  @Mixin private Contexts.Location location = new Contexts.Location();
+
+  /**
+   * A context replaces all environment variables, and is not used with other endpoints unless the
+   * command names both. So a token never goes to the wrong cluster by accident.
+   *
+   * @throws IllegalArgumentException if the file is wrong, or lacks the context
+   */
+  void applyTo(CommandSpec command) {
+    ParseResult typed = command.commandLine().getParseResult();
+    boolean hasVariable = !Strings.nullToEmpty(System.getenv("ASSETMANAGERD_ENDPOINTS")).isBlank();
+    if (typed.hasMatchedOption("--endpoint")
+        ? !typed.hasMatchedOption("--context")
+        : hasVariable && name.isEmpty()) {
+      return;
+    }
+    Contexts contexts = location.read();
+    String chosen = name.isEmpty() ? contexts.current() : name;
+    if (chosen.isEmpty()) {
+      return;
+    }
+    Map<String, String> settings = contexts.get(chosen);
+    for (String key : Contexts.KEYS) {
+      String value = settings.getOrDefault(key, "");
+      if (!typed.hasMatchedOption("--" + key)) {
+        command
+            .findOption("--" + key)
+            .setValue(
+                key.equals(Contexts.ENDPOINT)
+                    ? List.of(value)
+                    : value.isEmpty() ? Path.of("") : contexts.resolve(value));
+      }
+    }
+  }
+}

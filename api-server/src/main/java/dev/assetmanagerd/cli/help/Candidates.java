@@ -1,0 +1,102 @@
+package dev.assetmanagerd.cli.help;
+
+import dev.assetmanagerd.channel.v1.ChannelServiceGrpc;
+import dev.assetmanagerd.channel.v1.ListChannelsRequest;
+import dev.assetmanagerd.cli.base.AssetNames;
+import dev.assetmanagerd.cli.base.Contexts;
+import dev.assetmanagerd.cli.base.ExitCodes;
+import dev.assetmanagerd.cli.base.RemoteCommand;
+import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
+import dev.assetmanagerd.lease.v1.ListLeasesRequest;
+import dev.assetmanagerd.lease.v1.ListSessionsRequest;
+import dev.assetmanagerd.search.v1.FindAssetsRequest;
+import java.io.PrintWriter;
+import java.io.Writer;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import picocli.CommandLine;
+
+/**
+ * Asks the cluster for the values of an argument, with the connection options of the typed line.
+ */
+final class Candidates extends RemoteCommand {
+  private static final int MOST = 1000;
+
+  private final String label;
+  private final String typed;
+  private final List<String> found = new ArrayList<>();
+
+  /**
+   * @param label of the argument, such as {@code ID|CHANNEL}
+   */
+  Candidates(String label, String typed) {
+    this.label = label;
+    this.typed = typed;
+  }
+
+  /** Returns what it has found until a failure. A Tab prints no errors. */
+  List<String> find(List<String> connection) {
+    if (label.equals("CONTEXT")) {
+      Contexts.Location file = new Contexts.Location();
+      new CommandLine(file)
+          .setUnmatchedArgumentsAllowed(true)
+          .parseArgs(connection.toArray(String[]::new));
+      return List.copyOf(file.read().names());
+    }
+    PrintWriter nowhere = new PrintWriter(Writer.nullWriter());
+    new CommandLine(this)
+        .registerConverter(Duration.class, new Values.Durations())
+        .setOut(nowhere)
+        .setErr(nowhere)
+        .execute(connection.toArray(String[]::new));
+    return found;
+  }
+
+  @Override
+  public Duration defaultTimeout() {
+    return Duration.ofSeconds(5);
+  }
+
+  @Override
+  protected int run(NodeClient client) {
+    if (label.endsWith("CHANNEL")) {
+      client
+          .read(
+              ChannelServiceGrpc.getListChannelsMethod(), ListChannelsRequest.getDefaultInstance())
+          .getChannelsList()
+          .forEach(channel -> found.add(channel.getName()));
+    }
+    var search = FindAssetsRequest.newBuilder().setPageSize(MOST);
+    switch (label) {
+      case "ID|CHANNEL", "ASSET-ID", "ANY-ID" ->
+          AssetNames.find(client, search.setIdPrefix(typed))
+              .getAssetsList()
+              .forEach(asset -> found.add(asset.getId()));
+      case "ASSET-NAME" ->
+          AssetNames.find(client, search.setText(typed))
+              .getAssetsList()
+              .forEach(asset -> found.add(asset.getName()));
+      case AssetNames.DELETED ->
+          AssetNames.deletions(client).forEach(each -> found.add(each.getAsset().getId()));
+      case "LEASE-ID" ->
+          client
+              .read(
+                  LeaseServiceGrpc.getListLeasesMethod(),
+                  ListLeasesRequest.newBuilder().setPageSize(MOST).build())
+              .getLeasesList()
+              .forEach(lease -> found.add(lease.getId()));
+      case "SESSION-ID" ->
+          client
+              .read(
+                  LeaseServiceGrpc.getListSessionsMethod(),
+                  ListSessionsRequest.newBuilder().setPageSize(MOST).build())
+              .getSessionsList()
+              .forEach(session -> found.add(session.getId()));
+      default -> {}
+    }
+    return ExitCodes.OK;
+  }
+}

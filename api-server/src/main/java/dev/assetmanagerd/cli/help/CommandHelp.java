@@ -1,0 +1,119 @@
+package dev.assetmanagerd.cli.help;
+
+import com.google.common.io.Resources;
+import dev.assetmanagerd.cli.base.Contexts;
+import dev.assetmanagerd.cli.base.PrintingCommand;
+import dev.assetmanagerd.cli.base.RemoteCommand;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import picocli.CommandLine;
+import picocli.CommandLine.IHelpSectionRenderer;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
+import picocli.CommandLine.Model.UsageMessageSpec;
+
+/**
+ * Lays out the help of a command: an example and its own options first, the common options last.
+ */
+public final class CommandHelp {
+  private static final String EXAMPLES = "examples";
+
+  private static final Set<String> COMMON =
+      Stream.concat(
+              Contexts.KEYS.stream(),
+              Stream.of(
+                  "context",
+                  "contexts-file",
+                  "timeout",
+                  "idempotency-key",
+                  "output",
+                  "help",
+                  "version"))
+          .map("--"::concat)
+          .collect(Collectors.toUnmodifiableSet());
+
+  private CommandHelp() {}
+
+  /** Applies to a command and those that were added to it. */
+  public static void configure(CommandLine root) {
+    List<String> keys = new ArrayList<>(root.getHelpSectionKeys());
+    keys.add(keys.indexOf(UsageMessageSpec.SECTION_KEY_DESCRIPTION) + 1, EXAMPLES);
+    Map<String, IHelpSectionRenderer> sections = new HashMap<>(root.getHelpSectionMap());
+    sections.put(UsageMessageSpec.SECTION_KEY_SYNOPSIS, CommandHelp::synopsis);
+    sections.put(EXAMPLES, CommandHelp::examplesSection);
+    sections.put(UsageMessageSpec.SECTION_KEY_OPTION_LIST, CommandHelp::optionsSection);
+    root.setHelpSectionKeys(keys).setHelpSectionMap(sections);
+  }
+
+  /** The command lines that show how to use a command. */
+  public static List<String> examples(CommandSpec command) {
+    try {
+      return Resources.readLines(
+              Resources.getResource(CommandHelp.class, "examples.txt"), StandardCharsets.UTF_8)
+          .stream()
+          .filter(line -> begins(command, line))
+          .filter(
+              line ->
+                  command.subcommands().values().stream()
+                      .noneMatch(below -> begins(below.getCommandSpec(), line)))
+          .toList();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  private static boolean begins(CommandSpec command, String line) {
+    return (line + " ").startsWith(command.qualifiedName() + " ");
+  }
+
+  /** Whether most commands have this option. */
+  public static boolean isCommon(OptionSpec option) {
+    return COMMON.contains(option.longestName());
+  }
+
+  /** Names only what is required, so that it fits on a line. */
+  private static String synopsis(CommandLine.Help help) {
+    CommandSpec command = help.commandSpec();
+    if (!(command.userObject() instanceof PrintingCommand)) {
+      return help.synopsis(help.synopsisHeadingLength());
+    }
+    List<String> words = new ArrayList<>(List.of(command.qualifiedName()));
+    for (var parameter : command.positionalParameters()) {
+      String word = parameter.paramLabel() + (parameter.isMultiValue() ? "..." : "");
+      words.add(parameter.arity().min() > 0 ? word : "[" + word + "]");
+    }
+    command.options().stream()
+        .filter(option -> option.required() && option.group() == null)
+        .forEach(option -> words.add(option.longestName() + "=" + option.paramLabel()));
+    return String.join(" ", words)
+        + " [OPTIONS]"
+        + (command.subcommands().isEmpty() ? "" : " [COMMAND]")
+        + "\n";
+  }
+
+  private static String examplesSection(CommandLine.Help help) {
+    List<String> examples = examples(help.commandSpec());
+    return examples.isEmpty() ? "" : "\nExample:\n  " + String.join("\n  ", examples) + "\n\n";
+  }
+
+  private static String optionsSection(CommandLine.Help help) {
+    if (!(help.commandSpec().userObject() instanceof RemoteCommand)) {
+      return help.optionList();
+    }
+    Map<Boolean, List<OptionSpec>> byCommon =
+        help.commandSpec().options().stream()
+            .filter(option -> !option.hidden())
+            .collect(Collectors.partitioningBy(CommandHelp::isCommon));
+    return help.optionListExcludingGroups(byCommon.getOrDefault(false, List.of()))
+        + "\nConnection and output:\n"
+        + help.optionListExcludingGroups(byCommon.getOrDefault(true, List.of()));
+  }
+}

@@ -1,0 +1,84 @@
+// Doing the same to several rows.
+import { h, note, replace } from "./dom.js";
+import { count } from "./format.js";
+
+const LISTED_MAX = 200;
+const FAILURES_SHOWN = 5;
+
+/** After any other error, the next item would fail, too. */
+const OF_ONE_ITEM = ["invalid_argument", "not_found", "already_exists", "failed_precondition"];
+
+/**
+ * Check boxes for rows, and a bar with the actions for the chosen ones.
+ * @template T
+ * @param {(chosen: T[], clear: () => void) => Content} actions
+ */
+export function selection(actions) {
+  /** @type {Map<string, T>} */
+  const chosen = new Map();
+  const bar = h("div", { class: "row chosen" });
+  const draw = () =>
+    replace(bar, chosen.size > 0 && [note(`${count(chosen.size)} chosen`), actions([...chosen.values()], clear)]);
+
+  function clear() {
+    chosen.clear();
+    for (const box of document.querySelectorAll("[data-key]")) /** @type {HTMLInputElement} */ (box).checked = false;
+    draw();
+  }
+
+  /** @type {(key: string, label: string, item: T) => HTMLElement} */
+  function box(key, label, item) {
+    const input = h("input", { type: "checkbox", "data-key": key, "aria-label": `Choose ${label}` });
+    input.checked = chosen.has(key);
+    input.onchange = () => {
+      if (input.checked) chosen.set(key, item);
+      else chosen.delete(key);
+      draw();
+    };
+    return input;
+  }
+
+  return { box, bar };
+}
+
+/** Shows what an action is about. @param {Asset[]} assets */
+export const preview = (assets) =>
+  h(
+    "ul",
+    { class: "preview", tabindex: "0", "aria-label": "Chosen assets" },
+    assets.slice(0, LISTED_MAX).map(({ id, name }) => h("li", {}, name, " ", h("code", { class: "muted" }, id))),
+    assets.length > LISTED_MAX && h("li", {}, `and ${count(assets.length - LISTED_MAX)} more`),
+  );
+
+/**
+ * Runs a step for each item, also after one was refused. Fails in the end if any has failed. Items that succeed leave
+ * the list, so that a second try takes only the others.
+ * @template T
+ * @param {T[]} items
+ * @param {(item: T) => Promise<unknown>} step
+ * @param {Dialog} dialog
+ */
+export async function forEach(items, step, { closed, progress }) {
+  const all = items.splice(0);
+  const errors = [];
+  let stopped = false;
+  for (const [i, item] of all.entries()) {
+    if (stopped || closed.aborted) {
+      items.push(item);
+      continue;
+    }
+    if (all.length > 1) progress(i, all.length, `${count(i)} of ${count(all.length)}`);
+    try {
+      await step(item);
+    } catch (thrown) {
+      const error = /** @type {import("./api.js").CallError} */ (thrown);
+      items.push(item);
+      errors.push(error);
+      stopped = !OF_ONE_ITEM.includes(error.code);
+    }
+  }
+  if (all.length === 1 && errors.length) throw errors[0];
+  if (!items.length) return;
+  const reasons = errors.slice(0, FAILURES_SHOWN).map((error) => error.message);
+  throw new Error(`${count(all.length - items.length)} of ${count(all.length)} succeeded. ${reasons.join(". ")}`);
+}

@@ -1,0 +1,122 @@
+// The dialogs that add assets.
+import { call } from "../api.js";
+import { forEach } from "../bulk.js";
+import { may } from "../caller.js";
+import { typeOf } from "../content.js";
+import { address, command, h, note, replace } from "../dom.js";
+import { TYPES, parseLabels, size } from "../format.js";
+import { action, choice, field } from "../forms.js";
+import { upload } from "../upload.js";
+
+const SIGNATURE_BYTES_MAX = 64 << 10;
+
+const labelsField = () => field("Labels", "labels", { placeholder: "arch=x86_64, os=debian" });
+
+const typeField = () => choice("Type", "type", [["", "what the bytes are"], ...TYPES.map((type) => [type])]);
+
+/** @param {File} file */
+async function base64(file) {
+  if (!file.size || file.size > SIGNATURE_BYTES_MAX)
+    throw new Error(`Signature: ${file.name} is ${file.size ? "too large for a signature" : "empty"}`);
+  return btoa(Array.from(new Uint8Array(await file.arrayBuffer()), (byte) => String.fromCharCode(byte)).join(""));
+}
+
+export function uploadAction() {
+  const files = h("input", { type: "file", required: "", multiple: "" });
+  const signature = h("input", { type: "file", id: "signature" });
+  const chosen = h("div", { role: "status" });
+  /** Those that are left after a failure. @type {File[]} */
+  let left = [];
+  files.onchange = async () => {
+    left = [...(files.files ?? [])];
+    const lines = left.map(async (file) =>
+      note(`${file.name}, ${size(file.size)}: ${(await typeOf(file)) ?? "choose its type"}`),
+    );
+    replace(chosen, await Promise.all(lines));
+  };
+  return action(
+    "Upload",
+    "assets",
+    () => {
+      files.value = signature.value = "";
+      chosen.replaceChildren();
+      return [
+        h("label", {}, "Files", files),
+        chosen,
+        typeField(),
+        field("Name", "name", { placeholder: "that of the file" }),
+        field("Id", "id", { placeholder: "a new one" }),
+        labelsField(),
+        h("label", {}, "Detached signature, if there is one", signature),
+        note("Each file becomes a new asset. If you close this or reload the tab, enter the same again to resume."),
+        command("asset upload FILE... --resumable --type=TYPE"),
+      ];
+    },
+    async (form, dialog) => {
+      const [signed] = signature.files ?? [];
+      const all = files.files?.length ?? 0;
+      if (all > 1 && (form.name || form.id || signed))
+        throw new Error("A name, an id or a signature needs exactly one file.");
+      const common = {
+        id: form.id?.trim(),
+        labels: parseLabels(form.labels),
+        createdBy: "console",
+        signature: signed && (await base64(signed)),
+      };
+      /** @type {Map<File, number>} */
+      const types = new Map();
+      for (const file of left) {
+        const type = form.type ?? (await typeOf(file));
+        if (!type) throw new Error(`Type: the bytes of ${file.name} do not tell. Choose one.`);
+        types.set(file, TYPES.indexOf(type) + 1);
+      }
+      let id = "";
+      await forEach(
+        left,
+        async (file) => {
+          /** @type {(bytes: number, trouble?: string) => void} */
+          const tell = (bytes, trouble) =>
+            dialog.progress(
+              bytes,
+              file.size,
+              `${file.name}: ${size(bytes)} of ${size(file.size)}${trouble ? `; trying again: ${trouble}` : ""}`,
+            );
+          ({ id } = await upload(
+            file,
+            { ...common, name: form.name ?? file.name, type: types.get(file) },
+            tell,
+            dialog.closed,
+          ));
+        },
+        dialog,
+      );
+      if (all === 1) location.hash = address("asset", { id });
+      return `Uploaded ${all === 1 ? "the file" : `${all} files`}.`;
+    },
+  );
+}
+
+export const pullAction = () =>
+  action(
+    "Pull",
+    "from a URL or a registry",
+    () => [
+      field("Source", "source", { required: "", placeholder: "https://… or oci://docker.io/library/nginx:latest" }),
+      field("SHA-256 of a file, or the URL of its SHA256SUMS", "checksum"),
+      typeField(),
+      field("Name", "name", { placeholder: "that of the source" }),
+      labelsField(),
+      may("operator") && field("Channel to move", "channel", { placeholder: "none" }),
+      note("The cluster fetches and unpacks it. A container image becomes an ext4 file system."),
+      command("asset pull SOURCE"),
+    ],
+    async ({ source, checksum = "", type, name, labels: text, channel }) => {
+      await call("image/PullAsset", {
+        source: source.trim(),
+        [checksum.includes("://") ? "checksumsUrl" : "checksum"]: checksum.trim(),
+        channel,
+        metadata: { name, type: TYPES.indexOf(type) + 1, labels: parseLabels(text), createdBy: "console" },
+      });
+      location.hash = "builds";
+    },
+  );

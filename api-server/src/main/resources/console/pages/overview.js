@@ -1,0 +1,155 @@
+import { call } from "../api.js";
+import { may } from "../caller.js";
+import { address, card, command, h, message, note, pairs, state, table, title } from "../dom.js";
+import { age, count, number, size, word } from "../format.js";
+import { live } from "../live.js";
+import { named } from "../names.js";
+import { latestBuilds } from "./builds.js";
+import { isBehind } from "./cluster.js";
+import { isFull, subject } from "./storage.js";
+
+const DAY_SECONDS = 86_400;
+const SHOWN_MAX = 5;
+
+/** @type {(tone: "warn" | "bad", text: string, page: string, detail?: string) => HTMLElement} */
+const finding = (tone, text, page, detail) =>
+  h("li", {}, h("a", { href: page }, state(text, tone)), detail && message(detail));
+
+/** @param {Int} seconds */
+const isRecent = (seconds) => number(seconds) > Date.now() / 1000 - DAY_SECONDS;
+
+/** @type {<T>(all: T[], what: string, page: string, show: (item: T) => HTMLElement) => Content} */
+const some = (all, what, page, show) => [
+  all.slice(0, SHOWN_MAX).map(show),
+  all.length > SHOWN_MAX && finding("bad", `${count(all.length - SHOWN_MAX)} more ${what}`, page),
+];
+
+async function members() {
+  const { nodes } = await call("cluster/GetClusterStatus");
+  return [
+    !nodes.some((node) => node.role === "leader") && finding("bad", "The cluster has no leader", "#cluster"),
+    nodes.map((node) => !node.ready && finding("bad", `Member ${node.nodeId} is not ready`, "#cluster", node.error)),
+    nodes.some(isBehind) && finding("warn", "Newer features wait for a cluster upgrade", "#cluster"),
+  ];
+}
+
+async function hosts() {
+  const lost = (await call("prefetch/ListHosts")).agents?.filter((agent) => !agent.connected) ?? [];
+  return some(lost, "hosts are lost", "#hosts", ({ id }) => finding("bad", `Host ${id} is lost`, "#hosts"));
+}
+
+async function quotas() {
+  const full = may("operator") ? ((await call("quota/ListQuotas")).quotas?.filter(isFull) ?? []) : [];
+  return some(full, "quotas are used up", "#storage", (quota) =>
+    finding("bad", `The quota of ${subject(quota)} is used up`, "#storage"),
+  );
+}
+
+async function builds() {
+  const failed = (await latestBuilds()).filter((build) => build.status === "failed" && isRecent(build.requestedAt));
+  return some(failed, "builds have failed", "#builds", (build) =>
+    finding("bad", `The build of ${build.dockerImage} has failed`, "#builds", build.errorMessage),
+  );
+}
+
+async function moves() {
+  const givenUp = (await call("channel/ListChannels")).channels?.filter(({ warming }) => warming?.error) ?? [];
+  return some(givenUp, "moves were given up", "#channels", ({ name, warming }) =>
+    finding("bad", `The move of ${name} was given up`, address("channel", { name }), warming?.error),
+  );
+}
+
+async function damage() {
+  const { assets = [] } = await call("search/FindAssets", { status: "ASSET_STATUS_ERROR" });
+  return some(assets, "assets are damaged", "#assets", ({ id, name }) =>
+    finding("bad", `The bytes of ${name} are missing or damaged`, address("asset", { id })),
+  );
+}
+
+/** Without a leader, most questions fail. The members' answer then says why. */
+async function attention() {
+  const questions = Object.entries({ members, hosts, quotas, builds, moves, assets: damage });
+  const answers = await Promise.allSettled(questions.map(([, ask]) => ask()));
+  if (answers[0].status === "rejected") throw answers[0].reason;
+  const unknown = questions.filter((_, i) => answers[i].status === "rejected").map(([name]) => name);
+  const list = h(
+    "ul",
+    { class: "findings" },
+    answers.map((answer) => answer.status === "fulfilled" && answer.value),
+    unknown.length > 0 && finding("warn", `Could not check: ${unknown.join(", ")}`, "#cluster"),
+  );
+  return list.childElementCount
+    ? list
+    : state("Nothing is wrong with members, hosts, quotas, builds or moves.", "good");
+}
+
+/** @param {Warming} warming */
+async function warmth({ assetId, hosts }) {
+  const all = (await call("prefetch/LocateAsset", { assetId, hosts }).catch(() => undefined))?.hosts;
+  const warm = all?.filter((host) => word(host.state) === "present").length;
+  return state(all ? `waits: ${warm} of ${all.length} hosts have it` : "waits for hosts", "warn");
+}
+
+async function rollouts() {
+  const [{ channels = [] }, all] = await Promise.all([call("channel/ListChannels"), latestBuilds()]);
+  const waiting = channels.flatMap(({ name, warming }) => (warming && !warming.error ? [{ name, warming }] : []));
+  const moved = channels
+    .flatMap(({ name, current }) => (current && isRecent(current.movedAt) ? [{ name, current }] : []))
+    .sort((a, b) => number(b.current.movedAt) - number(a.current.movedAt));
+  const rows = [
+    ...(await Promise.all(
+      waiting.map(async ({ name, warming }, i) => ({
+        name,
+        id: warming.assetId,
+        how: i < SHOWN_MAX ? await warmth(warming) : state("waits for hosts", "warn"),
+      })),
+    )),
+    ...moved.slice(0, SHOWN_MAX).map(({ name, current }) => ({
+      name,
+      id: current.assetId,
+      how: state(`moved ${age(current.movedAt)} ago`, "good"),
+    })),
+  ];
+  const show = await named(rows.map(({ id }) => id));
+  const running = all.filter((build) => !["failed", "completed"].includes(build.status));
+  return [
+    table("moves that wait or were made in the last day", rows, {
+      Channel: ({ name }) => h("a", { href: address("channel", { name }) }, name),
+      Target: ({ id }) => show(id),
+      State: ({ how }) => how,
+    }),
+    running.length
+      ? h(
+          "ul",
+          { class: "findings" },
+          running
+            .slice(0, SHOWN_MAX)
+            .map((build) =>
+              finding("warn", `Building ${build.dockerImage}: ${count(build.progressPercent)} %`, "#builds"),
+            ),
+        )
+      : note("No build is running."),
+  ];
+}
+
+async function figures() {
+  const [{ samples }, { nodes }, { agents = [] }] = await Promise.all([
+    call("console/GetOverview"),
+    call("cluster/GetClusterStatus"),
+    call("prefetch/ListHosts"),
+  ]);
+  return pairs("figures", {
+    "Members ready": `${nodes.filter((node) => node.ready).length} of ${nodes.length}`,
+    "Hosts connected": `${count(agents.filter((agent) => agent.connected).length)} of ${count(agents.length)}`,
+    Assets: count(samples.at(-1)?.assets),
+    Size: size(samples.at(-1)?.assetBytes),
+    Leases: count(samples.at(-1)?.leases),
+  });
+}
+
+export const overview = () => [
+  title("Overview"),
+  card("Is anything wrong?", live(["CLOCK", "MEMBERS"], attention), command("cluster status")),
+  live(["CLOCK", "MEMBERS"], figures),
+  card("What is rolling out?", live(["CLOCK", "CHANNEL"], rollouts), command("channel list")),
+];
