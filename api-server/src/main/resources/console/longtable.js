@@ -7,7 +7,7 @@ const PAGE_ROWS = 100;
 const SPARE_ROWS = 15;
 
 /** Browsers limit the height of an element. */
-const ROWS_MAX = 400_000;
+const ROWS_MAX = 300_000;
 
 /**
  * @template T

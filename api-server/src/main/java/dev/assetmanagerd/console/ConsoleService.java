@@ -5,7 +5,6 @@ import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
-import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.console.v1.ConsoleServiceGrpc;
 import dev.assetmanagerd.console.v1.GetOverviewRequest;
 import dev.assetmanagerd.console.v1.GetOverviewResponse;
@@ -22,7 +21,7 @@ import java.util.function.Function;
 
 /** Answers the calls that only the console makes. */
 public final class ConsoleService implements ConsoleServiceGrpc.AsyncService, AutoCloseable {
-  private final NodeConfig config;
+  private final GetOverviewResponse settings;
   private final RegistryAccess registry;
   private final LastHour lastHour;
 
@@ -32,8 +31,13 @@ public final class ConsoleService implements ConsoleServiceGrpc.AsyncService, Au
    */
   private final ExecutorService threads = Threads.pool("console-%d", 1);
 
-  public ConsoleService(NodeConfig config, RegistryAccess registry, LastHour lastHour) {
-    this.config = config;
+  /**
+   * Creates the service.
+   *
+   * @param settings the part of the overview that comes from the node's configuration
+   */
+  public ConsoleService(GetOverviewResponse settings, RegistryAccess registry, LastHour lastHour) {
+    this.settings = settings;
     this.registry = registry;
     this.lastHour = lastHour;
   }
@@ -45,9 +49,7 @@ public final class ConsoleService implements ConsoleServiceGrpc.AsyncService, Au
     Answers.answerBlocking(
         response,
         () ->
-            GetOverviewResponse.newBuilder()
-                .setClusterId(config.cluster().clusterId())
-                .setNodeId(config.cluster().nodeId())
+            settings.toBuilder()
                 .setCaller(caller.name())
                 .addAllRoles(
                     caller.roles().stream()
@@ -57,10 +59,8 @@ public final class ConsoleService implements ConsoleServiceGrpc.AsyncService, Au
                 .addAllSamples(lastHour.samples())
                 .setUndeleteSeconds(
                     registry.readLocal(view -> view.has(Feature.UNDELETE))
-                        ? config.garbage().undeleteWindow().toSeconds()
+                        ? settings.getUndeleteSeconds()
                         : 0)
-                .setMaxAgeSeconds(config.garbage().maxAge().toSeconds())
-                .setBackupsKept(config.backups().keep())
                 .build());
   }
 

@@ -36,6 +36,7 @@ import dev.assetmanagerd.config.PullOptions;
 import dev.assetmanagerd.console.ConsoleService;
 import dev.assetmanagerd.console.LastHour;
 import dev.assetmanagerd.console.v1.ConsoleServiceGrpc;
+import dev.assetmanagerd.console.v1.GetOverviewResponse;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.fleet.AgentService;
 import dev.assetmanagerd.fleet.NodeBlobs;
@@ -261,7 +262,16 @@ record NodeFeatures(
       var registry = new RegistryAccess(member.raft(), Answers.DEFAULT_TIMEOUT, node.io());
       var lastHour =
           node.closeAtStop(new LastHour(member.raft(), resources.metrics(), node.clock()));
-      var console = node.closeAtStop(new ConsoleService(resources.config(), registry, lastHour));
+      NodeConfig config = resources.config();
+      var settings =
+          GetOverviewResponse.newBuilder()
+              .setClusterId(config.cluster().clusterId())
+              .setNodeId(config.cluster().nodeId())
+              .setUndeleteSeconds(config.garbage().undeleteWindow().toSeconds())
+              .setMaxAgeSeconds(config.garbage().maxAge().toSeconds())
+              .setBackupsKept(config.backups().keep())
+              .build();
+      var console = node.closeAtStop(new ConsoleService(settings, registry, lastHour));
       node.servePlain(ConsoleServiceGrpc.bindService(console));
     }
   }

@@ -247,10 +247,12 @@ class BoundariesTest {
   }
 
   @Test
-  void onlyTheConfigurationReadsTheEnvironment() {
+  void onlyTheConfigurationAndOneClassOfTheCommandLineReadTheEnvironment() {
     check(
         noClasses()
             .that()
+            .doNotHaveFullyQualifiedName(ROOT + "cli.base.UserEnvironment")
+            .and()
             .resideOutsideOfPackage(ROOT + "config..")
             .should()
             .callMethod(System.class, "getenv")

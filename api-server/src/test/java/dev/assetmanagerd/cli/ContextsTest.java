@@ -52,6 +52,7 @@ class ContextsTest {
     assertThat(run("asset list -o name --context good").out()).isEqualTo("a\n");
     run("context use broken");
     assertThat(run("asset list").err()).contains("no-such-token");
+    assertThat(run("asset list --context=").err()).contains("must not be empty");
     assertThat(run("context list").out()).containsPattern("broken +yes");
     run("context set broken --token-file=");
     assertThat(run("asset list -o name").out()).isEqualTo("a\n");

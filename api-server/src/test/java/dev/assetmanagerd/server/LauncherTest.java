@@ -37,7 +37,7 @@ class LauncherTest {
     public static void main(String[] arguments) throws Exception {
       if (!arguments[0].equals("dev")) {
         ManagementFactory.getRuntimeMXBean().getInputArguments().forEach(System.out::println);
-        System.out.println(String.join(" ", arguments));
+        System.out.println("--- " + String.join(" ", arguments));
         return;
       }
       List<String> node = new ArrayList<>(List.of(System.getProperty("java.home") + "/bin/java"));
@@ -153,9 +153,10 @@ class LauncherTest {
   @Test
   void connectionOptionsMayStandBeforeTheCommand() throws Exception {
     assertThat(launch(Map.of(), "--endpoint a:1 -ojson asset --context=p download x --to y"))
-        .endsWith("asset download --endpoint a:1 -ojson --context=p x --to y")
+        .endsWith("--- asset download --endpoint a:1 -ojson --context=p x --to y")
         .doesNotContain("-XX:TieredStopAtLevel=1");
-    assertThat(launch(Map.of(), "--timeout 1m gc --dry-run")).endsWith("gc --timeout 1m --dry-run");
+    assertThat(launch(Map.of(), "--timeout 1m gc --dry-run"))
+        .endsWith("--- gc  --timeout 1m --dry-run");
   }
 
   /** Marks the archives as begun, so that the launcher makes none in the background. */

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.cli.base;
 
-import com.google.common.base.Strings;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -30,7 +29,11 @@ final class ContextOption {
    */
   void applyTo(CommandSpec command) {
     ParseResult typed = command.commandLine().getParseResult();
-    boolean hasVariable = !Strings.nullToEmpty(System.getenv("ASSETMANAGERD_ENDPOINTS")).isBlank();
+    if (name.isEmpty() && typed.hasMatchedOption("--context")) {
+      throw new IllegalArgumentException(
+          "--context: must not be empty"); // or a script would hit the current one
+    }
+    boolean hasVariable = !UserEnvironment.get("ASSETMANAGERD_ENDPOINTS").isBlank();
     if (typed.hasMatchedOption("--endpoint")
         ? !typed.hasMatchedOption("--context")
         : hasVariable && name.isEmpty()) {

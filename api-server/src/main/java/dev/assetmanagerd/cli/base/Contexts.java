@@ -1,7 +1,6 @@
 package dev.assetmanagerd.cli.base;
 
 import com.google.common.base.Ascii;
-import com.google.common.base.Strings;
 import com.google.common.collect.ImmutableList;
 import com.google.common.collect.ImmutableMap;
 import com.google.common.collect.Lists;
@@ -61,8 +60,8 @@ public final class Contexts {
      * @throws IllegalArgumentException with the file, the line and the rule, if it is wrong
      */
     public Contexts read() {
-      String base = Strings.nullToEmpty(System.getenv("XDG_CONFIG_HOME"));
-      Path usual = base.isEmpty() ? home().resolve(".config") : Path.of(base);
+      String base = UserEnvironment.get("XDG_CONFIG_HOME");
+      Path usual = Path.of(base.isEmpty() ? UserEnvironment.withHome("~/.config") : base);
       return new Contexts(
           file.isEmpty() ? usual.resolve("assetmanagerd/contexts.yaml") : Path.of(file));
     }
@@ -77,11 +76,6 @@ public final class Contexts {
     if (Files.exists(file)) {
       fields(document(), List.of(CURRENT, CONTEXTS)).forEach(this::take);
     }
-  }
-
-  private static Path home() {
-    String home = Strings.nullToEmpty(System.getenv("HOME"));
-    return Path.of(home.isEmpty() ? System.getProperty("user.home") : home);
   }
 
   /** Reads nodes, not values, so that "no" and "1.10" stay text and errors have a line. */
@@ -189,7 +183,7 @@ public final class Contexts {
 
   /** A file that a context names. A relative path starts at the directory of the contexts. */
   Path resolve(String path) {
-    return path.startsWith("~/") ? home().resolve(path.substring(2)) : file.resolveSibling(path);
+    return file.resolveSibling(UserEnvironment.withHome(path));
   }
 
   public void put(String name, Map<String, String> settings) {

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.cli.base;
 
-import com.google.common.base.Strings;
 import com.google.common.primitives.Ints;
 import java.io.IOException;
 import java.io.InputStream;
@@ -34,8 +33,7 @@ public enum Terminal {
   /** The number of columns: that of the terminal, else COLUMNS, else 80. */
   int width() {
     String columns = exists() ? askStty() : "";
-    Integer width =
-        Ints.tryParse(columns.isEmpty() ? Strings.nullToEmpty(System.getenv("COLUMNS")) : columns);
+    Integer width = Ints.tryParse(columns.isEmpty() ? UserEnvironment.get("COLUMNS") : columns);
     return width == null || width < 10 ? USUAL_WIDTH : width;
   }
 

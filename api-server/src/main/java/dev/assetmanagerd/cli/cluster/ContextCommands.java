@@ -8,6 +8,7 @@ import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.PrintingCommand;
 import dev.assetmanagerd.cli.base.Structs;
 import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.UserEnvironment;
 import dev.assetmanagerd.text.FileText;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -152,7 +153,7 @@ public final class ContextCommands {
       require(none == name.isEmpty(), "give either CONTEXT or --none");
       contexts.use(name);
       for (String variable : List.of("ASSETMANAGERD_CONTEXT", "ASSETMANAGERD_ENDPOINTS")) {
-        if (!Strings.isNullOrEmpty(System.getenv(variable))) {
+        if (!UserEnvironment.get(variable).isEmpty()) {
           err().println("warning: " + variable + " is set, and overrides the current context");
         }
       }

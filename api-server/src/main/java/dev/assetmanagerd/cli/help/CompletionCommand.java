@@ -5,6 +5,7 @@ import com.google.common.io.Resources;
 import dev.assetmanagerd.cli.base.Contexts;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.UserEnvironment;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
@@ -12,7 +13,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
-import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
@@ -139,11 +139,7 @@ public final class CompletionCommand implements Callable<Integer> {
   private void remember(OptionSpec option, String value) {
     String name = option.longestName();
     if (name.startsWith("--context") || Contexts.KEYS.contains(name.substring(2))) {
-      connection.add(
-          name
-              + "="
-              + value.replaceFirst(
-                  "^~(?=/)", Matcher.quoteReplacement(String.valueOf(System.getenv("HOME")))));
+      connection.add(name + "=" + UserEnvironment.withHome(value));
     }
   }
 
