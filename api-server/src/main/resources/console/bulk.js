@@ -1,12 +1,13 @@
 // Doing the same to several rows.
 import { h, note, replace } from "./dom.js";
 import { count } from "./format.js";
+import { withoutFieldName } from "./words.js";
 
 const LISTED_MAX = 200;
 const FAILURES_SHOWN = 5;
 
 /** After any other error, the next item would fail, too. */
-const OF_ONE_ITEM = ["invalid_argument", "not_found", "already_exists", "failed_precondition"];
+const OF_ONE_ITEM = ["invalid_argument", "not_found", "already_exists", "failed_precondition", "resource_exhausted"];
 
 /**
  * Check boxes for rows, and a bar with the actions for the chosen ones.
@@ -55,10 +56,11 @@ export const preview = (assets) =>
  * the list, so that a second try takes only the others.
  * @template T
  * @param {T[]} items
+ * @param {(item: T) => string} name for errors
  * @param {(item: T) => Promise<unknown>} step
  * @param {Dialog} dialog
  */
-export async function forEach(items, step, { closed, progress }) {
+export async function forEach(items, name, step, { closed, progress }) {
   const all = items.splice(0);
   const errors = [];
   let stopped = false;
@@ -73,7 +75,7 @@ export async function forEach(items, step, { closed, progress }) {
     } catch (thrown) {
       const error = /** @type {import("./api.js").CallError} */ (thrown);
       items.push(item);
-      errors.push(error);
+      errors.push(all.length === 1 ? error : new Error(`${name(item)}: ${withoutFieldName(error.message)}`));
       stopped = !OF_ONE_ITEM.includes(error.code);
     }
   }

@@ -15,6 +15,7 @@ interface Asset {
   checksum: string;
   labels?: Labels;
   createdBy?: string;
+  sourceImage?: string;
   createdAt: Int;
   lastAccessedAt: Int;
   referenceCount: Int;

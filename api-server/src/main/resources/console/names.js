@@ -6,23 +6,38 @@ import { age } from "./format.js";
 const IDS_MAX = 1000;
 const PICKED_FROM = 6;
 
-/** The name of an asset above its id. @type {(asset: {id: string, name: string}, channels?: string[]) => HTMLElement} */
-export const identity = ({ id, name }, channels = []) =>
+const NEXT = " (next)";
+
+/** @param {string} text from channelsByAsset */
+export const channelLink = (text) =>
+  h(
+    "a",
+    {
+      class: text.endsWith(NEXT) ? "label channel next" : "label channel",
+      href: address("channel", { name: text.replace(NEXT, "") }),
+    },
+    text,
+  );
+
+/** The label "version", else the image that an asset was made from. @param {Partial<Asset>} asset */
+const version = ({ labels: all, sourceImage }) => all?.version ?? sourceImage;
+
+/** The name of an asset above its id. @type {(asset: Partial<Asset> & {id: string}, channels?: string[]) => HTMLElement} */
+export const identity = (asset, channels = []) =>
   h(
     "div",
     { class: "identity" },
     h(
       "div",
       {},
-      assetLink(id, name),
-      channels.map((channel) =>
-        h("a", { class: "label channel", href: address("channel", { name: channel }) }, channel),
-      ),
+      assetLink(asset.id, asset.name),
+      version(asset) && h("span", {}, ` ${version(asset)}`),
+      channels.map(channelLink),
     ),
-    h("code", { class: "muted" }, id),
+    h("code", { class: "muted" }, asset.id),
   );
 
-/** Looks up names, and returns a function that shows an id with its name and its label "version". @param {(string | undefined)[]} ids */
+/** Looks up names, and returns a function that shows an id with its name . @param {(string | undefined)[]} ids */
 export async function named(ids) {
   const wanted = [...new Set(ids)].filter(Boolean);
   /** @type {Map<string, Asset>} */
@@ -31,10 +46,7 @@ export async function named(ids) {
     const page = await call("search/FindAssets", { ids: wanted.slice(from, from + IDS_MAX), pageSize: IDS_MAX });
     for (const asset of page.assets ?? []) found.set(asset.id, asset);
   }
-  return (/** @type {string} */ id) => {
-    const { name = id, labels: { version = "" } = {} } = found.get(id) ?? {};
-    return identity({ id, name: `${name} ${version}`.trim() });
-  };
+  return (/** @type {string} */ id) => identity(found.get(id) ?? { id });
 }
 
 /** The names of the channels that point to each asset, or wait to. */
@@ -42,8 +54,11 @@ export async function channelsByAsset() {
   /** @type {Map<string, string[]>} */
   const byAsset = new Map();
   for (const { name, current, warming } of (await call("channel/ListChannels")).channels ?? [])
-    for (const id of new Set([current?.assetId, !warming?.error && warming?.assetId]))
-      if (id) byAsset.set(id, [...(byAsset.get(id) ?? []), name]);
+    for (const [id, text] of [
+      [current?.assetId, name],
+      [warming?.error ? "" : warming?.assetId, name + NEXT],
+    ])
+      if (id && text) byAsset.set(id, [...(byAsset.get(id) ?? []), text]);
   return byAsset;
 }
 
@@ -65,7 +80,7 @@ export function picker(label, name, like) {
     choose.dataset.id = asset.id;
     choose.replaceChildren(
       h("strong", {}, asset.name),
-      ` ${age(asset.createdAt)} old `,
+      ` ${version(asset) ?? ""} ${age(asset.createdAt)} old${asset.id === like ? ", the present target" : ""} `,
       h("code", { class: "muted" }, asset.id),
       h("span", {}, labels(asset.labels)),
     );

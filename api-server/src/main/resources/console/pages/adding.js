@@ -73,6 +73,7 @@ export function uploadAction() {
       let id = "";
       await forEach(
         left,
+        (file) => file.name,
         async (file) => {
           /** @type {(bytes: number, trouble?: string) => void} */
           const tell = (bytes, trouble) =>

@@ -1,11 +1,11 @@
 import { call, ifFound } from "../api.js";
 import { may } from "../caller.js";
-import { address, card, columns, command, copyable, h, labels, note, pairs, quoted, state, title } from "../dom.js";
+import { card, columns, command, copyable, h, labels, note, pairs, quoted, state, title } from "../dom.js";
 import { download } from "../download.js";
 import { age, parseLabels, size, time, word } from "../format.js";
 import { action, field, tick, unlessChanged } from "../forms.js";
 import { live } from "../live.js";
-import { channelsByAsset } from "../names.js";
+import { channelLink, channelsByAsset } from "../names.js";
 import { status } from "./assets.js";
 import { eventCard } from "./audit.js";
 import { deletion, undelete } from "./deleted.js";
@@ -105,10 +105,7 @@ async function details(id) {
           Id: copyable(asset.id, "id"),
           Type: word(asset.type),
           Status: deleted ? state("deleted", "bad") : status(asset),
-          Channels:
-            (await channelsByAsset())
-              .get(asset.id)
-              ?.map((name) => h("a", { class: "label channel", href: address("channel", { name }) }, name)) ?? "none",
+          Channels: (await channelsByAsset()).get(asset.id)?.map(channelLink) ?? "none",
           Labels: labels(asset.labels, "assets"),
           Created: [time(asset.createdAt), asset.createdBy && ` by ${asset.createdBy}`],
           "Last used": `${time(asset.lastAccessedAt)}, ${age(asset.lastAccessedAt)} ago`,

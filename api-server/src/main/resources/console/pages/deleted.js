@@ -38,9 +38,10 @@ export const deletion = (assets, done) =>
       command(`asset delete ${ids(assets)}`),
     ],
     async ({ now, force }, dialog) => {
-      const what = called(assets);
+      const [what, before] = [called(assets), assets.length];
       await forEach(
         assets,
+        ({ id }) => id,
         async ({ id }) => {
           const { deleted, message } = await call("asset/DeleteAsset", {
             id,
@@ -50,8 +51,7 @@ export const deletion = (assets, done) =>
           if (!deleted) throw new CallError({ code: "failed_precondition", message });
         },
         dialog,
-      );
-      done();
+      ).finally(() => assets.length < before && done());
       return `Deleted ${what}.`;
     },
   );
@@ -59,7 +59,12 @@ export const deletion = (assets, done) =>
 /** @type {(deleted: {asset: Asset, number?: Int}[], dialog: Dialog) => Promise<string>} */
 async function bringBack(deleted, dialog) {
   const what = called(deleted.map(({ asset }) => asset));
-  await forEach(deleted, ({ asset, number }) => call("garbage/UndeleteAsset", { assetId: asset.id, number }), dialog);
+  await forEach(
+    deleted,
+    ({ asset }) => asset.id,
+    ({ asset, number }) => call("garbage/UndeleteAsset", { assetId: asset.id, number }),
+    dialog,
+  );
   return `Undeleted ${what}.`;
 }
 
@@ -76,11 +81,7 @@ export function undelete(deleted, done) {
       note(COMES_BACK),
       command(`asset undelete ${ids(assets)}`, { number: deleted.length === 1 ? deleted[0].number?.toString() : "" }),
     ],
-    async (_, dialog) => {
-      const news = await bringBack(deleted, dialog);
-      done?.();
-      return news;
-    },
+    (_, dialog) => bringBack(deleted, dialog).finally(done),
   );
 }
 

@@ -78,6 +78,7 @@ class ContextsTest {
       strings = {
         "current-context: no\ncontexts:\n  no:\n    endpoint: HERE\n",
         "\uFEFF# mine\r\nCurrent_Context: 1.10\r\ncontexts:\r\n  1.10:\r\n    endpoint: 'HERE'  \r\n    tls-ca:\r\n",
+        "current-context:\u00A0a\ncontexts:\n\u00A0 a: {endpoint: 'HERE'}",
         "---\ncontexts:\n  a:\n    endpoint:\n      - HERE\n      - http://HERE\ncurrent-context: a"
       })
   void fileIsReadAsPeopleWriteIt(String text) throws IOException {

@@ -130,6 +130,7 @@ class ManyAssetsTest {
 
   @Test
   void severalIdsAreDeletedAlthoughOneIsRefused() {
+    assertThat(cli.run("asset delete api-22 --dry-run").err()).contains("api-22 will stay");
     assertThat(cli.ok("asset delete api-1 d-333 --dry-run -o name").lines())
         .containsExactly("api-1", "d-333");
     cli.refuses(
@@ -141,6 +142,25 @@ class ManyAssetsTest {
 
     cli.ok("asset undelete api-1 d-333");
     assertThat(list("")).hasSize(3);
+  }
+
+  @Test
+  void quotaOfOneAssetDoesNotStopTheOthers() throws IOException {
+    cli.ok("asset delete api-1 d-333");
+    upload("again", "api", "version=1.4.1");
+    cli.ok("quota set --label version=1.4.1 --max-assets 1");
+
+    cli.refuses("asset undelete api-1 d-333", ExitCodes.UNAVAILABLE, "[api-1]", "1 of 2 succeeded");
+  }
+
+  @Test
+  void rowsShowWhatTellsVersionsApart() throws IOException {
+    upload("d-4", "debian-12", "docker_image=slim");
+
+    assertThat(cli.ok("asset list"))
+        .containsPattern("api-1 .* 1\\.4\\.1\\b")
+        .containsPattern("d-4 .* slim\\b")
+        .containsPattern("d-333 .* debian:12\\b");
   }
 
   @Test
@@ -160,11 +180,17 @@ class ManyAssetsTest {
     cli.ok("gc --delete-unreferenced --max-age 0s");
     cli.upload("x", "y", "z");
     cli.ok("asset delete z");
-    cli.ok("gc --delete-unreferenced --max-age 0s");
+    String undo =
+        cli.run("gc --delete-unreferenced --max-age 0s")
+            .err()
+            .strip()
+            .replace("to undo this: ", "");
 
     assertThat(cli.ok("asset undelete --collection last --dry-run -o name").lines())
         .containsExactly("y", "x");
-    cli.ok("asset undelete --collection last --yes");
+    cli.refuses("asset undelete --collection last --yes", ExitCodes.USAGE, undo.substring(15));
+    cli.ok(undo + " --yes");
+    cli.refuses(undo + " --yes", ExitCodes.NOT_FOUND, "no deleted asset matches");
 
     assertThat(list("")).containsExactlyInAnyOrder("x", "y", "api-22");
   }
@@ -189,5 +215,7 @@ class ManyAssetsTest {
 
     assertThat(cli.ok("asset download web/stable --to " + directory + "/.")).endsWith("to " + file);
     assertThat(file).hasContent("bytes of api-22");
+    cli.ok("asset download api-1 --to " + directory + "/new/");
+    assertThat(directory.resolve("new/api-1")).exists();
   }
 }

@@ -262,7 +262,8 @@ class OutputTest {
     String upload =
         inTerminal(
             80,
-            "am asset upload file --type rootfs --id long --name \"$(cat name)\" --label team=data >id");
+            "am asset upload file --type rootfs --id long-%s --name \"$(cat name)\" --label team=data >id"
+                .formatted("x".repeat(50)));
     String list = inTerminal(170, "am asset list");
     String asked = inTerminal(80, "am asset delete --label team=data");
 
@@ -274,8 +275,13 @@ class OutputTest {
         .asString()
         .startsWith("ubuntu-24")
         .contains("100%");
-    assertThat(list).contains(name, "team=data");
-    assertThat(asked).contains("Delete these 1 assets? [y/N]", "asset long deleted");
+    assertThat(list).contains("ubuntu-24.04-server", "team=data");
+    assertThat(asked.lines())
+        .as("one long id does not widen the table")
+        .filteredOn(line -> line.contains("rootfs"))
+        .isNotEmpty()
+        .allMatch(line -> line.length() <= 80);
+    assertThat(asked).contains("Delete these 1 assets? [y/N]", "xx deleted");
   }
 
   /** Runs a command in a terminal, in which somebody types "y". */

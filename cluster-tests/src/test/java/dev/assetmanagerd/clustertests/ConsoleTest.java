@@ -456,7 +456,7 @@ class ConsoleTest {
     assertThat(browser.texts("tbody tr"))
         .singleElement()
         .asString()
-        .contains(SampleImages.id("api", 5), "api/stable", "2 d", "version=1.4.5");
+        .contains(SampleImages.id("api", 5), "api 1.4.5", "api/stable", "2 d", "version=1.4.5");
 
     browser.type("tbody [title='team=web']", Keys.ENTER);
     browser.awaitText("h2", "6 found");

@@ -84,6 +84,15 @@ public final class AssetCommands {
     return byAsset;
   }
 
+  /** The same, but none if the node is older or does not answer. */
+  static ListMultimap<String, String> channelsIfKnown(NodeClient client) {
+    try {
+      return channels(client);
+    } catch (CallFailedException e) {
+      return ArrayListMultimap.create();
+    }
+  }
+
   /** Says what an asset's bytes are, and prints a warning if they cannot boot. */
   static Optional<String> content(NodeClient client, String id, PrintWriter err) {
     try {

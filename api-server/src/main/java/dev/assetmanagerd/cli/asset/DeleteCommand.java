@@ -62,6 +62,9 @@ final class DeleteCommand extends BulkCommand {
       return forEach(client, ids.stream().distinct().toList(), id -> id, id -> delete(client, id));
     }
     List<Asset> chosen = ids.isEmpty() ? selected(client) : named(client);
+    if (dryRun || !consent.isGiven()) {
+      warnOfThoseThatStay(client, chosen);
+    }
     if (dryRun) {
       return print(
           ListAssetsResponse.newBuilder().addAllAssets(chosen).build(), AssetTable.of(chosen));
@@ -74,6 +77,22 @@ final class DeleteCommand extends BulkCommand {
         AssetTable.of(chosen),
         "Delete these %d assets%s?".formatted(chosen.size(), now ? " for good" : ""));
     return forEach(client, chosen, Asset::getId, asset -> delete(client, asset.getId()));
+  }
+
+  private void warnOfThoseThatStay(NodeClient client, List<Asset> chosen) {
+    var channels = AssetCommands.channelsIfKnown(client);
+    for (Asset asset : chosen) {
+      if (channels.containsKey(asset.getId())) {
+        err()
+            .println(
+                "warning: "
+                    + asset.getId()
+                    + " will stay: it is the target of "
+                    + String.join(", ", channels.get(asset.getId())));
+      } else if (asset.getReferenceCount() > 0 && !force) {
+        err().println("warning: " + asset.getId() + " will stay: it is leased");
+      }
+    }
   }
 
   private List<Asset> selected(NodeClient client) {

@@ -140,6 +140,9 @@ final class DownloadCommand extends RemoteCommand {
       return OutputFile.STANDARD_OUTPUT;
     }
     Path named = Path.of(to).toAbsolutePath();
+    if (to.endsWith("/") && Files.notExists(named)) {
+      Files.createDirectory(named);
+    }
     Path target =
         Files.isDirectory(named) ? named.toRealPath().resolve(id.replace('/', '-')) : named;
     require(!Files.isDirectory(target), "--to: %s is a directory", target);

@@ -5,12 +5,15 @@ import dev.assetmanagerd.api.v1.GarbageCollectRequest;
 import dev.assetmanagerd.api.v1.GarbageCollectResponse;
 import dev.assetmanagerd.cli.base.AssetTable;
 import dev.assetmanagerd.cli.base.ChangeCommand;
+import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.garbage.v1.ExplainAssetRequest;
 import dev.assetmanagerd.garbage.v1.ExplainAssetResponse;
 import dev.assetmanagerd.garbage.v1.GarbageServiceGrpc;
+import dev.assetmanagerd.garbage.v1.ListDeletedAssetsRequest;
 import dev.assetmanagerd.garbage.v1.SweepOrphansRequest;
 import dev.assetmanagerd.garbage.v1.SweepOrphansResponse;
 import io.grpc.Channel;
@@ -27,8 +30,7 @@ import picocli.CommandLine.Parameters;
 /** {@code gc}: collects garbage, explains what is garbage, and compares store and registry. */
 @Command(
     name = "gc",
-    description =
-        "Ends expired leases. With --delete-unreferenced, also deletes unused assets; \"asset undelete --collection last\" undoes that.",
+    description = "Ends expired leases. With --delete-unreferenced, also deletes unused assets.",
     subcommands = {GarbageCommand.ExplainCommand.class, GarbageCommand.SweepCommand.class})
 public final class GarbageCommand extends ChangeCommand {
   @Option(
@@ -68,13 +70,33 @@ public final class GarbageCommand extends ChangeCommand {
     if (response.getDeletedAssetsCount() > 0) {
       print(deleted, true);
     }
-    return print(
+    print(
         response,
         "%s %d assets, %s"
             .formatted(
                 dryRun ? "would delete" : "deleted",
                 response.getDeletedAssetsCount(),
                 Table.size(response.getBytesFreed())));
+    if (!dryRun && !now && response.getDeletedAssetsCount() > 0) {
+      tellHowToUndo(client, response);
+    }
+    return ExitCodes.OK;
+  }
+
+  private void tellHowToUndo(NodeClient client, GarbageCollectResponse done) {
+    var request = ListDeletedAssetsRequest.newBuilder().setPageSize(1).build();
+    try {
+      for (var latest :
+          client.read(GarbageServiceGrpc.getListDeletedAssetsMethod(), request).getAssetsList()) {
+        String id = latest.getAsset().getId();
+        if (latest.getCollection() != 0
+            && done.getDeletedAssetsList().stream().anyMatch(asset -> asset.getId().equals(id))) {
+          out().flush();
+          err().println("to undo this: asset undelete --collection " + latest.getCollection());
+        }
+      }
+    } catch (CallFailedException e) { // the collection is done, and this is only advice
+    }
   }
 
   /** The age at which an unused asset is garbage. */

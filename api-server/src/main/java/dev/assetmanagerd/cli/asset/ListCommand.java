@@ -12,7 +12,6 @@ import dev.assetmanagerd.cli.base.AssetNames;
 import dev.assetmanagerd.cli.base.AssetTable;
 import dev.assetmanagerd.cli.base.PagedCommand;
 import dev.assetmanagerd.cli.base.Values;
-import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.search.v1.FindAssetsRequest;
 import java.util.ArrayList;
@@ -109,11 +108,7 @@ final class ListCommand extends PagedCommand {
 
   private Page page(NodeClient client, List<Asset> assets, String next) {
     if (channels == null) {
-      try {
-        channels = forPeople() ? AssetCommands.channels(client) : ImmutableListMultimap.of();
-      } catch (CallFailedException e) {
-        channels = ImmutableListMultimap.of(); // the node is older
-      }
+      channels = forPeople() ? AssetCommands.channelsIfKnown(client) : ImmutableListMultimap.of();
     }
     boolean byUse = sort == FindAssetsRequest.Sort.SORT_LAST_USE;
     return new Page("assets", assets, AssetTable.of(assets, channels, byUse), next);

@@ -5,6 +5,7 @@ import dev.assetmanagerd.cli.base.BulkCommand;
 import dev.assetmanagerd.cli.base.ChangeCommand;
 import dev.assetmanagerd.cli.base.PagedCommand;
 import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.Terminal;
 import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
@@ -125,6 +126,11 @@ final class UndeleteCommands {
         return print(
             ListDeletedAssetsResponse.newBuilder().addAllAssets(chosen).build(), table(chosen));
       }
+      // A second run would undo the collection before.
+      require(
+          !collection.equals("last") || (!consent.isGiven() && Terminal.INPUT.exists()),
+          "--collection last only asks at a terminal; in a script, write --collection %d --yes",
+          chosen.get(0).getCollection());
       confirm(consent, table(chosen), "Undelete these " + chosen.size() + " assets?");
       return forEach(
           client,

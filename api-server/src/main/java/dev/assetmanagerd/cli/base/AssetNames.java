@@ -154,6 +154,7 @@ public final class AssetNames {
     if (typed.isEmpty() || begun.stream().anyMatch(asset -> asset.getId().equals(typed))) {
       return ""; // the failure has another reason
     }
+    begun = begun.stream().filter(asset -> !asset.getName().equals(typed)).toList();
     return (named.isEmpty() ? "" : "; with this name (use --name): " + listed(named))
         + (begun.isEmpty() ? "" : "; ids that begin like this: " + listed(begun));
   }

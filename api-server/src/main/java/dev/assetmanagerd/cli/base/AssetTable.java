@@ -3,7 +3,15 @@ package dev.assetmanagerd.cli.base;
 import com.google.common.collect.ImmutableListMultimap;
 import com.google.common.collect.ListMultimap;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Prints assets as rows. */
 public final class AssetTable {
@@ -32,14 +40,27 @@ public final class AssetTable {
                 "REFS",
                 "CREATED",
                 time,
+                "VERSION",
                 "CHANNELS",
                 "LABELS")
             .wideOnly("SHA-256", "CREATED")
-            .notInCsv(time, "CHANNELS")
+            .notInCsv(time, "VERSION", "CHANNELS")
             .fromWidth(channels.isEmpty() ? Integer.MAX_VALUE : 100, "CHANNELS")
             .fromWidth(120, "LABELS")
             .ids("ID")
-            .cut("NAME", "CHANNELS", "LABELS");
+            .cut("NAME", "VERSION", "CHANNELS", "LABELS");
+    if (Terminal.OUTPUT.exists()) { // programs that read a pipe keep these columns
+      boolean allAvailable =
+          assets.stream()
+              .allMatch(asset -> asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE);
+      table.fromWidth(120, "REFS").fromWidth(allAvailable ? 140 : 0, "STATUS");
+    }
+    Map<String, Set<String>> shared = new HashMap<>();
+    assets.forEach(
+        asset ->
+            shared
+                .computeIfAbsent(asset.getName(), name -> new HashSet<>(traits(asset).keySet()))
+                .retainAll(traits(asset).keySet()));
     for (Asset asset : assets) {
       table.add(
           asset.getId(),
@@ -51,9 +72,28 @@ public final class AssetTable {
           asset.getReferenceCount(),
           Table.time(asset.getCreatedAt()),
           Table.age(byUse ? asset.getLastAccessedAt() : asset.getCreatedAt()),
+          version(asset, shared.getOrDefault(asset.getName(), Set.of())),
           String.join(",", channels.get(asset.getId())),
           Table.labels(asset.getLabelsMap()));
     }
     return table;
+  }
+
+  /** The label "version", and what else tells an asset from the others of its name. */
+  private static String version(Asset asset, Set<String> shared) {
+    Map<String, String> own = traits(asset);
+    own.keySet().removeAll(shared);
+    return Stream.concat(Stream.of(asset.getLabelsOrDefault("version", "")), own.values().stream())
+        .filter(value -> !value.isEmpty())
+        .distinct()
+        .collect(Collectors.joining(","));
+  }
+
+  /** The values of the labels and the source image, by KEY=VALUE. */
+  private static Map<String, String> traits(Asset asset) {
+    Map<String, String> traits =
+        new TreeMap<>(Map.of("=" + asset.getSourceImage(), asset.getSourceImage()));
+    asset.getLabelsMap().forEach((key, value) -> traits.put(key + "=" + value, value));
+    return traits;
   }
 }

@@ -37,6 +37,10 @@ public abstract class BulkCommand extends ChangeCommand {
         names = {"-y", "--yes"},
         description = "Does not ask before it changes the selected assets.")
     private boolean given;
+
+    public boolean isGiven() {
+      return given;
+    }
   }
 
   /** Shows the selected assets, and asks at the terminal. Fails unless the user agrees. */
@@ -81,7 +85,8 @@ public abstract class BulkCommand extends ChangeCommand {
         }
         out().flush();
         err().println(errorLine(client, e) + " [" + Table.shown(name.apply(item)) + "]");
-        if (!OF_ONE_ASSET.contains(ExitCodes.of(e))) {
+        boolean overQuota = e.code() == Status.Code.RESOURCE_EXHAUSTED && !e.outcomeUnknown();
+        if (!OF_ONE_ASSET.contains(ExitCodes.of(e)) && !overQuota) {
           exitCode = ExitCodes.of(e);
           break;
         }

@@ -44,6 +44,9 @@ public final class Contexts {
   private static final String CONTEXTS = "contexts";
   private static final int BYTES_MAX = 1 << 20;
 
+  /** The no-break space, which comes with text from web pages. */
+  private static final char PASTED_SPACE = 0xa0;
+
   /** The option that names the file. */
   public static final class Location {
     @Option(
@@ -85,7 +88,8 @@ public final class Contexts {
       if (bytes.length > BYTES_MAX) {
         throw new IllegalArgumentException(file + " is larger than 1 MiB");
       }
-      return new org.yaml.snakeyaml.Yaml().compose(new StringReader(FileText.decode(bytes)));
+      return new org.yaml.snakeyaml.Yaml()
+          .compose(new StringReader(FileText.decode(bytes).replace(PASTED_SPACE, ' ')));
     } catch (IOException e) {
       throw new IllegalArgumentException(FileText.describe(e), e);
     } catch (MarkedYAMLException e) {

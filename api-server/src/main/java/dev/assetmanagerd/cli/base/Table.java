@@ -26,6 +26,11 @@ public final class Table {
 
   private static final int GAP = 2;
   private static final int NARROWEST = 11;
+  private static final int NARROWEST_TEXT = 8;
+
+  /** In a terminal, a longer id gets a line of its own instead of widening all rows. */
+  private static final int ID_SHARE = 3;
+
   private static final Pattern UNPRINTABLE =
       Pattern.compile("[\\p{Cc}\\p{Cf}\\p{Cs}\\u2028\\u2029]");
 
@@ -119,12 +124,21 @@ public final class Table {
       for (List<String> row : rows) {
         String cell = shown(row.get(i));
         widths[i] = Math.max(widths[i], Terminal.widthOf(cell));
-        least[i] = Math.max(least[i], mayShorten(i, cell) ? NARROWEST : Terminal.widthOf(cell));
+        least[i] =
+            Math.max(
+                least[i],
+                !mayShorten(i, cell)
+                    ? Terminal.widthOf(cell)
+                    : ids.contains(header.get(i)) ? NARROWEST : NARROWEST_TEXT);
       }
     }
     if (narrow) {
       if (!ids.contains(header.get(last)) && !cut.contains(header.get(last))) {
         widths[last] = Math.min(widths[last], NARROWEST);
+      }
+      if (Terminal.OUTPUT.exists() && ids.contains(header.get(0))) {
+        widths[0] = Math.min(widths[0], width / ID_SHARE);
+        least[0] = Math.min(least[0], widths[0]);
       }
       fit(columns, widths, least, width);
     }
@@ -138,6 +152,9 @@ public final class Table {
             && Terminal.widthOf(cell)
                 > Math.max(widths[i], width - Terminal.widthOf(line.toString()))) {
           below = cell;
+        } else if (i == 0 && i != last && Terminal.widthOf(cell) > widths[0]) {
+          out.println(cell);
+          line.append(" ".repeat(widths[0] + GAP));
         } else {
           line.append(cell)
               .append(" ".repeat(Math.max(0, widths[i] - Terminal.widthOf(cell)) + GAP));
@@ -148,13 +165,16 @@ public final class Table {
     }
   }
 
-  private static void fit(List<Integer> columns, int[] widths, int[] least, int width) {
+  /** Shortens the widest columns. With little room, ids go first: they work in their short form. */
+  private void fit(List<Integer> columns, int[] widths, int[] least, int width) {
     for (int over = IntStream.of(widths).sum() + GAP * (columns.size() - 1) - width;
         over > 0;
         over--) {
       columns.stream()
           .filter(i -> widths[i] > least[i])
-          .max(Comparator.comparingInt(i -> widths[i]))
+          .max(
+              Comparator.comparingInt(
+                  i -> widths[i] * (width < 120 && ids.contains(header.get(i)) ? 2 : 1)))
           .ifPresent(widest -> widths[widest]--);
     }
   }

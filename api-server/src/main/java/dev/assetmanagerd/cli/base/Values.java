@@ -116,6 +116,12 @@ public final class Values {
             "is ambiguous: write --label %s=%s for several labels, or --label '%s=\"%s\"' for one"
                 .formatted(key, NEXT.matcher(value).replaceAll(" --label "), key, value));
       }
+      if (value.matches(".*\\s[^\\s=]+=.*")) { // accepted, because older commands accept it
+        System.err.println(
+            "warning: \""
+                + Table.shown(text)
+                + "\" is one label; give each label on its own for several");
+      }
       return new Label(key, value);
     }
   }
