@@ -302,7 +302,7 @@ class OutputTest {
 
     CliRun ran =
         shell(
-            ". script; COMP_LINE='am asset list --type=r' COMP_POINT=99; _assetmanagerd am r; echo ${COMPREPLY[*]}");
+            ". ./script; COMP_LINE='am asset list --type=r' COMP_POINT=99; _assetmanagerd am r; echo ${COMPREPLY[*]}");
 
     assertThat(ran.out()).isEqualTo("rootfs\n");
   }

@@ -174,7 +174,7 @@ class PullTest {
         .doesNotContain("warning");
     assertThat(run(0, pull)).contains(sha256(kernel));
     assertThat(run(0, "asset get kernel/" + suffix))
-        .contains("The file is an ELF kernel for x86_64.");
+        .contains("Content:   an ELF kernel for x86_64");
     assertThat(run(8, "asset pull " + web.file("/cut", cut))).contains("cannot be unpacked");
 
     String upload = "asset upload --decompress --type kernel -o json ";
