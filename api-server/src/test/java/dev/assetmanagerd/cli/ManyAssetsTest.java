@@ -160,7 +160,9 @@ class ManyAssetsTest {
     assertThat(cli.ok("asset list"))
         .containsPattern("api-1 .* 1\\.4\\.1\\b")
         .containsPattern("d-4 .* slim\\b")
-        .containsPattern("d-333 .* debian:12\\b");
+        .containsPattern("d-333 .* 12\\b");
+    cli.ok("asset delete api-1");
+    assertThat(cli.ok("asset deleted")).contains(" 1.4.1 ");
   }
 
   @Test
@@ -184,7 +186,7 @@ class ManyAssetsTest {
         cli.run("gc --delete-unreferenced --max-age 0s")
             .err()
             .strip()
-            .replace("to undo this: ", "");
+            .replace("to undo this: assetmanagerd ", "");
 
     assertThat(cli.ok("asset undelete --collection last --dry-run -o name").lines())
         .containsExactly("y", "x");

@@ -281,7 +281,7 @@ class OutputTest {
         .filteredOn(line -> line.contains("rootfs"))
         .isNotEmpty()
         .allMatch(line -> line.length() <= 80);
-    assertThat(asked).contains("Delete these 1 assets? [y/N]", "xx deleted");
+    assertThat(asked).contains("Delete this asset? [y/N]", "xx deleted");
   }
 
   /** Runs a command in a terminal, in which somebody types "y". */

@@ -75,7 +75,7 @@ final class DeleteCommand extends BulkCommand {
     confirm(
         consent,
         AssetTable.of(chosen),
-        "Delete these %d assets%s?".formatted(chosen.size(), now ? " for good" : ""));
+        "Delete %s%s?".formatted(these(chosen), now ? " for good" : ""));
     return forEach(client, chosen, Asset::getId, asset -> delete(client, asset.getId()));
   }
 

@@ -92,7 +92,10 @@ public final class GarbageCommand extends ChangeCommand {
         if (latest.getCollection() != 0
             && done.getDeletedAssetsList().stream().anyMatch(asset -> asset.getId().equals(id))) {
           out().flush();
-          err().println("to undo this: asset undelete --collection " + latest.getCollection());
+          err()
+              .println(
+                  "to undo this: assetmanagerd asset undelete --collection "
+                      + latest.getCollection());
         }
       }
     } catch (CallFailedException e) { // the collection is done, and this is only advice

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.cli.asset;
 
 import dev.assetmanagerd.cli.base.AssetNames;
+import dev.assetmanagerd.cli.base.AssetTable;
 import dev.assetmanagerd.cli.base.BulkCommand;
 import dev.assetmanagerd.cli.base.ChangeCommand;
 import dev.assetmanagerd.cli.base.PagedCommand;
@@ -33,16 +34,30 @@ final class UndeleteCommands {
 
   private static Table table(List<DeletedAsset> assets) {
     Table table =
-        new Table("ID", "NUMBER", "NAME", "SIZE", "DELETED", "BY", "TIME LEFT", "COLLECTION")
-            .wideOnly("DELETED")
-            .fromWidth(100, "COLLECTION")
+        new Table(
+                "ID",
+                "NUMBER",
+                "NAME",
+                "VERSION",
+                "SIZE",
+                "DELETED",
+                "BY",
+                "TIME LEFT",
+                "COLLECTION")
+            .wideOnly("DELETED", "COLLECTION")
+            .notInCsv("VERSION")
             .ids("ID")
-            .cut("NAME", "BY");
+            .cut("NAME", "VERSION", "BY");
+    if (Terminal.OUTPUT.exists()) {
+      table.fromWidth(100, "BY");
+    }
+    var version = AssetTable.versions(assets.stream().map(DeletedAsset::getAsset).toList());
     for (DeletedAsset deleted : assets) {
       table.add(
           deleted.getAsset().getId(),
           deleted.getNumber(),
           deleted.getAsset().getName(),
+          version.apply(deleted.getAsset()),
           Table.size(deleted.getAsset().getSizeBytes()),
           Table.time(deleted.getDeletedAt()),
           deleted.getCollected() ? "gc" : deleted.getDeletedBy(),
@@ -131,7 +146,7 @@ final class UndeleteCommands {
           !collection.equals("last") || (!consent.isGiven() && Terminal.INPUT.exists()),
           "--collection last only asks at a terminal; in a script, write --collection %d --yes",
           chosen.get(0).getCollection());
-      confirm(consent, table(chosen), "Undelete these " + chosen.size() + " assets?");
+      confirm(consent, table(chosen), "Undelete " + these(chosen) + "?");
       return forEach(
           client,
           chosen,

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -50,17 +51,11 @@ public final class AssetTable {
             .ids("ID")
             .cut("NAME", "VERSION", "CHANNELS", "LABELS");
     if (Terminal.OUTPUT.exists()) { // programs that read a pipe keep these columns
-      boolean allAvailable =
-          assets.stream()
-              .allMatch(asset -> asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE);
-      table.fromWidth(120, "REFS").fromWidth(allAvailable ? 140 : 0, "STATUS");
+      boolean usual =
+          assets.stream().allMatch(asset -> asset.getStatus() != AssetStatus.ASSET_STATUS_ERROR);
+      table.fromWidth(120, "REFS").fromWidth(usual ? 140 : 0, "STATUS");
     }
-    Map<String, Set<String>> shared = new HashMap<>();
-    assets.forEach(
-        asset ->
-            shared
-                .computeIfAbsent(asset.getName(), name -> new HashSet<>(traits(asset).keySet()))
-                .retainAll(traits(asset).keySet()));
+    Function<Asset, String> version = versions(assets);
     for (Asset asset : assets) {
       table.add(
           asset.getId(),
@@ -72,18 +67,30 @@ public final class AssetTable {
           asset.getReferenceCount(),
           Table.time(asset.getCreatedAt()),
           Table.age(byUse ? asset.getLastAccessedAt() : asset.getCreatedAt()),
-          version(asset, shared.getOrDefault(asset.getName(), Set.of())),
+          version.apply(asset),
           String.join(",", channels.get(asset.getId())),
           Table.labels(asset.getLabelsMap()));
     }
     return table;
   }
 
-  /** The label "version", and what else tells an asset from the others of its name. */
+  /**
+   * Returns for each asset the label "version", and what else tells it from the others of its name.
+   */
+  public static Function<Asset, String> versions(List<Asset> assets) {
+    Map<String, Set<String>> shared = new HashMap<>();
+    for (Asset asset : assets) {
+      Set<String> own = traits(asset).keySet();
+      shared.computeIfAbsent(asset.getName(), name -> new HashSet<>(own)).retainAll(own);
+    }
+    return asset -> version(asset, shared.getOrDefault(asset.getName(), Set.of()));
+  }
+
   private static String version(Asset asset, Set<String> shared) {
     Map<String, String> own = traits(asset);
     own.keySet().removeAll(shared);
     return Stream.concat(Stream.of(asset.getLabelsOrDefault("version", "")), own.values().stream())
+        .map(value -> value.substring(value.lastIndexOf(':') + 1)) // of an image, the tag
         .filter(value -> !value.isEmpty())
         .distinct()
         .collect(Collectors.joining(","));

@@ -43,6 +43,10 @@ public abstract class BulkCommand extends ChangeCommand {
     }
   }
 
+  protected static String these(List<?> assets) {
+    return assets.size() == 1 ? "this asset" : "these " + assets.size() + " assets";
+  }
+
   /** Shows the selected assets, and asks at the terminal. Fails unless the user agrees. */
   protected final void confirm(Consent consent, Table selected, String question)
       throws IOException {

@@ -137,8 +137,17 @@ public final class Table {
         widths[last] = Math.min(widths[last], NARROWEST);
       }
       if (Terminal.OUTPUT.exists() && ids.contains(header.get(0))) {
-        widths[0] = Math.min(widths[0], width / ID_SHARE);
-        least[0] = Math.min(least[0], widths[0]);
+        List<String> fitting =
+            rows.stream()
+                .map(row -> shown(row.get(0)))
+                .filter(id -> id.length() <= width / ID_SHARE || mayShorten(0, id))
+                .toList();
+        widths[0] = fitting.stream().mapToInt(String::length).max().orElse(0);
+        least[0] =
+            fitting.stream()
+                .mapToInt(id -> mayShorten(0, id) ? NARROWEST : id.length())
+                .max()
+                .orElse(0);
       }
       fit(columns, widths, least, width);
     }
