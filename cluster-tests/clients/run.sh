@@ -32,7 +32,7 @@ fi
 
 # Generates the client code from the .proto files in this tree, as users do.
 rm -rf gen
-node_modules/.bin/buf generate ../../proto/src/main/proto \
+node_modules/.bin/buf generate ../../proto/src/main/proto --include-imports \
   --path ../../proto/src/main/proto/asset --path ../../proto/src/main/proto/deploy/assetmanagerd \
   --path ../../proto/src/main/proto/assetmanagerd/lease --path ../../proto/src/main/proto/assetmanagerd/options.proto
 
