@@ -156,7 +156,7 @@ class LauncherTest {
         .endsWith("--- asset download --endpoint a:1 -ojson --context=p x --to y")
         .doesNotContain("-XX:TieredStopAtLevel=1");
     assertThat(launch(Map.of(), "--timeout 1m gc --dry-run"))
-        .endsWith("--- gc  --timeout 1m --dry-run");
+        .endsWith("--- gc --timeout 1m --dry-run");
   }
 
   /** Marks the archives as begun, so that the launcher makes none in the background. */
