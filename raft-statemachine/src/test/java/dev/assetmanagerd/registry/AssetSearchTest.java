@@ -95,14 +95,23 @@ class AssetSearchTest {
 
       Map<String, Predicate<Asset>> texts =
           Map.of(
-              "", asset -> true,
-              "UBUNTU", asset -> asset.getName().startsWith("U"),
-              "x8", asset -> asset.getLabelsMap().containsValue("x86_64"),
+              "",
+              asset -> true,
+              "UBUNTU",
+              asset -> asset.getName().startsWith("U"),
+              "x",
+              asset -> asset.getLabelsMap().containsValue("x86_64"),
+              "-3 m6",
+              asset ->
+                  (asset.getId().startsWith("a-3") || asset.getName().endsWith("-3"))
+                      && asset.getLabelsMap().containsValue("arm64"),
+              "x8",
+              asset -> asset.getLabelsMap().containsValue("x86_64"),
               "pine-3 arm",
-                  asset ->
-                      asset.getName().equals("alpine-3")
-                          && asset.getLabelsMap().containsValue("arm64"),
-              "b123", asset -> asset.getLabelsOrThrow("build").startsWith("b123"));
+              asset ->
+                  asset.getName().equals("alpine-3") && asset.getLabelsMap().containsValue("arm64"),
+              "b123",
+              asset -> asset.getLabelsOrThrow("build").startsWith("b123"));
       texts.forEach(
           (text, matches) ->
               ORDERS.forEach(
@@ -173,6 +182,10 @@ class AssetSearchTest {
 
       assertThat(ids(registry, "build=b")).containsExactly("a-3");
       assertThat(ids(registry, "größer")).containsExactly("a-2");
+
+      assertThat(ids(registry, "ß")).containsExactly("a-2");
+      assertThat(ids(registry, "zq")).isEmpty();
+      assertThat(ids(registry, "sha256:" + Hashing.sha256().hashInt(3))).containsExactly("a-3");
       assertThat(ids(registry, "01kd3f")).containsExactly(generated);
       assertThat(ids(registry, "4242")).as("random characters of an id").isEmpty();
     }

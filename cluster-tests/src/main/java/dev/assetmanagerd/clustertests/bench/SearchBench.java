@@ -17,7 +17,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -27,11 +26,13 @@ import org.HdrHistogram.Histogram;
 /**
  * Measures the first page of searches and sorted lists at a follower, with 10,000 and with 100,000
  * assets. The assets are versions of 100 services, so most searches match ten times as many assets
- * in the larger registry.
+ * in the larger registry. Each size has a cluster, and the two take turns, because the speed of a
+ * machine changes over minutes.
  */
 final class SearchBench {
-  private static final int CALLS = 100;
+  private static final int CALLS = 200;
   private static final int SERVICES = 100;
+  private static final int FILES = 97;
 
   private final BenchOptions options;
   private final Report report;
@@ -54,8 +55,18 @@ final class SearchBench {
     all.put("an image, 1 in 25, by size", query("python:3.13", Sort.SORT_SIZE));
     all.put("an image, 1 in 4", query("ubuntu:24.04", Sort.SORT_AGE));
     all.put("two words, 1 in 200, by name", query("service-47 aarch64", Sort.SORT_NAME));
+    all.put("two common words, nothing", query("debian ubuntu", Sort.SORT_AGE));
+    all.put("two letters, nothing", query("service zz", Sort.SORT_AGE));
+    all.put("one letter", query("s", Sort.SORT_AGE));
     all.put("a name, 1 in 10, by last use", query("service-9", Sort.SORT_LAST_USE));
     all.put("a name, 1 in 10, that comes last by name", query("service-9", Sort.SORT_NAME));
+    all.put("a name, 1 in 100, that comes last by name", query("service-99", Sort.SORT_NAME));
+    all.put("an image, 1 in 50, that comes last by name", query("postgres:17", Sort.SORT_NAME));
+    all.put(
+        "two words, 1 in 50, that come last by name", query("service postgres", Sort.SORT_NAME));
+    all.put(
+        "a common word among few kernels",
+        query("release", Sort.SORT_SIZE).toBuilder().setType(AssetType.ASSET_TYPE_KERNEL).build());
     return all;
   }
 
@@ -66,87 +77,91 @@ final class SearchBench {
   void run() throws InterruptedException, IOException {
     report.heading("FindAssets at a follower, first page of 100");
     int small = options.assets().get(0);
-    ClusterOptions three =
-        ClusterOptions.of(3, options.directory().resolve("search"))
-            .withLastingLeaders()
-            .withJvm(options.jvmArguments());
-    try (TestCluster cluster = TestCluster.start(three)) {
-      List<String> locations = new ArrayList<>();
-      for (int i = 0; i < 97; i++) {
-        Files.write(cluster.blobDirectory().resolve("search-" + i), new byte[1 + i]);
-        locations.add("search-" + i);
-      }
-      fill(cluster.leader(), locations, 0, small);
-      ChannelServiceGrpc.newBlockingStub(cluster.leader().channel())
-          .moveChannel(
-              MoveChannelRequest.newBuilder()
-                  .setName("web/stable")
-                  .setAssetId(find(cluster.leader(), query("", Sort.SORT_AGE)).getAssets(0).getId())
-                  .build());
+    try (TestCluster few = start(small);
+        TestCluster many = start(10 * small)) {
+      fill(few, small);
+      fill(many, 10 * small);
       Map<String, FindAssetsRequest> queries =
           queries(Hashing.sha256().hashBytes(new byte[1]).toString());
-      var unused = measure(cluster.follower(), queries); // warms the node up
-      Map<String, Double> before = measure(cluster.follower(), queries);
-      fill(cluster.leader(), locations, small, 10 * small);
-      Map<String, Double> after = measure(cluster.follower(), queries);
+      List<Node> nodes = List.of(few.follower(), many.follower());
+      var unused = measure(nodes, queries); // warms the nodes up
       report.table(
           List.of("query", "p50 ms with " + small, "with " + 10 * small, "×"),
-          queries.keySet().stream()
-              .map(
-                  name ->
-                      List.of(
-                          name,
-                          "%.1f".formatted(before.get(name)),
-                          "%.1f".formatted(after.get(name)),
-                          "%.1f"
-                              .formatted(
-                                  after.getOrDefault(name, 0.0) / before.getOrDefault(name, 0.0))))
-              .toList());
+          measure(nodes, queries));
     }
   }
 
-  private void fill(Node node, List<String> locations, int from, int to)
-      throws InterruptedException {
-    try (Filler filler = new Filler(node)) {
+  private TestCluster start(int assets) {
+    return TestCluster.start(
+        ClusterOptions.of(3, options.directory().resolve("search-" + assets))
+            .withLastingLeaders()
+            .withJvm(options.jvmArguments()));
+  }
+
+  private void fill(TestCluster cluster, int assets) throws InterruptedException, IOException {
+    for (int i = 0; i < FILES; i++) {
+      Files.write(cluster.blobDirectory().resolve("search-" + i), new byte[1 + i]);
+    }
+    Node leader = cluster.leader();
+    try (Filler filler = new Filler(leader)) {
       Duration took =
           filler.fill(
               AssetManagerServiceGrpc.getRegisterAssetMethod(),
-              from,
-              to,
-              i -> asset(i, locations.get(i % locations.size())));
-      report.line("filled %d to %d in %d s", from, to, took.toSeconds());
+              0,
+              assets,
+              i -> asset(i, "search-" + i % FILES));
+      report.line("registered %d assets in %d s", assets, took.toSeconds());
     }
+    ChannelServiceGrpc.newBlockingStub(leader.channel())
+        .moveChannel(
+            MoveChannelRequest.newBuilder()
+                .setName("web/stable")
+                .setAssetId(find(leader, query("", Sort.SORT_AGE)).getAssets(0).getId())
+                .build());
   }
 
   private static RegisterAssetRequest asset(int i, String location) {
     int service = i % SERVICES;
     return RegisterAssetRequest.newBuilder()
         .setName("service-%02d".formatted(service))
-        .setType(AssetType.ASSET_TYPE_ROOTFS)
+        .setType(i % 1000 == 0 ? AssetType.ASSET_TYPE_KERNEL : AssetType.ASSET_TYPE_ROOTFS)
         .setLocation(location)
         .putLabels("version", "1.%d.%d-release".formatted(service, i / SERVICES))
-        .putLabels(
-            "docker_image",
-            service % 25 == 1 ? "python:3.13" : service % 4 == 0 ? "ubuntu:24.04" : "debian:12")
+        .putLabels("docker_image", image(service))
         .putLabels("arch", i / SERVICES % 2 == 0 ? "x86_64" : "aarch64")
         .build();
   }
 
-  private static Map<String, Double> measure(Node node, Map<String, FindAssetsRequest> queries) {
-    Map<String, Double> medians = new HashMap<>();
+  private static String image(int service) {
+    if (service >= 98) {
+      return "postgres:17";
+    }
+    return service % 25 == 1 ? "python:3.13" : service % 4 == 0 ? "ubuntu:24.04" : "debian:12";
+  }
+
+  private static List<List<String>> measure(
+      List<Node> nodes, Map<String, FindAssetsRequest> queries) {
+    List<List<String>> rows = new ArrayList<>();
     queries.forEach(
         (name, query) -> {
-          Histogram nanos = new Histogram(3);
-          for (int i = 0; i < CALLS; i++) {
+          List<Histogram> nanos = List.of(new Histogram(3), new Histogram(3));
+          for (int i = 0; i < 2 * CALLS; i++) {
             long begin = System.nanoTime();
-            if ((find(node, query).getAssetsCount() == 0) != name.equals("nothing")) {
+            if ((find(nodes.get(i % 2), query).getAssetsCount() == 0) != name.endsWith("nothing")) {
               throw new IllegalStateException("a wrong answer for " + name);
             }
-            nanos.recordValue(System.nanoTime() - begin);
+            nanos.get(i % 2).recordValue(System.nanoTime() - begin);
           }
-          medians.put(name, nanos.getValueAtPercentile(50) / 1e6);
+          double few = nanos.get(0).getValueAtPercentile(50) / 1e6;
+          double many = nanos.get(1).getValueAtPercentile(50) / 1e6;
+          rows.add(
+              List.of(
+                  name,
+                  "%.1f".formatted(few),
+                  "%.1f".formatted(many),
+                  "%.1f".formatted(many / few)));
         });
-    return medians;
+    return rows;
   }
 
   private static FindAssetsResponse find(Node node, FindAssetsRequest query) {

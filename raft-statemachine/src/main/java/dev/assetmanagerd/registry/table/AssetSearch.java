@@ -9,18 +9,18 @@ import dev.assetmanagerd.search.v1.FindAssetsRequest;
 import dev.assetmanagerd.search.v1.FindAssetsResponse;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds and sorts assets. If few match, it sorts them. If many do, it reads the assets in the
- * wanted order until the page is full. Only if the matches lie far back in that order, it sorts
- * them all.
+ * Finds and sorts assets. If few match, it sorts them. If many do, it reads the index of the wanted
+ * order until the page is full.
  */
 public final class AssetSearch {
   private static final int FEW = 1000;
 
-  /** How many assets are read in order for each match that is wanted. */
-  private static final int READ_PER_MATCH = 30;
+  /** How many rows are tried for each match that is wanted, before all candidates are collected. */
+  private static final int TRIED_PER_MATCH = 10;
 
   private static final String COUNT =
       "SELECT (SELECT total(assets) FROM type_counts WHERE ?1 IN (0, type))"
@@ -40,12 +40,16 @@ public final class AssetSearch {
     }
   }
 
+  /** The numbers of matching rows as a JSON array. */
+  private record Matches(long count, String numbers) {}
+
   private final Sql sql;
-  private final boolean indexed;
+
   private final FindAssetsRequest request;
   private final SearchFilter filter;
-  private final String matches;
-  private final String columns;
+  private final String table;
+  private final String orderedTable;
+  private final Optional<String> candidates;
   private final String order;
   private final String after;
   private final long offset;
@@ -56,10 +60,12 @@ public final class AssetSearch {
    */
   public AssetSearch(ReadContext context, FindAssetsRequest request, @Nullable Position last) {
     this.sql = context.sql();
-    this.indexed = Feature.SEARCH.isIn(context.formatLevel());
+    boolean indexed = Feature.SEARCH.isIn(context.formatLevel());
     this.request = request;
-    this.filter = new SearchFilter(request, context.formatLevel());
-    this.matches = filter.matches();
+    this.filter = new SearchFilter(context, request);
+    this.candidates = filter.candidates();
+    this.table =
+        (indexed ? "asset_texts" : "(SELECT rowid AS number, " + SearchIndex.ROWS + ")") + " AS a";
     this.offset = Integer.toUnsignedLong(request.getOffset());
     boolean byName = request.getSort() == FindAssetsRequest.Sort.SORT_NAME;
     boolean rising = byName != request.getReverse();
@@ -67,12 +73,16 @@ public final class AssetSearch {
     String direction = rising ? "" : " DESC";
     String column =
         switch (request.getSort()) {
-          case SORT_NAME -> "a.name";
-          case SORT_SIZE -> "a.size_bytes";
-          case SORT_LAST_USE -> "a.last_accessed_at";
+          case SORT_NAME -> "name";
+          case SORT_SIZE -> "size_bytes";
+          case SORT_LAST_USE -> "last_accessed_at";
           default -> "";
         };
-    this.columns = "a.id, a.created_at" + (column.isEmpty() ? "" : ", " + column);
+    this.orderedTable =
+        table
+            + (indexed
+                ? " INDEXED BY asset_texts_by_" + (column.isEmpty() ? "created_at" : column)
+                : "");
     this.order =
         " ORDER BY %sa.created_at%s, a.id%2$s"
             .formatted(column.isEmpty() ? "" : column + collation + direction + ", ", direction);
@@ -91,52 +101,65 @@ public final class AssetSearch {
   /** Returns up to this many matches, and their total. */
   public FindAssetsResponse.Builder find(int limit) {
     long most = offset + FEW;
-    long counted =
-        filter.isAtMostByType() ? sql.integer(COUNT, request.getTypeValue()) : count(most + 1);
-    List<String> page = indexed && counted > FEW ? ids(inOrder(limit), limit) : List.of();
-    if (page.size() < limit && counted > 0) {
-      page =
-          ids(
-              "SELECT DISTINCT "
-                  + columns
-                  + " FROM ("
-                  + matches
-                  + ") AS a WHERE true"
-                  + after
-                  + order,
-              limit);
-    }
+    long known = filter.isAtMostByType() ? sql.integer(COUNT, request.getTypeValue()) : 0;
+    Matches matches = known > FEW ? null : collect(most + 1);
+    boolean more = matches != null && matches.count() > most;
+    List<String> page = matches == null || more ? readInOrder(limit) : sort(matches, limit);
     Map<String, Asset> byId = Maps.uniqueIndex(AssetRows.findAll(sql, page), Asset::getId);
-    boolean more = !filter.isAtMostByType() && counted > most;
     return FindAssetsResponse.newBuilder()
         .addAllAssets(page.stream().map(byId::get).toList())
-        .setTotal(more ? most : counted)
+        .setTotal(matches == null ? known : Math.min(most, matches.count()))
         .setMoreThanTotal(more);
   }
 
-  private String inOrder(int limit) {
-    return "SELECT a.id FROM (SELECT a.rowid AS next FROM assets AS a WHERE a.status <> 3"
-        + after
-        + order
-        + " LIMIT "
-        + filter.bind((offset + limit) * READ_PER_MATCH)
-        + ") CROSS JOIN assets AS a ON a.rowid = next WHERE "
-        + filter.condition();
+  private Matches collect(long most) {
+    String query =
+        """
+        SELECT count(*), json_group_array(number)
+        FROM (SELECT DISTINCT a.number FROM %s WHERE %s LIMIT %s)
+        """
+            .formatted(
+                candidates.map(this::rowsOf).orElse(table), filter.condition(), filter.bind(most));
+    return sql.list(query, row -> new Matches(row.integer(1), row.text(2)), filter.parameters())
+        .get(0);
   }
 
-  private long count(long most) {
-    String query =
-        "SELECT count(*) FROM (SELECT DISTINCT id FROM ("
-            + matches
-            + ") LIMIT "
-            + filter.bind(most)
-            + ")";
-    return sql.integer(query, filter.parameters());
+  private List<String> sort(Matches matches, int limit) {
+    String numbers =
+        "SELECT value AS number FROM json_each(" + filter.bind(matches.numbers()) + ")";
+    return ids(rowsOf(numbers) + " WHERE true" + after + order, limit);
+  }
+
+  private List<String> readInOrder(int limit) {
+    String all = orderedTable + " WHERE " + filter.condition() + after;
+    if (candidates.isEmpty()) {
+      return ids(all + order, limit);
+    }
+    String first =
+        "SELECT a.number FROM %s WHERE a.status <> 3%s%s LIMIT %s"
+            .formatted(orderedTable, after, order, filter.bind((offset + limit) * TRIED_PER_MATCH));
+    List<String> page = ids(rowsOf(first) + " WHERE " + filter.condition(), limit);
+    // The index has the numbers, so SQLite reads only the rows of candidates. The plus sign keeps
+    // it from searching the index for each of them.
+    return page.size() == limit
+        ? page
+        : ids(all + " AND +a.number IN (" + candidates.get() + ")" + order, limit);
+  }
+
+  /** The rows whose numbers a query selects, in its order. */
+  private String rowsOf(String numbers) {
+    return "(" + numbers + ") AS n CROSS JOIN " + table + " ON a.number = n.number";
   }
 
   /** The limits are bound last, so SQLite accepts all earlier parameters, used or not. */
-  private List<String> ids(String query, int limit) {
-    String limited = query + " LIMIT " + filter.bind(limit) + " OFFSET " + filter.bind(offset);
+  private List<String> ids(String from, int limit) {
+    String limited =
+        "SELECT a.id FROM "
+            + from
+            + " LIMIT "
+            + filter.bind(limit)
+            + " OFFSET "
+            + filter.bind(offset);
     return sql.list(limited, row -> row.text(1), filter.parameters());
   }
 }

@@ -3,11 +3,15 @@ package dev.assetmanagerd.registry.table;
 import com.google.common.base.Ascii;
 import com.google.common.base.CharMatcher;
 import com.google.common.base.Splitter;
+import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.sql.ReadContext;
+import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.search.v1.FindAssetsRequest;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 
@@ -18,56 +22,67 @@ public final class SearchFilter {
 
   private static final int TRIGRAMS_MAX = 32;
 
+  /** No text has this trigram. */
+  private static final String NOWHERE = quoted(SearchIndex.trigramOfType(0));
+
+  /** Up to ?2 trigrams that begin with ?1. */
+  private static final String BEGINNING_WITH =
+      """
+      WITH RECURSIVE found (trigram) AS (SELECT ?1 UNION ALL
+        SELECT (SELECT term FROM asset_trigrams_terms
+          WHERE term >= trigram || char(1) AND term <= ?1 || char(1114111, 1114111) LIMIT 1)
+        FROM found WHERE trigram NOTNULL LIMIT ?2 + 1)
+      SELECT trigram FROM found WHERE trigram <> ?1
+      """;
+
+  private final Sql sql;
   private final boolean indexed;
   private final boolean hasChannels;
+  private final boolean atMostByType;
   private final List<Object> parameters = new ArrayList<>();
-  private final Set<String> trigrams = new LinkedHashSet<>();
+  private final List<String> conditions = new ArrayList<>(List.of("a.status <> 3"));
 
-  /** What a match satisfies as a row of {@code assets AS a}. */
-  private final List<String> ofAsset = new ArrayList<>(List.of("a.status <> 3"));
+  /** Conditions that an index answers, and that few assets satisfy. */
+  private final List<String> narrow = new ArrayList<>();
 
-  /** The same for {@code asset_texts AS a}, if all words are in the text. */
-  private final List<String> ofText =
-      new ArrayList<>(
-          List.of(
-              "a.id NOT IN (SELECT id FROM assets INDEXED BY assets_deleting WHERE status = 3)"));
+  /** Parts of an FTS5 query. An asset that has all words in its text matches each. */
+  private final Set<String> inText = new LinkedHashSet<>();
 
-  /** The ways in which a word can match an asset although it is not in its text. */
+  /** Conditions that indexes answer. An asset that matches a word beside its text satisfies one. */
   private final List<String> besideTheText = new ArrayList<>();
 
-  /** Whether an index of the assets themselves leads to the matches. */
-  private final boolean narrow;
-
-  private final boolean atMostByType;
-
-  SearchFilter(FindAssetsRequest request, int formatLevel) {
-    indexed = Feature.SEARCH.isIn(formatLevel);
-    hasChannels = Feature.CHANNELS.isIn(formatLevel);
+  SearchFilter(ReadContext context, FindAssetsRequest request) {
+    sql = context.sql();
+    indexed = Feature.SEARCH.isIn(context.formatLevel());
+    hasChannels = Feature.CHANNELS.isIn(context.formatLevel());
     if (request.getTypeValue() != 0) {
-      addToBoth("a.type = " + request.getTypeValue());
+      String trigram = SearchIndex.trigramOfType(request.getTypeValue());
+      conditions.add("substr(a.text, -3) = " + bind(trigram));
+      inText.add(quoted(trigram));
     }
-    int byType = ofAsset.size();
+    int byType = conditions.size();
+    if (request.getIdsCount() > 0) {
+      String ids = "[\"" + String.join("\",\"", request.getIdsList()) + "\"]"; // no id has a quote
+      narrow.add("a.id IN (SELECT value FROM json_each(" + bind(ids) + "))");
+    }
     if (!request.getName().isEmpty()) {
-      ofAsset.add(
+      narrow.add(
           "a.name = %1$s AND a.name = %1$s COLLATE NOCASE".formatted(bind(request.getName())));
     }
     if (!request.getIdPrefix().isEmpty()) {
-      ofAsset.add(begins("a.id", request.getIdPrefix()));
+      narrow.add(begins("a.id", request.getIdPrefix()));
     }
-    if (request.getIdsCount() > 0) {
-      String ids = "[\"" + String.join("\",\"", request.getIdsList()) + "\"]"; // no id has a quote
-      ofAsset.add("a.id IN (SELECT value FROM json_each(" + bind(ids) + "))");
-    }
-    narrow = ofAsset.size() > byType;
     int status = request.getStatusValue();
-    if (status != 0) {
+    if (status == AssetStatus.ASSET_STATUS_AVAILABLE_VALUE) {
+      conditions.add("a.status = " + status);
+    } else if (status != 0) {
       // SQLite uses the index of rare statuses only if the query repeats its condition.
-      ofAsset.add("a.status = " + status + (status == 2 ? "" : " AND a.status <> 2"));
-      ofText.add("(SELECT status FROM assets WHERE id = a.id) = " + status);
+      narrow.add("a.id IN (SELECT id FROM assets WHERE status <> 2 AND status = " + status + ")");
     }
+    conditions.addAll(narrow);
     words(request.getText()).forEach(this::addWord);
     request.getLabelSelectorMap().forEach(this::addLabel);
-    atMostByType = ofAsset.size() == byType;
+    atMostByType = conditions.size() == byType;
   }
 
   /** The words of a search text. */
@@ -78,26 +93,28 @@ public final class SearchFilter {
   }
 
   private void addWord(String word) {
-    List<String> others = new ArrayList<>();
+    List<String> ways = new ArrayList<>(List.of("instr(a.text, " + bind(word) + ")"));
     if (hasChannels) {
-      others.add(
+      String ofChannel =
           "a.id IN (SELECT asset_id FROM channel_assets WHERE role < 3 AND instr(lower(name), %s))"
-              .formatted(bind(word)));
+              .formatted(bind(word));
+      ways.add(ofChannel);
+      besideTheText.add(ofChannel);
     }
     if (word.length() >= PREFIX_CHARS_MIN) {
-      others.add(begins("a.id", Ascii.toUpperCase(word)));
-      others.add(begins("a.checksum", word.replaceFirst("^sha256:(?=.)", "")));
+      String ofId = begins("a.id", Ascii.toUpperCase(word));
+      String checksum = word.replaceFirst("^sha256:(?=.)", "");
+      ways.add(ofId);
+      ways.add(begins("a.checksum", checksum));
+      besideTheText.add(ofId);
+      besideTheText.add(begins("substr(a.checksum, 1, 6)", Ascii.truncate(checksum, 6, "")));
     }
-    besideTheText.addAll(others);
-    ofText.add("instr(a.text, " + bind(word) + ")");
-    String text = indexed ? "(SELECT text FROM asset_texts WHERE id = a.id)" : SearchIndex.TEXT;
-    others.add("instr(" + text + ", " + bind(word) + ")");
-    ofAsset.add("(" + String.join(" OR ", others) + ")");
+    conditions.add("(" + String.join(" OR ", ways) + ")");
     addTrigrams(word);
   }
 
   private void addLabel(String key, String value) {
-    addToBoth(
+    conditions.add(
         "(SELECT value FROM asset_labels WHERE asset_id = a.id AND key = %s) = %s"
             .formatted(bind(key), bind(value)));
     addTrigrams(Ascii.toLowerCase(key + "=" + value));
@@ -106,18 +123,24 @@ public final class SearchFilter {
   /** Adds trigrams that cover a text. Overlapping ones would cost more than they sort out. */
   private void addTrigrams(String text) {
     int[] characters = text.codePoints().limit(SearchIndex.VALUE_CHARS).toArray();
-    for (int end = characters.length; end > 0 && characters.length >= 3; end -= 3) {
-      trigrams.add(new String(characters, Math.max(0, end - 3), 3));
+    if (characters.length >= 3) {
+      for (int end = characters.length; end > 0; end -= 3) {
+        inText.add(quoted(new String(characters, Math.max(0, end - 3), 3)));
+      }
+    } else if (indexed) {
+      List<String> any = sql.list(BEGINNING_WITH, row -> quoted(row.text(1)), text, TRIGRAMS_MAX);
+      if (any.size() < TRIGRAMS_MAX) { // otherwise the word is too common to sort much out
+        inText.add(any.isEmpty() ? NOWHERE : "(" + String.join(" OR ", any) + ")");
+      }
     }
+  }
+
+  private static String quoted(String trigram) {
+    return '"' + trigram.replace("\"", "\"\"") + '"';
   }
 
   private String begins(String column, String prefix) {
     return "(%1$s >= %2$s AND %1$s < %2$s || char(127))".formatted(column, bind(prefix));
-  }
-
-  private void addToBoth(String condition) {
-    ofAsset.add(condition);
-    ofText.add(condition);
   }
 
   /** Returns SQL for a value. */
@@ -134,35 +157,28 @@ public final class SearchFilter {
     return parameters.toArray();
   }
 
-  /** What a row of {@code assets AS a} must satisfy. */
+  /** What a row of {@code asset_texts AS a} must satisfy. */
   String condition() {
-    return String.join(" AND ", ofAsset);
+    return String.join(" AND ", conditions);
   }
 
   /**
-   * A query for the matches, with all columns by which they may be sorted. It may have a match more
-   * than once.
+   * A query for the numbers of all rows that may match, if indexes can tell. It may have a number
+   * more than once.
    */
-  String matches() {
-    String columns = "SELECT a.id, a.name, a.size_bytes, a.created_at, ";
-    String inAssets = columns + "a.last_accessed_at FROM assets AS a WHERE " + condition();
-    if (!indexed || narrow || trigrams.isEmpty()) {
-      return inAssets;
+  Optional<String> candidates() {
+    String where = "SELECT a.number FROM asset_texts AS a WHERE ";
+    if (!indexed || (narrow.isEmpty() && inText.isEmpty())) {
+      return Optional.empty();
     }
-    String query =
-        trigrams.stream()
-            .limit(TRIGRAMS_MAX)
-            .map(trigram -> '"' + trigram.replace("\"", "\"\"") + '"')
-            .collect(Collectors.joining(" AND "));
-    return columns
-        + "(SELECT last_accessed_at FROM assets WHERE id = a.id) AS last_accessed_at"
-        + " FROM asset_trigrams("
-        + bind(query)
-        + ") AS g CROSS JOIN asset_texts AS a ON number = g.rowid"
-        + " WHERE "
-        + String.join(" AND ", ofText)
-        + besideTheText.stream()
-            .map(way -> " UNION ALL " + inAssets + " AND " + way)
-            .collect(Collectors.joining());
+    if (!narrow.isEmpty()) {
+      return Optional.of(where + "a.status <> 3 AND " + narrow.get(0));
+    }
+    String query = inText.stream().limit(TRIGRAMS_MAX).collect(Collectors.joining(" AND "));
+    return Optional.of(
+        "SELECT rowid AS number FROM asset_trigrams(%s)".formatted(bind(query))
+            + besideTheText.stream()
+                .map(way -> " UNION ALL " + where + way)
+                .collect(Collectors.joining()));
   }
 }

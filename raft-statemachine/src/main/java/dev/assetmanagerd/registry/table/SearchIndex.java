@@ -5,50 +5,55 @@ import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.sql.Sql;
 
 /**
- * The tables that make an {@link AssetSearch} quick: the text of each asset, SQLite's index of its
- * trigrams, and an index for each order.
+ * The tables that make an {@link AssetSearch} quick: a row with the text of each asset, SQLite's
+ * index of its trigrams, and an index for each order.
  */
 public final class SearchIndex {
   /** Values are cut, so that long labels do not slow down apply. */
   static final int VALUE_CHARS = 256;
 
+  private static final String COLUMNS =
+      "id, name, status, size_bytes, created_at, last_accessed_at, checksum";
+
   /**
-   * The text of {@code assets AS a}. It has no generated id, because short words would match its
-   * random characters.
+   * Computes the rows from the assets. The text has no generated id, because short words would
+   * match its random characters. It ends with {@link #trigramOfType}, so each of its words, however
+   * short, begins a trigram.
    */
-  static final String TEXT =
+  static final String ROWS =
       """
-      lower(concat_ws(char(10), a.name, a.source_image,
-        iif(length(a.id) = 26 AND a.id NOT GLOB '*[^0-9A-Z]*', NULL, a.id),
+      %s, lower(concat_ws(char(10), name, source_image,
+        iif(length(id) = 26 AND id NOT GLOB '*[^0-9A-Z]*', NULL, id),
         (SELECT group_concat(key || '=' || substr(value, 1, %d), char(10) ORDER BY key)
-          FROM asset_labels WHERE asset_id = a.id)))
+          FROM asset_labels WHERE asset_id = assets.id),
+        char(9, 9, 8 + type))) AS text
+      FROM assets
       """
-          .formatted(VALUE_CHARS);
+          .formatted(COLUMNS, VALUE_CHARS);
 
   private static final String FILL =
-      "INSERT INTO asset_texts (id, name, type, size_bytes, created_at, text)"
-          + " SELECT a.id, a.name, a.type, a.size_bytes, a.created_at, "
-          + TEXT
-          + " FROM assets AS a";
-  private static final String ADD = FILL + " WHERE a.id = ?";
+      "INSERT INTO asset_texts (" + COLUMNS + ", text) SELECT " + ROWS;
+  private static final String ADD = FILL + " WHERE id = ?";
   private static final String REMOVE = "DELETE FROM asset_texts WHERE id = ?";
 
   public static final Table TABLE =
       Table.table(
           Feature.SEARCH,
           "asset_texts",
-          "SELECT id, name, type, size_bytes, created_at, text FROM asset_texts ORDER BY id",
-          "TTIIIT",
-          // It has numbers of its own, because VACUUM may change the rowids of assets. It copies
-          // columns that never change, so that matches are counted and sorted without their assets.
+          "SELECT " + COLUMNS + ", text FROM asset_texts ORDER BY id",
+          "TTIIIITT",
+          // The trigrams and the orders must know an asset by the same number. The rowids of assets
+          // cannot serve, because VACUUM may change them.
           """
           CREATE TABLE asset_texts (
             number INTEGER PRIMARY KEY,
             id TEXT NOT NULL UNIQUE REFERENCES assets (id) ON DELETE CASCADE,
             name TEXT NOT NULL,
-            type INTEGER NOT NULL,
+            status INTEGER NOT NULL,
             size_bytes INTEGER NOT NULL,
             created_at INTEGER NOT NULL,
+            last_accessed_at INTEGER NOT NULL,
+            checksum TEXT NOT NULL,
             text TEXT NOT NULL
           ) STRICT
           """,
@@ -56,6 +61,7 @@ public final class SearchIndex {
           CREATE VIRTUAL TABLE asset_trigrams USING fts5 (text, content = asset_texts,
             content_rowid = number, tokenize = 'trigram case_sensitive 1', detail = none, columnsize = 0)
           """,
+          "CREATE VIRTUAL TABLE asset_trigrams_terms USING fts5vocab (asset_trigrams, instance)",
           FILL,
           "INSERT INTO asset_trigrams (asset_trigrams) VALUES ('rebuild')",
           """
@@ -70,11 +76,27 @@ public final class SearchIndex {
             INSERT INTO asset_trigrams (asset_trigrams, rowid, text) VALUES ('delete', OLD.number, OLD.text);
           END
           """,
-          "CREATE INDEX assets_by_size ON assets (size_bytes, created_at, id) WHERE status <> 3",
-          "CREATE INDEX assets_by_name ON assets (name COLLATE NOCASE, created_at, id) WHERE status <> 3",
-          "CREATE INDEX assets_by_use ON assets (last_accessed_at, created_at, id) WHERE status <> 3");
+          // The other columns of an asset never change.
+          """
+          CREATE TRIGGER asset_texts_follow AFTER UPDATE OF status, last_accessed_at ON assets
+          WHEN NEW.status <> OLD.status OR NEW.last_accessed_at <> OLD.last_accessed_at
+          BEGIN
+            UPDATE asset_texts SET status = NEW.status, last_accessed_at = NEW.last_accessed_at
+              WHERE id = NEW.id;
+          END
+          """,
+          "CREATE INDEX asset_texts_by_checksum ON asset_texts (substr(checksum, 1, 6))",
+          "CREATE INDEX asset_texts_by_created_at ON asset_texts (created_at, id) WHERE status <> 3",
+          "CREATE INDEX asset_texts_by_size_bytes ON asset_texts (size_bytes, created_at, id) WHERE status <> 3",
+          "CREATE INDEX asset_texts_by_name ON asset_texts (name COLLATE NOCASE, created_at, id) WHERE status <> 3",
+          "CREATE INDEX asset_texts_by_last_accessed_at ON asset_texts (last_accessed_at, created_at, id) WHERE status <> 3");
 
   private SearchIndex() {}
+
+  /** The end of the text of all assets of a type. It is white space, so no word has any of it. */
+  static String trigramOfType(int type) {
+    return "\t\t" + (char) (8 + type);
+  }
 
   /** Call this when an asset is new, or has other labels. */
   public static void update(Sql sql, String assetId, EntryTime time) {
