@@ -42,12 +42,15 @@ export function selection(actions) {
   return { box, bar };
 }
 
-/** Shows what an action is about. @param {Asset[]} assets */
-export const preview = (assets) =>
+/** Shows what an action is about. @type {(assets: Asset[], channels?: Map<string, string[]>) => HTMLElement} */
+export const preview = (assets, channels) =>
   h(
     "ul",
     { class: "preview", tabindex: "0", "aria-label": "Chosen assets" },
-    assets.slice(0, LISTED_MAX).map(({ id, name }) => h("li", {}, name, " ", h("code", { class: "muted" }, id))),
+    assets.slice(0, LISTED_MAX).map(({ id, name }) => {
+      const holders = channels?.get(id)?.join(", ");
+      return h("li", {}, name, " ", h("code", { class: "muted" }, id), holders && ` stays: target of ${holders}`);
+    }),
     assets.length > LISTED_MAX && h("li", {}, `and ${count(assets.length - LISTED_MAX)} more`),
   );
 

@@ -37,7 +37,7 @@ export const identity = (asset, channels = []) =>
     h("code", { class: "muted" }, asset.id),
   );
 
-/** Looks up names, and returns a function that shows an id with its name . @param {(string | undefined)[]} ids */
+/** Looks up names, and returns a function that shows an id with its name. @param {(string | undefined)[]} ids */
 export async function named(ids) {
   const wanted = [...new Set(ids)].filter(Boolean);
   /** @type {Map<string, Asset>} */

@@ -6,7 +6,7 @@ import { card, command, h, labels, nextPage, note, quoted, table } from "../dom.
 import { age, assetCount, lasting, number, size, span, time } from "../format.js";
 import { action, danger, tick } from "../forms.js";
 import { live } from "../live.js";
-import { identity } from "../names.js";
+import { channelsByAsset, identity } from "../names.js";
 
 const IDS_SHOWN_MAX = 5;
 
@@ -26,12 +26,21 @@ export const finality = (bytes) =>
     : h("p", { class: "bad" }, `This cannot be undone. Up to ${size(bytes)} are freed.`);
 
 /** @type {(assets: Asset[], done: () => void) => HTMLElement} */
-export const deletion = (assets, done) =>
-  danger(
+export function deletion(assets, done) {
+  const list = h("div", {});
+  const drawList = () => {
+    list.replaceChildren(preview(assets));
+    channelsByAsset().then(
+      (channels) => list.replaceChildren(preview(assets, channels)),
+      () => {},
+    );
+    return list;
+  };
+  return danger(
     "Delete",
     called(assets),
     () => [
-      preview(assets),
+      drawList(),
       finality(assets.reduce((sum, asset) => sum + number(asset.sizeBytes), 0)),
       tick("Force: end the leases, even if VMs still use them", "force"),
       note("The present or next target of a channel is never deleted."),
@@ -51,10 +60,15 @@ export const deletion = (assets, done) =>
           if (!deleted) throw new CallError({ code: "failed_precondition", message });
         },
         dialog,
-      ).finally(() => assets.length < before && done());
+      ).finally(() => {
+        if (assets.length === before) return;
+        done();
+        if (assets.length) drawList();
+      });
       return `Deleted ${what}.`;
     },
   );
+}
 
 /** @type {(deleted: {asset: Asset, number?: Int}[], dialog: Dialog) => Promise<string>} */
 async function bringBack(deleted, dialog) {

@@ -88,6 +88,7 @@ class HelpTest {
       assertThat(tab.apply("asset delete base ap")).containsExactly("api-1", "api-2");
       assertThat(tab.apply("channel move ")).containsExactly("api/stable");
       assertThat(tab.apply("asset get --name b")).containsExactly("base.img");
+      assertThat(tab.apply("asset get name:b")).containsExactly("name:base.img");
       assertThat(tab.apply("asset upload r")).containsExactly("files");
     }
   }

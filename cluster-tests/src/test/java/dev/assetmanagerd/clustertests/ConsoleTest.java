@@ -18,6 +18,7 @@ import dev.assetmanagerd.api.v1.RegisterAssetRequest;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.channel.v1.ChannelServiceGrpc;
+import dev.assetmanagerd.channel.v1.DeleteChannelRequest;
 import dev.assetmanagerd.channel.v1.MoveChannelRequest;
 import dev.assetmanagerd.clustertests.client.AssetClient;
 import dev.assetmanagerd.clustertests.client.CallFailedException;
@@ -492,10 +493,26 @@ class ConsoleTest {
         .extracting(Asset::getType)
         .containsExactlyInAnyOrder(AssetType.ASSET_TYPE_ROOTFS, AssetType.ASSET_TYPE_KERNEL);
 
+    move(
+        "batch/stable",
+        client.listAll().stream()
+            .filter(asset -> asset.getName().equals("batch-b"))
+            .findAny()
+            .orElseThrow()
+            .getId());
     browser.type("tbody tr:nth-child(1) input", Keys.SPACE);
     browser.type("tbody tr:nth-child(2) input", Keys.SPACE);
     browser.press("Delete 2 assets");
     browser.awaitText("dialog .preview", "batch-a.img");
+    browser.awaitText("dialog .preview", "stays: target of batch/stable");
+    browser.confirm();
+    browser.awaitText("dialog [role=alert]", "1 of 2 succeeded");
+    assertThat(browser.texts("dialog .preview li"))
+        .singleElement()
+        .asString()
+        .startsWith("batch-b");
+    var channel = DeleteChannelRequest.newBuilder().setName("batch/stable").build();
+    client.over(over -> ChannelServiceGrpc.newBlockingStub(over).deleteChannel(channel));
     browser.confirm();
     browser.awaitText("h2", "0 found");
   }

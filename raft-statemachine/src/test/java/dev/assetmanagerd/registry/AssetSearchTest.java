@@ -190,4 +190,22 @@ class AssetSearchTest {
       assertThat(ids(registry, "4242")).as("random characters of an id").isEmpty();
     }
   }
+
+  @Test
+  void orderFollowsUse() {
+    try (TestRegistry registry = new TestRegistry(directory.resolve("registry"))) {
+      registry.one(Commands.raiseFormatLevel(5));
+      registry.apply(register(1), register(2), register(3));
+      registry.wall += 3_600_000;
+      registry.one(Commands.acquire("a-1", "lease", 0));
+      registry.wall += 3_600_000;
+      registry.one(Commands.touch("a-2"));
+
+      assertThat(
+              find(registry, FindAssetsRequest.newBuilder().setSort(Sort.SORT_LAST_USE), null, 10)
+                  .getAssetsList())
+          .extracting(Asset::getId)
+          .containsExactly("a-2", "a-1", "a-3");
+    }
+  }
 }

@@ -37,7 +37,7 @@ public final class AssetNames {
   public static final ImmutableSet<String> LABELS =
       ImmutableSet.of("ASSET-ID", "ID|CHANNEL", "ANY-ID", DELETED);
 
-  static final String PREFIX = "name:";
+  public static final String PREFIX = "name:";
   private static final int LISTED_MAX = 20;
   private static final int HINTS_MAX = 5;
 

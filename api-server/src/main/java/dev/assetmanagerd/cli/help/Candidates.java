@@ -1,5 +1,6 @@
 package dev.assetmanagerd.cli.help;
 
+import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.channel.v1.ChannelServiceGrpc;
 import dev.assetmanagerd.channel.v1.ListChannelsRequest;
 import dev.assetmanagerd.cli.base.AssetNames;
@@ -17,6 +18,7 @@ import java.io.Writer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import picocli.CommandLine;
 
 /**
@@ -62,6 +64,12 @@ final class Candidates extends RemoteCommand {
 
   @Override
   protected int run(NodeClient client) {
+    if (AssetNames.LABELS.contains(label) && typed.startsWith(AssetNames.PREFIX)) {
+      String begun = typed.substring(AssetNames.PREFIX.length());
+      names(client, begun, label.equals(AssetNames.DELETED))
+          .forEach(name -> found.add(AssetNames.PREFIX + name));
+      return ExitCodes.OK;
+    }
     if (label.endsWith("CHANNEL")) {
       client
           .read(
@@ -69,16 +77,13 @@ final class Candidates extends RemoteCommand {
           .getChannelsList()
           .forEach(channel -> found.add(channel.getName()));
     }
-    var search = FindAssetsRequest.newBuilder().setPageSize(MOST);
     switch (label) {
       case "ID|CHANNEL", "ASSET-ID", "ANY-ID" ->
-          AssetNames.find(client, search.setIdPrefix(typed))
+          AssetNames.find(
+                  client, FindAssetsRequest.newBuilder().setPageSize(MOST).setIdPrefix(typed))
               .getAssetsList()
               .forEach(asset -> found.add(asset.getId()));
-      case "ASSET-NAME" ->
-          AssetNames.find(client, search.setText(typed))
-              .getAssetsList()
-              .forEach(asset -> found.add(asset.getName()));
+      case "ASSET-NAME" -> names(client, typed, false).forEach(found::add);
       case AssetNames.DELETED ->
           AssetNames.deletions(client).forEach(each -> found.add(each.getAsset().getId()));
       case "LEASE-ID" ->
@@ -98,5 +103,12 @@ final class Candidates extends RemoteCommand {
       default -> {}
     }
     return ExitCodes.OK;
+  }
+
+  private static Stream<String> names(NodeClient client, String begun, boolean deleted) {
+    var search = FindAssetsRequest.newBuilder().setPageSize(MOST).setText(begun);
+    return deleted
+        ? AssetNames.deletions(client).stream().map(each -> each.getAsset().getName())
+        : AssetNames.find(client, search).getAssetsList().stream().map(Asset::getName);
   }
 }
