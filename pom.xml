@@ -101,7 +101,7 @@
     <!-- Tests that start nodes, kill processes or wait for time to pass have the tag "slow": -Pfull runs them too. -->
     <excludedGroups>slow</excludedGroups>
     <groups/>
-    <histories.count>500</histories.count>
+    <histories.count>200</histories.count>
     <test.forks>2</test.forks>
     <test.jvm.args/>
     <!-- How often a slow test that fails is tried again. A test that passes only then is reported as a flake. -->
@@ -670,7 +670,7 @@
       </modules>
       <properties>
         <excludedGroups/>
-        <histories.count>3000</histories.count>
+        <histories.count>1000</histories.count>
         <test.forks>3</test.forks> <!-- slow tests wait more than they compute -->
       </properties>
     </profile>

@@ -87,7 +87,7 @@ class RandomHistoriesTest {
         cpuNanos.get() / 1e9,
         outcomes,
         details);
-    if (count >= 100) {
+    if (count >= COUNT_MIN) {
       assertEverythingWasMet();
     }
   }
