@@ -54,6 +54,9 @@ export const preview = (assets, channels) =>
     assets.length > LISTED_MAX && h("li", {}, `and ${count(assets.length - LISTED_MAX)} more`),
   );
 
+/** @type {(name: string, message: string) => string} */
+const about = (name, message) => (message.includes(` ${name} `) ? message : `${name}: ${message}`);
+
 /**
  * Runs a step for each item, also after one was refused. Fails in the end if any has failed. Items that succeed leave
  * the list, so that a second try takes only the others.
@@ -78,12 +81,12 @@ export async function forEach(items, name, step, { closed, progress }) {
     } catch (thrown) {
       const error = /** @type {import("./api.js").CallError} */ (thrown);
       items.push(item);
-      errors.push(all.length === 1 ? error : new Error(`${name(item)}: ${withoutFieldName(error.message)}`));
+      errors.push(all.length === 1 ? error : new Error(about(name(item), withoutFieldName(error.message))));
       stopped = !OF_ONE_ITEM.includes(error.code);
     }
   }
   if (all.length === 1 && errors.length) throw errors[0];
   if (!items.length) return;
   const reasons = errors.slice(0, FAILURES_SHOWN).map((error) => error.message);
-  throw new Error(`${count(all.length - items.length)} of ${count(all.length)} succeeded. ${reasons.join(". ")}`);
+  throw new Error(`${count(all.length - items.length)} of ${count(all.length)} succeeded.\n${reasons.join("\n")}`);
 }

@@ -2,7 +2,7 @@
 import { CallError, call } from "../api.js";
 import { forEach, preview, selection } from "../bulk.js";
 import { settings } from "../caller.js";
-import { card, command, h, labels, nextPage, note, quoted, table } from "../dom.js";
+import { card, command, h, labels, nextPage, note, quoted, replace, table } from "../dom.js";
 import { age, assetCount, lasting, number, size, span, time } from "../format.js";
 import { action, danger, tick } from "../forms.js";
 import { live } from "../live.js";
@@ -16,36 +16,52 @@ const called = (assets) => (assets.length === 1 ? assets[0].name : assetCount(as
 /** @param {Asset[]} assets */
 const ids = (assets) => (assets.length > IDS_SHOWN_MAX ? "ID..." : assets.map(({ id }) => quoted(id)).join(" "));
 
-/** Says whether a deletion can be undone, and offers to make it final. @param {Int} bytes */
-export const finality = (bytes) =>
+const forGood = () => tick("Now: delete for good, so that this cannot be undone", "now");
+
+/** Says whether a deletion can be undone, and offers to make it final. @type {(bytes: Int, now?: HTMLElement) => Content} */
+export const finality = (bytes, now = forGood()) =>
   number(settings.undeleteSeconds)
-    ? [
-        note(`You can undo this for ${lasting(settings.undeleteSeconds)}. Then up to ${size(bytes)} are freed.`),
-        tick("Now: delete for good, so that this cannot be undone", "now"),
-      ]
+    ? [note(`You can undo this for ${lasting(settings.undeleteSeconds)}. Then up to ${size(bytes)} are freed.`), now]
     : h("p", { class: "bad" }, `This cannot be undone. Up to ${size(bytes)} are freed.`);
 
 /** @type {(assets: Asset[], done: () => void) => HTMLElement} */
 export function deletion(assets, done) {
-  const list = h("div", {});
-  const drawList = () => {
-    list.replaceChildren(preview(assets));
-    channelsByAsset().then(
-      (channels) => list.replaceChildren(preview(assets, channels)),
-      () => {},
-    );
-    return list;
-  };
+  const [effect, line] = [h("div", { class: "stack" }), h("div", {})];
+  let now = forGood();
+  /** @type {Map<string, string[]>} */
+  let channels = new Map();
+
+  // After a partial failure, the dialog is about the assets that are left.
+  function draw() {
+    const bytes = assets.reduce((sum, { id, sizeBytes }) => sum + (channels.has(id) ? 0 : number(sizeBytes)), 0);
+    replace(effect, [preview(assets, channels), finality(bytes, now)]);
+    replace(line, command(`asset delete ${ids(assets)}`));
+    effect
+      .closest("form")
+      ?.querySelector("h2")
+      ?.replaceChildren(`Delete ${called(assets)}`);
+  }
+
   return danger(
     "Delete",
     called(assets),
-    () => [
-      drawList(),
-      finality(assets.reduce((sum, asset) => sum + number(asset.sizeBytes), 0)),
-      tick("Force: end the leases, even if VMs still use them", "force"),
-      note("The present or next target of a channel is never deleted."),
-      command(`asset delete ${ids(assets)}`),
-    ],
+    () => {
+      now = forGood();
+      draw();
+      channelsByAsset().then(
+        (found) => {
+          channels = found;
+          if (assets.some(({ id }) => found.has(id))) draw();
+        },
+        () => {},
+      );
+      return [
+        effect,
+        tick("Force: end the leases, even if VMs still use them", "force"),
+        note("The current or next target of a channel is never deleted."),
+        line,
+      ];
+    },
     async ({ now, force }, dialog) => {
       const [what, before] = [called(assets), assets.length];
       await forEach(
@@ -63,7 +79,7 @@ export function deletion(assets, done) {
       ).finally(() => {
         if (assets.length === before) return;
         done();
-        if (assets.length) drawList();
+        if (assets.length) draw();
       });
       return `Deleted ${what}.`;
     },

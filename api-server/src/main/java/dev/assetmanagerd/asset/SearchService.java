@@ -86,6 +86,7 @@ public final class SearchService implements SearchServiceGrpc.AsyncService, Auto
       throw ApiErrors.invalid("text", text, "must have at most " + WORDS_MAX + " words");
     }
     Fields.text("name", request.getName(), Fields.MAX_NAME_CHARS);
+    Fields.text("name_from", request.getNameFrom(), Fields.MAX_NAME_CHARS + 1);
     Fields.optionalId("id_prefix", request.getIdPrefix());
     Fields.anyType("type", request.getTypeValue());
     Fields.anyStatus("status", request.getStatusValue());

@@ -90,6 +90,15 @@ class HelpTest {
       assertThat(tab.apply("asset get --name b")).containsExactly("base.img");
       assertThat(tab.apply("asset get name:b")).containsExactly("name:base.img");
       assertThat(tab.apply("asset upload r")).containsExactly("files");
+
+      for (int i = 0; i < 120; i++) {
+        cli.ok("asset upload " + cli.image("x") + " --type rootfs --name ba");
+      }
+      assertThat(tab.apply("asset get --name b"))
+          .as("one name fills a page")
+          .containsExactly("ba", "base.img");
+      cli.ok("asset delete base");
+      assertThat(tab.apply("asset undelete --name b")).containsExactly("base.img");
     }
   }
 }

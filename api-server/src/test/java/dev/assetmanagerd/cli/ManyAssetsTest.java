@@ -156,10 +156,12 @@ class ManyAssetsTest {
   @Test
   void rowsShowWhatTellsVersionsApart() throws IOException {
     upload("d-4", "debian-12", "docker_image=slim");
+    upload("d-5", "debian-12", "build=7");
 
     assertThat(cli.ok("asset list"))
         .containsPattern("api-1 .* 1\\.4\\.1\\b")
         .containsPattern("d-4 .* slim\\b")
+        .containsPattern("d-5 .* build=7\\b")
         .containsPattern("d-333 .* 12\\b");
     cli.ok("asset delete api-1");
     assertThat(cli.ok("asset deleted")).contains(" 1.4.1 ");
@@ -219,5 +221,16 @@ class ManyAssetsTest {
     assertThat(file).hasContent("bytes of api-22");
     cli.ok("asset download api-1 --to " + directory + "/new/");
     assertThat(directory.resolve("new/api-1")).exists();
+  }
+
+  @Test
+  void shortenedIdFindsItsAssetButAVersionWithATildeIsAWord() throws IOException {
+    upload("rc", "api", "version=2.0~rc1");
+    String id = "01KD3F4242424242424249XQ2A";
+    upload(id, "api", "version=2.0");
+
+    assertThat(cli.ok("asset list -o name " + id.substring(0, 6) + "~" + id.substring(21)).lines())
+        .containsExactly(id);
+    assertThat(cli.ok("asset list -o name 2.0~rc1").lines()).containsExactly("rc");
   }
 }

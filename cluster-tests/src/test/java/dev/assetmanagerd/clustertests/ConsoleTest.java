@@ -511,6 +511,8 @@ class ConsoleTest {
         .singleElement()
         .asString()
         .startsWith("batch-b");
+    assertThat(browser.texts("dialog h2")).containsExactly("Delete batch-b");
+    assertThat(browser.texts("dialog").toString()).doesNotContain("batch-a");
     var channel = DeleteChannelRequest.newBuilder().setName("batch/stable").build();
     client.over(over -> ChannelServiceGrpc.newBlockingStub(over).deleteChannel(channel));
     browser.confirm();

@@ -11,11 +11,13 @@ import dev.assetmanagerd.api.v1.ListAssetsRequest;
 import dev.assetmanagerd.cli.base.AssetNames;
 import dev.assetmanagerd.cli.base.AssetTable;
 import dev.assetmanagerd.cli.base.PagedCommand;
+import dev.assetmanagerd.cli.base.ShortIds;
 import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.search.v1.FindAssetsRequest;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -27,8 +29,8 @@ final class ListCommand extends PagedCommand {
   @Parameters(
       paramLabel = "WORD",
       description =
-          "Only assets that have each word in their name, id, labels or channels, or at the start of"
-              + " their checksum.")
+          "Only assets that have each word in their name, labels, source image, channels or chosen id."
+              + " Six or more characters may also begin the checksum or a generated id.")
   private List<String> words = new ArrayList<>();
 
   @Option(names = "--name", paramLabel = "ASSET-NAME", description = "Only assets with this name.")
@@ -47,7 +49,8 @@ final class ListCommand extends PagedCommand {
       paramLabel = "STATUS",
       converter = Values.Statuses.class,
       completionCandidates = Values.Statuses.class,
-      description = "Only this status: uploading, available, deleting or error.")
+      description =
+          "Only this status: uploading, available, error, or deleting (without words, name or order).")
   private AssetStatus status = AssetStatus.ASSET_STATUS_UNSPECIFIED;
 
   @Option(
@@ -89,12 +92,15 @@ final class ListCommand extends PagedCommand {
     require(words.stream().noneMatch(String::isBlank), "WORD: must not be empty");
     require(
         status != AssetStatus.ASSET_STATUS_DELETING,
-        "--status deleting cannot be searched or sorted");
+        "--status deleting cannot be searched or sorted, because those assets are deleted");
     var page =
         AssetNames.find(
             client,
             FindAssetsRequest.newBuilder()
-                .setText(String.join(" ", words))
+                .setText(
+                    words.stream()
+                        .map(word -> ShortIds.isShort(word) ? ShortIds.whole(word, client) : word)
+                        .collect(Collectors.joining(" ")))
                 .setName(Strings.nullToEmpty(name))
                 .setType(type)
                 .setStatus(status)

@@ -75,15 +75,20 @@ public final class AssetTable {
   }
 
   /**
-   * Returns for each asset the label "version", and what else tells it from the others of its name.
+   * Returns for each asset the label "version", and what else tells it from the others of its name
+   * and version.
    */
   public static Function<Asset, String> versions(List<Asset> assets) {
-    Map<String, Set<String>> shared = new HashMap<>();
+    Map<List<String>, Set<String>> shared = new HashMap<>();
     for (Asset asset : assets) {
       Set<String> own = traits(asset).keySet();
-      shared.computeIfAbsent(asset.getName(), name -> new HashSet<>(own)).retainAll(own);
+      shared.computeIfAbsent(group(asset), group -> new HashSet<>(own)).retainAll(own);
     }
-    return asset -> version(asset, shared.getOrDefault(asset.getName(), Set.of()));
+    return asset -> version(asset, shared.getOrDefault(group(asset), Set.of()));
+  }
+
+  private static List<String> group(Asset asset) {
+    return List.of(asset.getName(), asset.getLabelsOrDefault("version", ""));
   }
 
   private static String version(Asset asset, Set<String> shared) {
@@ -96,11 +101,15 @@ public final class AssetTable {
         .collect(Collectors.joining(","));
   }
 
-  /** The values of the labels and the source image, by KEY=VALUE. */
+  /** The values of the labels and the source image, by KEY=VALUE. A bare number keeps its key. */
   private static Map<String, String> traits(Asset asset) {
     Map<String, String> traits =
         new TreeMap<>(Map.of("=" + asset.getSourceImage(), asset.getSourceImage()));
-    asset.getLabelsMap().forEach((key, value) -> traits.put(key + "=" + value, value));
+    asset
+        .getLabelsMap()
+        .forEach(
+            (key, value) ->
+                traits.put(key + "=" + value, value.matches("\\d+") ? key + "=" + value : value));
     return traits;
   }
 }

@@ -22,12 +22,18 @@ public final class ShortIds {
 
   private static final Set<String> LABELS = Set.of("ID", "LEASE-ID", "SESSION-ID");
   private static final Pattern GENERATED = Pattern.compile("[0-9A-Z]{26}");
+  private static final Pattern SHORTENED = Pattern.compile("0[0-9A-Z]{3,}~[0-9A-Z]{4,}");
 
   private ShortIds() {}
 
   /** Whether the cluster has made an id. Those that people choose are never shortened. */
   static boolean isGenerated(String id) {
     return GENERATED.matcher(id).matches();
+  }
+
+  /** Whether a word looks like a shortened id. Versions such as {@code 1.0~rc1} do not. */
+  public static boolean isShort(String word) {
+    return SHORTENED.matcher(word).matches();
   }
 
   /** Replaces the short ids and the names among the arguments of a command by whole ids. */

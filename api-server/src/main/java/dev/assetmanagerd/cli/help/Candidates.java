@@ -1,6 +1,5 @@
 package dev.assetmanagerd.cli.help;
 
-import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.channel.v1.ChannelServiceGrpc;
 import dev.assetmanagerd.channel.v1.ListChannelsRequest;
 import dev.assetmanagerd.cli.base.AssetNames;
@@ -13,19 +12,22 @@ import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
 import dev.assetmanagerd.lease.v1.ListLeasesRequest;
 import dev.assetmanagerd.lease.v1.ListSessionsRequest;
 import dev.assetmanagerd.search.v1.FindAssetsRequest;
+import dev.assetmanagerd.search.v1.FindAssetsRequest.Sort;
 import java.io.PrintWriter;
 import java.io.Writer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.stream.Stream;
 import picocli.CommandLine;
 
 /**
  * Asks the cluster for the values of an argument, with the connection options of the typed line.
  */
 final class Candidates extends RemoteCommand {
+  static final String DELETED_NAME = "DELETED-NAME";
+
   private static final int MOST = 1000;
+  private static final int CALLS_MAX = 50;
 
   private final String label;
   private final String typed;
@@ -83,7 +85,8 @@ final class Candidates extends RemoteCommand {
                   client, FindAssetsRequest.newBuilder().setPageSize(MOST).setIdPrefix(typed))
               .getAssetsList()
               .forEach(asset -> found.add(asset.getId()));
-      case "ASSET-NAME" -> names(client, typed, false).forEach(found::add);
+      case "ASSET-NAME", DELETED_NAME ->
+          found.addAll(names(client, typed, label.equals(DELETED_NAME)));
       case AssetNames.DELETED ->
           AssetNames.deletions(client).forEach(each -> found.add(each.getAsset().getId()));
       case "LEASE-ID" ->
@@ -105,10 +108,23 @@ final class Candidates extends RemoteCommand {
     return ExitCodes.OK;
   }
 
-  private static Stream<String> names(NodeClient client, String begun, boolean deleted) {
-    var search = FindAssetsRequest.newBuilder().setPageSize(MOST).setText(begun);
-    return deleted
-        ? AssetNames.deletions(client).stream().map(each -> each.getAsset().getName())
-        : AssetNames.find(client, search).getAssetsList().stream().map(Asset::getName);
+  /** Each call skips the other assets of the last name, or one name could fill all pages. */
+  private static List<String> names(NodeClient client, String begun, boolean deleted) {
+    if (deleted) {
+      return AssetNames.deletions(client).stream().map(each -> each.getAsset().getName()).toList();
+    }
+    List<String> names = new ArrayList<>();
+    var search = FindAssetsRequest.newBuilder().setSort(Sort.SORT_NAME).setNameFrom(begun);
+    for (int call = 0; call < CALLS_MAX; call++) {
+      var page = AssetNames.find(client, search);
+      page.getAssetsList().forEach(asset -> names.add(asset.getName()));
+      String last = names.isEmpty() ? "" : names.get(names.size() - 1);
+      if (page.getNextPageToken().isEmpty()
+          || !last.regionMatches(true, 0, begun, 0, begun.length())) {
+        break;
+      }
+      search.setNameFrom(last + " "); // no name has a lower character
+    }
+    return names;
   }
 }

@@ -2,6 +2,7 @@ package dev.assetmanagerd.cli.help;
 
 import com.google.common.collect.Streams;
 import com.google.common.io.Resources;
+import dev.assetmanagerd.cli.base.AssetNames;
 import dev.assetmanagerd.cli.base.Contexts;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.Table;
@@ -153,7 +154,12 @@ public final class CompletionCommand implements Callable<Integer> {
     } else if (argument.type() == Path.class || argument.paramLabel().matches(".*(FILE|DIR).*")) {
       spec.commandLine().getOut().println("files");
     } else {
-      offer(typed, new Candidates(argument.paramLabel(), typed).find(connection));
+      boolean deleted =
+          argument.paramLabel().equals("ASSET-NAME")
+              && argument.command().args().stream()
+                  .anyMatch(each -> each.paramLabel().equals(AssetNames.DELETED));
+      String label = deleted ? Candidates.DELETED_NAME : argument.paramLabel();
+      offer(typed, new Candidates(label, typed).find(connection));
     }
   }
 

@@ -42,7 +42,7 @@ public final class SearchFilter {
   private final List<Object> parameters = new ArrayList<>();
   private final List<String> conditions = new ArrayList<>(List.of("a.status <> 3"));
 
-  /** Conditions that an index answers, and that few assets satisfy. */
+  /** Conditions that an index answers; the ones that fewest assets satisfy come first. */
   private final List<String> narrow = new ArrayList<>();
 
   /** Parts of an FTS5 query. An asset that has all words in its text matches each. */
@@ -71,6 +71,9 @@ public final class SearchFilter {
     }
     if (!request.getIdPrefix().isEmpty()) {
       narrow.add(begins("a.id", request.getIdPrefix()));
+    }
+    if (!request.getNameFrom().isEmpty()) {
+      conditions.add("a.name >=  %s COLLATE NOCASE".formatted(bind(request.getNameFrom())));
     }
     int status = request.getStatusValue();
     if (status == AssetStatus.ASSET_STATUS_AVAILABLE_VALUE) {
