@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 import java.util.TreeMap;
 
 /**
@@ -86,6 +87,11 @@ public record ClusterOptions(
     more.put(setting, value);
     return new ClusterOptions(
         nodes, directory, more, jvmArguments, failPoints, fakeTime, network, planted, encryption);
+  }
+
+  /** Returns a copy whose nodes do not wait for a {@link ClassArchive}. */
+  public ClusterOptions withoutClassArchive() {
+    return withJvm(Stream.concat(jvmArguments.stream(), Stream.of("-Xshare:auto")).toList());
   }
 
   /** Returns a copy with these JVM arguments instead of the default ones. */

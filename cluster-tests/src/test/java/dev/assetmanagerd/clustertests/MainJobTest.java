@@ -34,7 +34,8 @@ final class MainJobTest {
 
   @Test
   void assetsCanBeStoredLeasedPreparedAndDeletedWhileTheLeaderDies() throws Exception {
-    TestCluster cluster = clusters.start(3);
+    // For four starts of a node, an archive of classes takes longer to make than it saves.
+    TestCluster cluster = clusters.start(3, ClusterOptions::withoutClassArchive);
     Node leader = cluster.leader();
     List<Node> followers = cluster.nodes().stream().filter(node -> node != leader).toList();
     Node one = followers.get(0);
