@@ -42,14 +42,14 @@ export function selection(actions) {
   return { box, bar };
 }
 
-/** Shows what an action is about. @type {(assets: Asset[], channels?: Map<string, string[]>) => HTMLElement} */
-export const preview = (assets, channels) =>
+/** Shows what an action is about. @type {(assets: Asset[], kept?: (asset: Asset) => string) => HTMLElement} */
+export const preview = (assets, kept) =>
   h(
     "ul",
     { class: "preview", tabindex: "0", "aria-label": "Chosen assets" },
-    assets.slice(0, LISTED_MAX).map(({ id, name }) => {
-      const holders = channels?.get(id)?.join(", ");
-      return h("li", {}, name, " ", h("code", { class: "muted" }, id), holders && ` stays: target of ${holders}`);
+    assets.slice(0, LISTED_MAX).map((asset) => {
+      const why = kept?.(asset);
+      return h("li", {}, asset.name, " ", h("code", { class: "muted" }, asset.id), why && ` stays: ${why}`);
     }),
     assets.length > LISTED_MAX && h("li", {}, `and ${count(assets.length - LISTED_MAX)} more`),
   );

@@ -32,6 +32,17 @@ export const unlessChanged = (answer, what) =>
 const values = (form) =>
   /** @type {Labels} */ (Object.fromEntries([...new FormData(form)].filter(([, value]) => value)));
 
+/** Content that is drawn again when a field of its dialog changes. @param {(fields: Labels) => Content} draw */
+export function following(draw) {
+  const box = h("div", { class: "stack following" }, draw({}));
+  box.onchange = () => replace(box, draw(values(/** @type {HTMLFormElement} */ (box.closest("form")))));
+  return box;
+}
+
+/** Draws the {@link following} parts of a dialog again. @param {Element | null} form */
+export const redraw = (form) =>
+  form?.querySelectorAll(".following").forEach((box) => box.dispatchEvent(new Event("change")));
+
 /** A form whose values are in the address, so that a view can be shared. @type {(page: string, query: Labels, ...fields: Content[]) => HTMLElement} */
 export function filters(page, query, ...fields) {
   const form = h("form", { class: "row", role: "search" }, fields, h("button", { type: "submit" }, "Show"));
@@ -85,6 +96,7 @@ export const action = (verb, object, explain, act, look = "") =>
           ),
         );
         const dialog = h("dialog", { "aria-labelledby": "question" }, form);
+        form.onchange = () => redraw(form);
         dialog.onclose = () => {
           closed.abort();
           dialog.remove();

@@ -2,9 +2,9 @@
 import { CallError, call } from "../api.js";
 import { forEach, preview, selection } from "../bulk.js";
 import { settings } from "../caller.js";
-import { card, command, h, labels, nextPage, note, quoted, replace, table } from "../dom.js";
+import { card, command, h, labels, nextPage, note, quoted, table } from "../dom.js";
 import { age, assetCount, lasting, number, size, span, time } from "../format.js";
-import { action, danger, tick } from "../forms.js";
+import { action, danger, following, redraw, tick } from "../forms.js";
 import { live } from "../live.js";
 import { channelsByAsset, identity } from "../names.js";
 
@@ -16,38 +16,39 @@ const called = (assets) => (assets.length === 1 ? assets[0].name : assetCount(as
 /** @param {Asset[]} assets */
 const ids = (assets) => (assets.length > IDS_SHOWN_MAX ? "ID..." : assets.map(({ id }) => quoted(id)).join(" "));
 
-const forGood = () => tick("Now: delete for good, so that this cannot be undone", "now");
-
-/** Says whether a deletion can be undone, and offers to make it final. @type {(bytes: Int, now?: HTMLElement) => Content} */
-export const finality = (bytes, now = forGood()) =>
-  number(settings.undeleteSeconds)
-    ? [note(`You can undo this for ${lasting(settings.undeleteSeconds)}. Then up to ${size(bytes)} are freed.`), now]
-    : h("p", { class: "bad" }, `This cannot be undone. Up to ${size(bytes)} are freed.`);
+/** Says whether a deletion can be undone, and offers to make it final. @param {(fields: Labels) => Int} bytes */
+export const finality = (bytes) => [
+  following((fields) =>
+    number(settings.undeleteSeconds) && !fields.now
+      ? note(`You can undo this for ${lasting(settings.undeleteSeconds)}. Then up to ${size(bytes(fields))} are freed.`)
+      : h("p", { class: "bad" }, `This cannot be undone. Up to ${size(bytes(fields))} are freed.`),
+  ),
+  number(settings.undeleteSeconds) > 0 && tick("Now: delete for good, so that this cannot be undone", "now"),
+];
 
 /** @type {(assets: Asset[], done: () => void) => HTMLElement} */
 export function deletion(assets, done) {
-  const [effect, line] = [h("div", { class: "stack" }), h("div", {})];
-  let now = forGood();
   /** @type {Map<string, string[]>} */
   let channels = new Map();
+  /** @type {HTMLElement} */
+  let list;
+
+  /** Returns why an asset will not be deleted. @type {(asset: Asset, force: string) => string} */
+  const kept = ({ id, referenceCount }, force) =>
+    channels.has(id) ? `target of ${channels.get(id)?.join(", ")}` : number(referenceCount) && !force ? "leased" : "";
 
   // After a partial failure, the dialog is about the assets that are left.
   function draw() {
-    const bytes = assets.reduce((sum, { id, sizeBytes }) => sum + (channels.has(id) ? 0 : number(sizeBytes)), 0);
-    replace(effect, [preview(assets, channels), finality(bytes, now)]);
-    replace(line, command(`asset delete ${ids(assets)}`));
-    effect
-      .closest("form")
-      ?.querySelector("h2")
-      ?.replaceChildren(`Delete ${called(assets)}`);
+    const form = list.closest("form");
+    form?.querySelector("h2")?.replaceChildren(`Delete ${called(assets)}`);
+    redraw(form);
   }
 
   return danger(
     "Delete",
     called(assets),
     () => {
-      now = forGood();
-      draw();
+      list = following(({ force }) => preview(assets, (asset) => kept(asset, force)));
       channelsByAsset().then(
         (found) => {
           channels = found;
@@ -56,10 +57,15 @@ export function deletion(assets, done) {
         () => {},
       );
       return [
-        effect,
+        list,
+        finality(({ force }) =>
+          assets.reduce((sum, each) => sum + (kept(each, force) ? 0 : number(each.sizeBytes)), 0),
+        ),
         tick("Force: end the leases, even if VMs still use them", "force"),
         note("The current or next target of a channel is never deleted."),
-        line,
+        following(({ force, now }) =>
+          command(`asset delete ${ids(assets)}${force ? " --force" : ""}${now ? " --now" : ""}`),
+        ),
       ];
     },
     async ({ now, force }, dialog) => {

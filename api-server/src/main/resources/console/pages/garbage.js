@@ -2,7 +2,7 @@ import { call } from "../api.js";
 import { settings } from "../caller.js";
 import { card, command, h, labels, note, pairs, table, title } from "../dom.js";
 import { age, assetCount, count, lasting, size, word } from "../format.js";
-import { choice, danger, filters } from "../forms.js";
+import { choice, danger, filters, following } from "../forms.js";
 import { live } from "../live.js";
 import { identity } from "../names.js";
 import { deletedCard, finality } from "./deleted.js";
@@ -22,8 +22,8 @@ async function dryRun(query) {
       note(
         `This deletes assets that are idle at that moment, and that no lease or channel keeps. The dry run listed ${count(deletedAssets.length)}.`,
       ),
-      finality(bytesFreed),
-      command("gc --delete-unreferenced", options),
+      finality(() => bytesFreed),
+      following(({ now }) => command(`gc --delete-unreferenced${now ? " --now" : ""}`, options)),
     ],
     async ({ now }) => {
       const done = await call("asset/GarbageCollect", { ...request, now: Boolean(now) });

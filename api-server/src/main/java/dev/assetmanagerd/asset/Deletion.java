@@ -80,8 +80,10 @@ public final class Deletion {
                   + id
                   + " has "
                   + refusal.getLeaseCount()
-                  + (refusal.getLeaseCount() == 1 ? " reference" : " references")
-                  + "; release them first, or delete with force");
+                  + (refusal.getLeaseCount() == 1
+                      ? " reference; release it"
+                      : " references; release them")
+                  + " first, or delete with force");
       case WHY_IN_CHANNEL ->
           response(
               false,

@@ -224,6 +224,17 @@ class ManyAssetsTest {
   }
 
   @Test
+  void shortenedVersionsKeepThePartInWhichTheyDiffer() throws IOException {
+    String padding = "x".repeat(40);
+    upload("n-1", "nightly", "version=" + padding + ".1001." + padding);
+    upload("n-2", "nightly", "version=" + padding + ".1002." + padding);
+
+    assertThat(cli.ok("asset list --name nightly"))
+        .containsPattern("n-1 .* …x*\\.1001\\.x*…")
+        .containsPattern("n-2 .* …x*\\.1002\\.x*…");
+  }
+
+  @Test
   void shortenedIdFindsItsAssetButAVersionWithATildeIsAWord() throws IOException {
     upload("rc", "api", "version=2.0~rc1");
     String id = "01KD3F4242424242424249XQ2A";

@@ -265,6 +265,14 @@ class ConsoleTest {
     browser.picture("refusal");
     assertThat(client.listAll()).extracting(Asset::getId).contains("held");
 
+    browser.awaitText("dialog .preview", "stays: leased");
+    browser.type("dialog [name=force]", Keys.SPACE);
+    browser.type("dialog [name=now]", Keys.SPACE);
+    browser.awaitText("dialog", "asset delete held --force --now");
+    assertThat(browser.texts("dialog").toString())
+        .contains("This cannot be undone")
+        .doesNotContain("You can undo", "stays");
+
     browser.press("Close");
     browser.press("Release");
     browser.confirm();

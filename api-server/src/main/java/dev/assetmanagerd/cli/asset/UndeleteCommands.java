@@ -144,7 +144,7 @@ final class UndeleteCommands {
       // A second run would undo the collection before.
       require(
           !collection.equals("last") || (!consent.isGiven() && Terminal.INPUT.exists()),
-          "--collection last only asks at a terminal; in a script, write --collection %d --yes",
+          "--collection last needs a confirmation at a terminal, because a second run would undo another collection. Write --collection %d --yes",
           chosen.get(0).getCollection());
       confirm(consent, table(chosen), "Undelete " + these(chosen) + "?");
       return forEach(

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.cli.base;
 
 import com.google.common.base.Joiner;
+import com.google.common.base.Strings;
 import dev.assetmanagerd.text.DurationText;
 import java.io.PrintWriter;
 import java.time.Clock;
@@ -13,6 +14,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -151,11 +153,16 @@ public final class Table {
       }
       fit(columns, widths, least, width);
     }
+    Map<Integer, Map<String, String>> shortened = new HashMap<>();
     for (List<String> row : printed) {
       StringBuilder line = new StringBuilder();
       String below = "";
       for (int i : columns) {
-        String cell = shorten(shown(row.get(i)), i, widths[i]);
+        String whole = shown(row.get(i));
+        String cell =
+            shortened
+                .computeIfAbsent(i, column -> shorten(column, widths[column]))
+                .getOrDefault(whole, whole);
         if (narrow
             && i == last
             && Terminal.widthOf(cell)
@@ -193,10 +200,30 @@ public final class Table {
         || (ids.contains(header.get(column)) && ShortIds.isGenerated(cell));
   }
 
-  private String shorten(String cell, int column, int width) {
-    return mayShorten(column, cell)
-        ? Terminal.cut(cell, width, ids.contains(header.get(column)) ? ShortIds.GAP : "…")
-        : cell;
+  /** Returns the short forms in a column. Texts that would look alike show where they differ. */
+  private Map<String, String> shorten(int column, int width) {
+    boolean id = ids.contains(header.get(column));
+    Map<String, TreeSet<String>> alike = new HashMap<>();
+    for (List<String> row : rows) {
+      String cell = shown(row.get(column));
+      if (mayShorten(column, cell)) {
+        alike
+            .computeIfAbsent(
+                Terminal.cut(cell, width, id ? ShortIds.GAP : "…"), key -> new TreeSet<>())
+            .add(cell);
+      }
+    }
+    Map<String, String> shortened = new HashMap<>();
+    alike.forEach(
+        (plain, cells) -> {
+          int same = Strings.commonPrefix(cells.first(), cells.last()).length();
+          cells.forEach(
+              cell ->
+                  shortened.put(
+                      cell,
+                      id || cells.size() == 1 ? plain : Terminal.around(cell, same, width, "…")));
+        });
+    return shortened;
   }
 
   /**

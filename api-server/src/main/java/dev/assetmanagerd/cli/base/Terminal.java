@@ -90,4 +90,17 @@ public enum Terminal {
     }
     return Table.shown(text.substring(0, head) + gap + text.substring(tail));
   }
+
+  /** Keeps the part of a text around an index, with a gap at each end that is cut. */
+  static String around(String text, int index, int width, String gap) {
+    int from = Math.max(0, index - (width - 2) / 3);
+    StringBuilder part = new StringBuilder(from > 0 ? gap : "");
+    int left = width - part.length() - 1;
+    int end = from;
+    while (end < text.length() && widthOf(text.charAt(end)) <= left) {
+      left -= widthOf(text.charAt(end));
+      part.append(text.charAt(end++));
+    }
+    return Table.shown(part + (end < text.length() ? gap : ""));
+  }
 }
