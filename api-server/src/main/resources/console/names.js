@@ -37,8 +37,8 @@ export const identity = (asset, channels = []) =>
     h("code", { class: "muted" }, asset.id),
   );
 
-/** Looks up names, and returns a function that shows an id with its name. @param {(string | undefined)[]} ids */
-export async function named(ids) {
+/** Reads the assets that exist of these, by id. @param {(string | undefined)[]} ids */
+export async function lookUp(ids) {
   const wanted = [...new Set(ids)].filter(Boolean);
   /** @type {Map<string, Asset>} */
   const found = new Map();
@@ -46,6 +46,12 @@ export async function named(ids) {
     const page = await call("search/FindAssets", { ids: wanted.slice(from, from + IDS_MAX), pageSize: IDS_MAX });
     for (const asset of page.assets ?? []) found.set(asset.id, asset);
   }
+  return found;
+}
+
+/** Looks up names, and returns a function that shows an id with its name. @param {(string | undefined)[]} ids */
+export async function named(ids) {
+  const found = await lookUp(ids);
   return (/** @type {string} */ id) => identity(found.get(id) ?? { id });
 }
 

@@ -6,7 +6,7 @@ import { card, command, h, labels, nextPage, note, quoted, table } from "../dom.
 import { age, assetCount, lasting, number, size, span, time } from "../format.js";
 import { action, danger, following, redraw, tick } from "../forms.js";
 import { live } from "../live.js";
-import { channelsByAsset, identity } from "../names.js";
+import { channelsByAsset, identity, lookUp } from "../names.js";
 
 const IDS_SHOWN_MAX = 5;
 
@@ -30,12 +30,18 @@ export const finality = (bytes) => [
 export function deletion(assets, done) {
   /** @type {Map<string, string[]>} */
   let channels = new Map();
+  /** The rows' counts of leases may be old. @type {Map<string, Asset>} */
+  let fresh = new Map();
   /** @type {HTMLElement} */
   let list;
 
   /** Returns why an asset will not be deleted. @type {(asset: Asset, force: string) => string} */
-  const kept = ({ id, referenceCount }, force) =>
-    channels.has(id) ? `target of ${channels.get(id)?.join(", ")}` : number(referenceCount) && !force ? "leased" : "";
+  const kept = ({ id }, force) =>
+    channels.has(id)
+      ? `target of ${channels.get(id)?.join(", ")}`
+      : number(fresh.get(id)?.referenceCount) && !force
+        ? "leased"
+        : "";
 
   // After a partial failure, the dialog is about the assets that are left.
   function draw() {
@@ -48,11 +54,12 @@ export function deletion(assets, done) {
     "Delete",
     called(assets),
     () => {
+      [channels, fresh] = [new Map(), new Map()];
       list = following(({ force }) => preview(assets, (asset) => kept(asset, force)));
-      channelsByAsset().then(
+      Promise.all([channelsByAsset(), lookUp(assets.map(({ id }) => id))]).then(
         (found) => {
-          channels = found;
-          if (assets.some(({ id }) => found.has(id))) draw();
+          [channels, fresh] = found;
+          draw();
         },
         () => {},
       );
