@@ -1,6 +1,5 @@
 package dev.assetmanagerd.clustertests.chaos.workload;
 
-import com.google.common.collect.Iterables;
 import dev.assetmanagerd.clustertests.chaos.history.Kind;
 import dev.assetmanagerd.clustertests.chaos.workload.RecordedCalls.Ended;
 import dev.assetmanagerd.clustertests.client.RandomContent;
@@ -36,6 +35,9 @@ public final class ImageClient implements Runnable {
   /** Short, because a repeated attempt may send or copy the image again. */
   static final Duration PATIENCE = Duration.ofSeconds(10);
 
+  /** On a busy machine, the first upload alone can take longer than {@link #PATIENCE}. */
+  static final Duration SET_UP_MAX = Duration.ofMinutes(2);
+
   /** The other clients make about this many calls between two steps. */
   private static final int CALLS_BETWEEN = 600;
 
@@ -60,6 +62,7 @@ public final class ImageClient implements Runnable {
 
   private final Ground ground;
   private final Caller caller;
+  private final ImageSources sources;
   private final ImageSteps steps;
   private final CountDownLatch stop;
   private final BooleanSupplier healed;
@@ -79,6 +82,7 @@ public final class ImageClient implements Runnable {
       BooleanSupplier healed) {
     this.ground = ground;
     this.caller = caller;
+    this.sources = sources;
     this.steps = new ImageSteps(ground, caller, sources);
     this.stop = stop;
     this.healed = healed;
@@ -108,7 +112,10 @@ public final class ImageClient implements Runnable {
   void setUp(String lasting, Caller patient) {
     String channel = ground.catalogue().run() + "/images";
     List<Image> standIns = List.of(standIn(large), standIn(small));
-    for (Image image : Iterables.concat(List.of(stored), standIns)) {
+    repeat(() -> new ImageSteps(ground, patient, sources).add(stored).isEmpty());
+    Curators.shelter(patient, channel, stored.id());
+    caller.turnAway();
+    for (Image image : standIns) {
       // Registering a URL fills the cache of the node that is called.
       repeat(() -> steps.add(image).isEmpty());
       Curators.shelter(patient, channel, image.id());

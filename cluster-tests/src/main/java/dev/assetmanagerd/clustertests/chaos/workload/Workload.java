@@ -145,8 +145,10 @@ public final class Workload implements AutoCloseable {
               new SplittableRandom(options.seed() + process));
       ImageClient images =
           new ImageClient(ground, caller, sources, workload.stop, ending.release());
+      Duration max = ImageClient.SET_UP_MAX;
       images.setUp(
-          curators.lastingAsset(), crew.caller(process + 1, new SplittableRandom(process)));
+          curators.lastingAsset(),
+          crew.caller(process + 1, nodes, max, max, new SplittableRandom(process)));
       workload.imageChecksums.addAll(images.checksums());
       workload.running.add(workload.threads.submit(images));
     }
