@@ -50,19 +50,22 @@ export function deletion(assets, done) {
     redraw(form);
   }
 
+  const load = () =>
+    Promise.all([channelsByAsset(), lookUp(assets.map(({ id }) => id))]).then(
+      (found) => {
+        [channels, fresh] = found;
+        draw();
+      },
+      () => {},
+    );
+
   return danger(
     "Delete",
     called(assets),
     () => {
       [channels, fresh] = [new Map(), new Map()];
       list = following(({ force }) => preview(assets, (asset) => kept(asset, force)));
-      Promise.all([channelsByAsset(), lookUp(assets.map(({ id }) => id))]).then(
-        (found) => {
-          [channels, fresh] = found;
-          draw();
-        },
-        () => {},
-      );
+      load();
       return [
         list,
         finality(({ force }) =>
@@ -90,9 +93,10 @@ export function deletion(assets, done) {
         },
         dialog,
       ).finally(() => {
-        if (assets.length === before) return;
-        done();
-        if (assets.length) draw();
+        if (assets.length < before) done();
+        if (!assets.length) return;
+        draw();
+        load();
       });
       return `Deleted ${what}.`;
     },

@@ -244,6 +244,7 @@ class ConsoleTest {
   void leaseAppearsLiveAndKeepsItsAssetUntilItIsReleased() throws Exception {
     upload("held", AssetType.ASSET_TYPE_KERNEL, Map.of());
     browser.open(cluster.follower(), "asset?id=held");
+    browser.press("Delete");
 
     client.call(
         stub ->
@@ -254,7 +255,6 @@ class ConsoleTest {
                     .build()));
     browser.awaitText("[aria-label=leases]", "vm-new");
     assertThat(browser.texts("[data-name=Until]")).containsExactly("no expiry");
-    browser.press("Delete");
     browser.confirm();
 
     browser.awaitText("dialog [role=alert]", "delete with force");
