@@ -37,7 +37,7 @@ export const identity = (asset, channels = []) =>
     h("code", { class: "muted" }, asset.id),
   );
 
-/** Reads the assets that exist of these, by id. @param {(string | undefined)[]} ids */
+/** Reads assets by id, and leaves out unknown ids. @param {(string | undefined)[]} ids */
 export async function lookUp(ids) {
   const wanted = [...new Set(ids)].filter(Boolean);
   /** @type {Map<string, Asset>} */

@@ -30,7 +30,7 @@ export const finality = (bytes) => [
 export function deletion(assets, done) {
   /** @type {Map<string, string[]>} */
   let channels = new Map();
-  /** The rows' counts of leases may be old. @type {Map<string, Asset>} */
+  /** The dialog reads the assets again, because a row's lease count may be old. @type {Map<string, Asset>} */
   let fresh = new Map();
   /** @type {HTMLElement} */
   let list;
