@@ -5,7 +5,7 @@ import { may } from "../caller.js";
 import { typeOf } from "../content.js";
 import { address, command, h, note, replace } from "../dom.js";
 import { TYPES, parseLabels, size } from "../format.js";
-import { action, choice, field } from "../forms.js";
+import { action, choice, field, tick } from "../forms.js";
 import { upload } from "../upload.js";
 
 const SIGNATURE_BYTES_MAX = 64 << 10;
@@ -102,17 +102,19 @@ export const pullAction = () =>
     "Pull",
     "from a URL or a registry",
     () => [
-      field("Source", "source", { required: "", placeholder: "https://… or oci://docker.io/library/nginx:latest" }),
-      field("SHA-256 of a file, or the URL of its SHA256SUMS", "checksum"),
+      field("Source", "source", { required: "", placeholder: "https://… or nginx:latest" }),
+      field("SHA-256 or SHA-512 of a file, or the URL of a list with it", "checksum"),
       typeField(),
       field("Name", "name", { placeholder: "that of the source" }),
       labelsField(),
       may("operator") && field("Channel to move", "channel", { placeholder: "none" }),
+      tick("Add an init that runs the program of a container image", "init"),
       note("The cluster fetches and unpacks it. A container image becomes an ext4 file system."),
       command("asset pull SOURCE"),
     ],
-    async ({ source, checksum = "", type, name, labels: text, channel }) => {
+    async ({ source, checksum = "", type, name, labels: text, channel, init }) => {
       await call("image/PullAsset", {
+        init: Boolean(init),
         source: source.trim(),
         [checksum.includes("://") ? "checksumsUrl" : "checksum"]: checksum.trim(),
         channel,

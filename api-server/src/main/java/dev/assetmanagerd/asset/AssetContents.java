@@ -2,6 +2,7 @@ package dev.assetmanagerd.asset;
 
 import com.google.common.cache.Cache;
 import com.google.common.cache.CacheBuilder;
+import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
@@ -16,6 +17,8 @@ import java.nio.channels.FileChannel;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.RejectedExecutionException;
@@ -89,7 +92,7 @@ public final class AssetContents {
    * @param metadata that the built-in builder has given it
    */
   public void checkTarget(CallScope scope, Asset asset, Optional<ByteString> metadata) {
-    lacksInit(metadata).ifPresent(scope::warn);
+    builderWarning(metadata).ifPresent(scope::warn);
     try {
       check.apply(scope, "asset_id", asset, of(asset));
     } catch (StatusRuntimeException e) {
@@ -99,14 +102,20 @@ public final class AssetContents {
     }
   }
 
-  /**
-   * Returns a warning if the built-in builder has found no init. The kernel's init= may name one.
-   */
-  public static Optional<String> lacksInit(Optional<ByteString> metadata) {
-    return metadata
-        .filter(json -> !JsonParser.parseString(json.toStringUtf8()).getAsJsonObject().has("init"))
-        .map(
-            json ->
-                "the image has no init, such as /sbin/init; add one with an overlay, or boot it with init=PROGRAM");
+  /** Returns what the built-in builder has noted in a metadata.json. */
+  public static Optional<String> builderWarning(Optional<ByteString> metadata) {
+    if (metadata.isEmpty()) {
+      return Optional.empty();
+    }
+    JsonObject json = JsonParser.parseString(metadata.get().toStringUtf8()).getAsJsonObject();
+    List<String> warnings = new ArrayList<>();
+    if (json.has("warnings")) {
+      json.getAsJsonArray("warnings").forEach(warning -> warnings.add(warning.getAsString()));
+    }
+    if (!json.has("init")) {
+      warnings.add(
+          "the image has no init, such as /sbin/init; add one with --init, BUILDER_INIT or an overlay");
+    }
+    return warnings.stream().reduce((one, other) -> one + "; " + other);
   }
 }

@@ -35,9 +35,11 @@ public final class LocalBuilds implements LeaderJob {
   private static final Duration INTERVAL = Duration.ofMillis(200);
   private static final Duration PROGRESS_PAUSE = Duration.ofMillis(500);
 
-  /** Makes and registers the asset of a build, or throws the error to show. Blocks. */
+  /**
+   * Makes or finds the asset of a build and returns its id, or throws the error to show. Blocks.
+   */
   public interface Maker {
-    void make(Build build, long term, Progress progress);
+    String make(Build build, long term, Progress progress);
   }
 
   /** Takes the progress of a build, as often as it changes. Throws if the build must end. */
@@ -115,8 +117,11 @@ public final class LocalBuilds implements LeaderJob {
     build = step(proposals.started(build, id, term));
     log.info("fetching {} (build {}, attempt {})", build.getImage(), key, build.getAttempt());
     try {
-      maker.make(build, term, new Reports(build, term));
-      log.info("{} is stored as {}", build.getImage(), build.getSuggestedAssetId());
+      String assetId = maker.make(build, term, new Reports(build, term));
+      // Registering a new asset has completed the build already.
+      var unused =
+          Await.result(proposals.complete(build, assetId, term), Await.FOREVER, ApiErrors::of);
+      log.info("{} is stored as {}", build.getImage(), assetId);
     } catch (RuntimeException e) {
       if (!Thread.currentThread().isInterrupted() && !threads.isShutdown()) {
         fail(build, ApiErrors.of(e).getStatus(), term);

@@ -288,7 +288,7 @@ public final class CallScope {
 
   /** Sets a warning for the caller, in ASCII. */
   public void warn(String text) {
-    warning = text;
+    warning = text.replaceAll("[^ -~]", "?"); // it becomes a header
   }
 
   /** Sets the response headers. */

@@ -75,18 +75,28 @@ public final class ChannelService implements ChannelServiceGrpc.AsyncService {
     }
     if (request.hasWarm()) {
       var unused = fleet.selector("warm.hosts", request.getWarm().getHosts());
-      long seconds = Fields.seconds("warm.timeout_seconds", request.getWarm().getTimeoutSeconds());
-      int percent = request.getWarm().getPercent();
-      move.setWarmHosts(request.getWarm().getHosts())
-          .setWarmPercent(percent == 100 ? 0 : percent)
-          .setWarmMillis(
-              seconds == 0 ? DEFAULT_WARM_TIMEOUT.toMillis() : TimeUnit.SECONDS.toMillis(seconds));
+      move.mergeFrom(warmMove(request.getWarm()));
     }
     checkContent(move.getAssetId());
     return change(
         Command.newBuilder().setMoveChannel(move),
         "asset_id",
         view -> Optional.of(view.channels().resolve(move.getAssetId())));
+  }
+
+  /** Returns the fields that make a move wait for warm hosts. */
+  public static MoveChannel warmMove(MoveChannelRequest.Warm warm) {
+    long seconds = Fields.seconds("warm.timeout_seconds", warm.getTimeoutSeconds());
+    if (warm.getPercent() < 0 || warm.getPercent() > 100) {
+      throw ApiErrors.invalid(
+          "warm.percent", "is " + warm.getPercent() + "; must be from 1 to 100");
+    }
+    return MoveChannel.newBuilder()
+        .setWarmHosts(warm.getHosts())
+        .setWarmPercent(warm.getPercent() % 100)
+        .setWarmMillis(
+            seconds == 0 ? DEFAULT_WARM_TIMEOUT.toMillis() : TimeUnit.SECONDS.toMillis(seconds))
+        .build();
   }
 
   /** A rollback is not checked: it must work at once, whatever is down. */

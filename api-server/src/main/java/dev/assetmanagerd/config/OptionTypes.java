@@ -124,6 +124,19 @@ final class OptionTypes {
           "the id of an asset, a channel, or none",
           text -> checked(printable(text), id -> id.matches("\\S{1,256}")));
 
+  static final OptionType<List<String>> WORDS =
+      new OptionType<>(
+          "list",
+          "words that are separated by commas, or none",
+          text -> text.equals("none") ? List.of() : list(text, ASSET::parse));
+
+  /** It may have a password. */
+  static final OptionType<Optional<Secret>> PROXY =
+      new OptionType<>(
+          "URL",
+          "http://HOST:PORT or http://USER:PASSWORD@HOST:PORT, with special characters percent-encoded, or none",
+          OptionTypes::proxy);
+
   static final OptionType<Map<String, String>> MIRRORS =
       new OptionType<>(
           "mirrors",
@@ -296,6 +309,15 @@ final class OptionTypes {
     require("http".equals(uri.getScheme()) || "https".equals(uri.getScheme()));
     require(uri.getHost() != null);
     return uri;
+  }
+
+  private static Optional<Secret> proxy(String text) {
+    if (text.equals("none")) {
+      return Optional.empty();
+    }
+    URI url = url(text.contains("://") ? text : "http://" + text);
+    require(url.getScheme().equals("http") && url.getPort() <= MAX_PORT);
+    return Optional.of(new Secret(url.toString()));
   }
 
   private static String hostPattern(String typed) {

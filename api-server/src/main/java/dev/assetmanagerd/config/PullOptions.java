@@ -3,7 +3,10 @@ package dev.assetmanagerd.config;
 import dev.assetmanagerd.image.ImageCheck;
 import dev.assetmanagerd.pull.PullSettings;
 import dev.assetmanagerd.storage.http.HttpSourceOptions;
+import dev.assetmanagerd.storage.http.WebProxy;
+import java.net.URI;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -25,10 +28,24 @@ public final class PullOptions {
               "Hosts that the leader may pull from, besides those of `HTTP_SOURCE_HOSTS` and in the same form. Registries also"
                   + " need the hosts of their tokens and blobs. `*`: any host and port.");
 
+  public static final Option<Optional<Secret>> PULL_PROXY =
+      ALL.add("PULL_PROXY", OptionTypes.PROXY, "none")
+          .help(
+              "HTTP proxy for pulls, such as `http://USER:PASSWORD@proxy.example.com:3128`. The rules for hosts still hold.");
+
+  public static final Option<List<String>> PULL_NO_PROXY =
+      ALL.add("PULL_NO_PROXY", OptionTypes.HOST_PATTERNS, "none")
+          .help("Hosts that pulls reach without the proxy, such as `*.example.com`.");
+
   public static final Option<Optional<Path>> REGISTRY_AUTH_FILE =
       ALL.add("REGISTRY_AUTH_FILE", OptionTypes.PATH_OR_NONE, "none")
           .help(
               "A `config.json` of Docker with the passwords of registries. It is read for each pull.");
+
+  public static final Option<List<String>> REGISTRY_CREDENTIAL_HELPERS =
+      ALL.add("REGISTRY_CREDENTIAL_HELPERS", OptionTypes.WORDS, "none")
+          .help(
+              "Credential helpers that this file may have the leader run: names such as `ecr-login`, or the paths of their programs.");
 
   public static final Option<Map<String, String>> REGISTRY_MIRRORS =
       ALL.add("REGISTRY_MIRRORS", OptionTypes.MIRRORS, "none")
@@ -44,6 +61,25 @@ public final class PullOptions {
       ALL.add("BUILDER_OVERLAY", OptionTypes.ASSET, "none")
           .help(
               "Channel or id of a tar archive whose files are added to container images, such as an init.");
+
+  public static final Option<Boolean> BUILDER_INIT =
+      ALL.add("BUILDER_INIT", OptionTypes.BOOL, "false")
+          .help("Whether automatic builds get the init of `asset pull --init`.");
+
+  public static final Option<List<String>> BUILDER_BUSYBOX =
+      ALL.add("BUILDER_BUSYBOX", OptionTypes.WORDS, "none")
+          .help(
+              "Channels or ids of static busyboxes for that init, one for each architecture. If none fits, the leader takes its own.");
+
+  public static final Option<Duration> BUILDER_REFRESH =
+      ALL.add("BUILDER_REFRESH", OptionTypes.DURATION_OR_ZERO, "0s")
+          .help(
+              "How often the leader checks the tags of automatic builds that are in use, and builds the changed ones again. `0s`: never.");
+
+  public static final Option<Integer> BUILDER_MAX_FILES =
+      ALL.add("BUILDER_MAX_FILES", OptionTypes.integer(1, 20_000_000), "300000")
+          .help(
+              "Most files and extended attributes in a container image. Above the default, it counts only as far as the heap has 150 MiB for each 100,000.");
 
   public static final Option<Long> BUILDER_FREE_SPACE =
       ALL.add("BUILDER_FREE_SPACE", OptionTypes.size("bytes", 0, 1L << 44), "268435456")
@@ -62,14 +98,24 @@ public final class PullOptions {
     List<String> hosts =
         Stream.concat(web.hosts().stream(), values.get(PULL_HOSTS).stream()).toList();
     boolean any = hosts.contains("*");
+    // Builds that exhaust the heap would end one leader after the other.
+    long filesInHeap = Math.max(300_000, Runtime.getRuntime().maxMemory() / 1500);
     return new PullSettings(
         HttpSourceOptions.of(any ? List.of() : hosts, web.allowPrivate(), web.allowPlain()),
         any,
+        values
+            .get(PULL_PROXY)
+            .map(url -> new WebProxy(URI.create(url.reveal()), values.get(PULL_NO_PROXY))),
         values.get(REGISTRY_AUTH_FILE),
+        values.get(REGISTRY_CREDENTIAL_HELPERS),
         values.get(REGISTRY_MIRRORS),
         values.get(BUILDER_OVERLAY),
+        values.get(BUILDER_INIT),
+        values.get(BUILDER_BUSYBOX),
+        values.get(BUILDER_REFRESH),
         values.get(BUILDER_FREE_SPACE),
         config.storage().assets().maxBytes(),
+        (int) Math.min(values.get(BUILDER_MAX_FILES), filesInHeap),
         config.storage().cache().directory().resolve("builds"));
   }
 }

@@ -152,7 +152,10 @@ public final class Values {
       values.put(option.variable(), option.type().parse(text));
     } catch (IllegalArgumentException | ArithmeticException e) {
       refused.add(option.variable());
-      String shown = option.type().equals(OptionTypes.SECRET) ? "" : " \"" + text + "\"";
+      String shown =
+          List.of(OptionTypes.SECRET, OptionTypes.PROXY).contains(option.type())
+              ? ""
+              : " \"" + text + "\"";
       String rule = option.type().rule() + AmbiguousTextException.advice(e);
       refuse("%s: the value%s is not %s", origin(option).orElseThrow(), shown, rule);
     }

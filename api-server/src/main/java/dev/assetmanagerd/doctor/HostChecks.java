@@ -6,6 +6,7 @@ import dev.assetmanagerd.config.AgentOptions;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.PullOptions;
 import dev.assetmanagerd.process.KernelClock;
+import dev.assetmanagerd.pull.Busybox;
 import dev.assetmanagerd.pull.PullSettings;
 import dev.assetmanagerd.rootfs.Ext4Writer;
 import dev.assetmanagerd.storage.file.DiskStat;
@@ -260,6 +261,12 @@ final class HostChecks {
   static Finding builder(NodeConfig config) {
     Optional<String> missing = Ext4Writer.problem();
     PullSettings pulls = PullOptions.read(config);
+    if (missing.isEmpty()
+        && pulls.init()
+        && pulls.busyboxes().isEmpty()
+        && !Busybox.isInstalled()) {
+      missing = Optional.of("BUILDER_INIT needs the package busybox-static, or BUILDER_BUSYBOX");
+    }
     boolean noHosts = !pulls.anyHost() && pulls.web().hosts().isEmpty();
     if (noHosts) {
       return config.builderd().builtIn()

@@ -23,6 +23,10 @@ public record ImageContent(Format format, String architecture, long claimedBytes
       Pattern.compile(
           "(?is)(\u00ef\u00bb\u00bf)?\\s*(<!--.*?-->\\s*)?<(!doctype\\s+html|html|head|body)[\\s>]");
   private static final Pattern TEXT = Pattern.compile("[^\\x00-\\x08\\x0e-\\x1f]*");
+
+  /** It has no magic number: these are its usual settings, then an unknown or plausible size. */
+  private static final Pattern LZMA = Pattern.compile("(?s)]\0\0(?!\0\0)..(\\xff{8}|.{5}\0{3})\0");
+
   private static final int EXT_SUPERBLOCK = 1024;
   private static final int EXT_64BIT = 0x80;
 
@@ -30,14 +34,22 @@ public record ImageContent(Format format, String architecture, long claimedBytes
     KERNEL,
     FILE_SYSTEM,
     DISK,
+    /** A disk in a format that Firecracker does not read. */
+    VIRTUAL_DISK,
     COMPRESSED,
     OTHER
   }
 
   public enum Format {
     ELF("an ELF kernel", Kind.KERNEL),
+    /** Linux for arm64, which boots only as an Image. */
+    ELF_UNBOOTABLE("an ELF kernel", Kind.OTHER),
+    ELF_PROGRAM("an ELF program or library", Kind.OTHER),
     BZIMAGE("a bzImage kernel", Kind.KERNEL),
     ARM64("a kernel Image", Kind.KERNEL),
+    RISCV("a kernel Image for RISC-V", Kind.KERNEL),
+    ZIMAGE("a zImage kernel for 32-bit Arm", Kind.KERNEL),
+    ZBOOT("a compressed kernel for EFI", Kind.OTHER),
     EXT4("an ext4 file system", Kind.FILE_SYSTEM),
     SQUASHFS("a squashfs file system", Kind.FILE_SYSTEM),
     EROFS("an erofs file system", Kind.FILE_SYSTEM),
@@ -48,13 +60,24 @@ public record ImageContent(Format format, String architecture, long claimedBytes
     PARTITIONED("a partitioned disk", Kind.DISK),
     LUKS("an encrypted disk", Kind.DISK),
     CPIO("a cpio archive", Kind.OTHER),
+    CPIO_OLD("a cpio archive in the format odc", Kind.OTHER),
     TAR("a tar archive", Kind.OTHER),
-    QCOW2("a qcow2 image", Kind.OTHER),
+    ZIP("a zip archive", Kind.OTHER),
+    QCOW2("a qcow2 image", Kind.VIRTUAL_DISK),
+    QED("a QED image", Kind.VIRTUAL_DISK),
+    VMDK("a VMDK image", Kind.VIRTUAL_DISK),
+    VHD("a VHD image", Kind.VIRTUAL_DISK),
+    VHDX("a VHDX image", Kind.VIRTUAL_DISK),
+    VDI("a VDI image", Kind.VIRTUAL_DISK),
+    PARALLELS("a Parallels image", Kind.VIRTUAL_DISK),
     GZIP("compressed with gzip", Kind.COMPRESSED),
     XZ("compressed with xz", Kind.COMPRESSED),
     ZSTD("compressed with zstd", Kind.COMPRESSED),
     BZIP2("compressed with bzip2", Kind.COMPRESSED),
     LZ4("compressed with lz4", Kind.COMPRESSED),
+    LZ4_FRAME("compressed with lz4 in its frame format", Kind.COMPRESSED),
+    LZMA("compressed with lzma", Kind.COMPRESSED),
+    LZO("compressed with lzop", Kind.COMPRESSED),
     HTML("an HTML page", Kind.OTHER),
     TEXT("text", Kind.OTHER),
     EMPTY("empty", Kind.OTHER),
@@ -68,9 +91,9 @@ public record ImageContent(Format format, String architecture, long claimedBytes
       this.kind = kind;
     }
 
-    /** Its name in the API. */
+    /** Its name in the API, which the variants of a format share. */
     public String id() {
-      return name().toLowerCase(Locale.ROOT);
+      return name().toLowerCase(Locale.ROOT).replaceFirst("_.*", "");
     }
   }
 
@@ -82,8 +105,8 @@ public record ImageContent(Format format, String architecture, long claimedBytes
   public static ImageContent of(byte[] start) {
     ByteBuffer head = ByteBuffer.wrap(start).order(ByteOrder.LITTLE_ENDIAN);
     String text = new String(start, StandardCharsets.ISO_8859_1);
-    return KernelImage.elfArch(head)
-        .map(arch -> new ImageContent(Format.ELF, arch, 0))
+    return ElfFile.of(start)
+        .map(elf -> new ImageContent(format(elf), elf.architecture(), 0))
         .or(
             () ->
                 KernelImage.bzImageArch(head)
@@ -96,6 +119,16 @@ public record ImageContent(Format format, String architecture, long claimedBytes
             });
   }
 
+  /** QEMU boots ELF files for arm64 that start at a physical address, such as unikernels. */
+  private static Format format(ElfFile elf) {
+    if (elf.program()) {
+      return Format.ELF_PROGRAM;
+    }
+    return elf.architecture().equals("aarch64") && elf.entry() <= 0
+        ? Format.ELF_UNBOOTABLE
+        : Format.ELF;
+  }
+
   private static Format format(ByteBuffer head, String text) {
     Optional<Decompression> compressed = Decompression.of(head);
     if (compressed.isPresent()) {
@@ -105,6 +138,9 @@ public record ImageContent(Format format, String architecture, long claimedBytes
       if (text.startsWith(magic.bytes, magic.offset) && (magic != Magic.EXT || isExt(head))) {
         return magic.format;
       }
+    }
+    if (LZMA.matcher(text).lookingAt()) {
+      return Format.LZMA;
     }
     if (text.isEmpty()) {
       return Format.EMPTY;
@@ -121,14 +157,28 @@ public record ImageContent(Format format, String architecture, long claimedBytes
     SQUASHFS(Format.SQUASHFS, 0, "hsqs"),
     XFS(Format.XFS, 0, "XFSB"),
     LUKS(Format.LUKS, 0, "LUKS\u00ba\u00be"),
+    CPIO_OLD(Format.CPIO_OLD, 0, "070707"),
     CPIO(Format.CPIO, 0, "07070"),
     LZ4(Format.LZ4, 0, "\u0002!L\u0018"),
-    LZ4_FRAME(Format.LZ4, 0, "\u0004\"M\u0018"),
+    LZ4_FRAME(Format.LZ4_FRAME, 0, "\u0004\"M\u0018"),
     TAR(Format.TAR, 257, "ustar"),
     EROFS(Format.EROFS, 1024, "\u00e2\u00e1\u00f5\u00e0"),
     F2FS(Format.F2FS, 1024, "\u0010 \u00f5\u00f2"),
     BTRFS(Format.BTRFS, 65600, "_BHRfS_M"),
     ISO9660(Format.ISO9660, 32769, "CD001"),
+    QED(Format.QED, 0, "QED\0"),
+    VMDK(Format.VMDK, 0, "KDMV"),
+    VMDK_DESCRIPTOR(Format.VMDK, 0, "# Disk DescriptorFile"),
+    VHD(Format.VHD, 0, "conectix"),
+    VHDX(Format.VHDX, 0, "vhdxfile"),
+    VDI(Format.VDI, 64, "\u007f\u0010\u00da\u00be"),
+    PARALLELS(Format.PARALLELS, 0, "WithoutFreeSpace"),
+    PARALLELS_EXTENDED(Format.PARALLELS, 0, "WithouFreSpacExt"),
+    LZO(Format.LZO, 0, "\u0089LZO\0"),
+    ZIP(Format.ZIP, 0, "PK\3\4"),
+    ZBOOT(Format.ZBOOT, 0, "MZ\0\0zimg"),
+    RISCV(Format.RISCV, 56, "RSC\5"),
+    ZIMAGE(Format.ZIMAGE, 36, "\u0018(o\1"),
     EXT(Format.EXT4, EXT_SUPERBLOCK + 56, "S\u00ef"),
     MBR(Format.PARTITIONED, 510, "U\u00aa");
 
@@ -166,14 +216,20 @@ public record ImageContent(Format format, String architecture, long claimedBytes
     return architecture.isEmpty() ? format.words : format.words + " for " + architecture;
   }
 
-  /** Returns the type of asset that such a file is; UNSPECIFIED if that is not certain. */
+  /**
+   * Returns the type of asset that such a file is meant to be; UNSPECIFIED if that is not certain.
+   */
   public AssetType type() {
     return switch (format.kind) {
       case KERNEL -> AssetType.ASSET_TYPE_KERNEL;
       case FILE_SYSTEM -> AssetType.ASSET_TYPE_ROOTFS;
       case DISK -> AssetType.ASSET_TYPE_DISK_IMAGE;
-      case COMPRESSED, OTHER ->
-          format == Format.CPIO ? AssetType.ASSET_TYPE_INITRD : AssetType.ASSET_TYPE_UNSPECIFIED;
+      case VIRTUAL_DISK, COMPRESSED, OTHER ->
+          switch (format) {
+            case CPIO, CPIO_OLD -> AssetType.ASSET_TYPE_INITRD;
+            case ELF_UNBOOTABLE, ELF_PROGRAM -> AssetType.ASSET_TYPE_KERNEL;
+            default -> AssetType.ASSET_TYPE_UNSPECIFIED;
+          };
     };
   }
 
@@ -198,10 +254,11 @@ public record ImageContent(Format format, String architecture, long claimedBytes
       case ASSET_TYPE_ROOTFS -> format.kind == Kind.FILE_SYSTEM || format.kind == Kind.DISK;
       case ASSET_TYPE_INITRD ->
           format == Format.CPIO
-              || format.kind == Kind.COMPRESSED
+              || (format.kind == Kind.COMPRESSED && format != Format.LZ4_FRAME)
               || format.kind == Kind.FILE_SYSTEM;
       // A guest may read any bytes from a disk.
-      default -> format.kind != Kind.COMPRESSED && format != Format.QCOW2 && !isFailedDownload();
+      default ->
+          format.kind != Kind.COMPRESSED && format.kind != Kind.VIRTUAL_DISK && !isFailedDownload();
     };
   }
 
@@ -213,11 +270,15 @@ public record ImageContent(Format format, String architecture, long claimedBytes
   private String remedy() {
     return switch (format) {
       case GZIP, XZ, ZSTD, BZIP2 -> "upload it with --decompress, or pull it";
-      case LZ4 -> "unpack it first";
-      case QCOW2 -> "convert it with: qemu-img convert -O raw";
+      case LZ4, LZMA, LZO, ZIP -> "unpack it first";
+      case LZ4_FRAME -> "unpack it first, or compress an initrd with: lz4 -l";
+      case CPIO_OLD -> "make an initrd with: cpio -H newc";
+      case ELF_UNBOOTABLE, ZBOOT -> "use the uncompressed Image of the same kernel";
+      case QCOW2, QED, VMDK, VHD, VHDX, VDI, PARALLELS ->
+          "convert it with: qemu-img convert -O raw";
       case TAR -> "pull a container image with oci://, or make a file system with: mke2fs -d";
       case HTML, TEXT, EMPTY -> "check whether its download has failed";
-      case UNKNOWN -> "check that it is the right file";
+      case UNKNOWN, ELF_PROGRAM -> "check that it is the right file";
       default -> "check its type";
     };
   }

@@ -1,5 +1,9 @@
 package dev.assetmanagerd.packing;
 
+import com.github.luben.zstd.Zstd;
+import com.github.luben.zstd.ZstdIOException;
+import com.github.luben.zstd.ZstdInputStream;
+import com.google.common.base.Throwables;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -8,6 +12,7 @@ import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.Optional;
 import java.util.regex.Pattern;
+import org.apache.commons.compress.MemoryLimitException;
 import org.apache.commons.compress.compressors.CompressorStreamFactory;
 
 /** The formats of compressed files, which their first bytes tell. */
@@ -43,12 +48,33 @@ public enum Decompression {
         .findFirst();
   }
 
-  /** Returns the unpacked bytes of a stream, or its own if it is not compressed. */
-  public static InputStream open(InputStream raw) throws IOException {
+  /** Returns the limit and a remedy if a sound file has failed because it needs too much memory. */
+  public static Optional<String> exceededLimit(IOException failure) {
+    if (failure instanceof ZstdIOException zstd
+        && zstd.getErrorCode() == Zstd.errFrameParameterWindowTooLarge()) {
+      return Optional.of(
+          "it needs a zstd window of more than 128 MiB; compress it with --long=27 at most, or download it and use \"asset upload --decompress\"");
+    }
+    return Throwables.getCausalChain(failure).stream()
+            .anyMatch(MemoryLimitException.class::isInstance)
+        ? Optional.of(
+            "it needs an xz dictionary of more than 64 MiB; unpack it with xz, and upload the result")
+        : Optional.empty();
+  }
+
+  /**
+   * Returns the unpacked bytes of a stream, or its own if it is not compressed.
+   *
+   * @param longWindow whether zstd may take 2 GiB of memory instead of 128 MiB
+   */
+  public static InputStream open(InputStream raw, boolean longWindow) throws IOException {
     InputStream in = new BufferedInputStream(raw, BUFFER_BYTES);
     in.mark(MAGIC_BYTES);
     Optional<Decompression> format = of(ByteBuffer.wrap(in.readNBytes(MAGIC_BYTES)));
     in.reset();
+    if (longWindow && format.equals(Optional.of(ZSTD))) {
+      return new ZstdInputStream(in).setLongMax(31);
+    }
     return format.isEmpty()
         ? in
         : new CompressorStreamFactory(true, MEMORY_MAX_KIB)

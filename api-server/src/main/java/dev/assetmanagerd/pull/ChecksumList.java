@@ -1,55 +1,76 @@
 package dev.assetmanagerd.pull;
 
+import com.google.common.base.CharMatcher;
+import com.google.common.base.Splitter;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.text.FileText;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 
-/** Reads files such as SHA256SUMS, in the forms of GNU and BSD. */
+/** Reads files such as SHA256SUMS and SHA512SUMS, in the forms of GNU and BSD. */
 final class ChecksumList {
-  private static final Pattern GNU = Pattern.compile("(?<sum>\\p{XDigit}{64})\\s+\\*?(?<name>.+)");
+  private static final String SUM = "(?<sum>\\p{XDigit}{64}|\\p{XDigit}{128})";
+  private static final Pattern ALONE = Pattern.compile(SUM + "(\\s++\\*?-)?");
+  private static final Pattern GNU = Pattern.compile(SUM + "\\s++\\*?(?<name>.+)");
   private static final Pattern BSD =
-      Pattern.compile("SHA2?-?256 ?\\((?<name>.+)\\) ?= (?<sum>\\p{XDigit}{64})");
+      Pattern.compile("SHA2?-?(256|512) ?\\((?<name>.+)\\) ?= " + SUM);
+
+  /**
+   * DIGESTS files have a section for each algorithm, and the sums of others may be just as long.
+   */
+  private static final Pattern SECTION = Pattern.compile("# (\\w++) HASH");
+
+  private record Line(String name, String sum) {}
 
   private ChecksumList() {}
 
   /**
-   * Returns the SHA-256 of a file. A list may also be one checksum alone.
+   * Returns the SHA-256 of a file, or else its SHA-512. A list may also be one checksum alone.
    *
    * @param path of the file at its server
    */
   static String find(byte[] list, String path) {
     String text = FileText.decode(list).strip();
-    if (text.matches("\\p{XDigit}{64}(\\s+\\*?-)?")) {
-      return text.substring(0, 64).toLowerCase(Locale.ROOT);
+    Matcher alone = ALONE.matcher(text);
+    if (alone.matches()) {
+      return alone.group("sum").toLowerCase(Locale.ROOT);
     }
     String name = path.substring(path.lastIndexOf('/') + 1);
-    List<Matcher> lines =
-        text.lines()
-            .map(String::strip)
-            .flatMap(line -> Stream.of(GNU.matcher(line), BSD.matcher(line)))
-            .filter(Matcher::matches)
-            .toList();
+    List<Line> lines = parse(text);
     // Lists name files by their paths below the list, or where they were when the list was made.
-    List<String> sums =
-        sums(
-            lines.stream()
-                .filter(line -> path.endsWith("/" + line.group("name").replaceFirst("^\\./", ""))));
-    if (sums.isEmpty()) {
-      sums = sums(lines.stream().filter(line -> line.group("name").endsWith("/" + name)));
+    List<Line> found = lines.stream().filter(line -> path.endsWith("/" + line.name())).toList();
+    if (found.isEmpty()) {
+      found = lines.stream().filter(line -> line.name().endsWith("/" + name)).toList();
     }
+    int shortest = found.stream().mapToInt(line -> line.sum().length()).min().orElse(0);
+    List<String> sums =
+        found.stream().map(Line::sum).filter(sum -> sum.length() == shortest).distinct().toList();
     if (sums.size() != 1) {
       throw ApiErrors.failedPrecondition(
-          "checksums_url: the list has %s SHA-256 for %s"
+          "checksums_url: the list has %s SHA-256 or SHA-512 for %s"
               .formatted(sums.isEmpty() ? "no" : "more than one", ApiErrors.quoted(name)));
     }
     return sums.get(0);
   }
 
-  private static List<String> sums(Stream<Matcher> lines) {
-    return lines.map(line -> line.group("sum").toLowerCase(Locale.ROOT)).distinct().toList();
+  private static List<Line> parse(String text) {
+    List<Line> lines = new ArrayList<>();
+    boolean wanted = true;
+    for (String line : Splitter.on(CharMatcher.anyOf("\r\n")).trimResults().split(text)) {
+      Matcher section = SECTION.matcher(line);
+      Matcher entry = (line.startsWith("SHA") ? BSD : GNU).matcher(line);
+      if (section.matches()) {
+        wanted = section.group(1).matches("SHA(256|512)");
+      } else if (wanted && entry.matches()) {
+        lines.add(
+            new Line(
+                entry.group("name").replaceFirst("^\\./", ""),
+                entry.group("sum").toLowerCase(Locale.ROOT)));
+      }
+    }
+    return lines;
   }
 }

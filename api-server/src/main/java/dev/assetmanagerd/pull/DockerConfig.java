@@ -1,7 +1,6 @@
 package dev.assetmanagerd.pull;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
+import com.google.common.base.Strings;
 import com.google.gson.Gson;
 import com.google.gson.JsonParseException;
 import dev.assetmanagerd.call.ApiErrors;
@@ -10,58 +9,93 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Base64;
+import java.util.Comparator;
+import java.util.List;
 import java.util.Map;
-import java.util.Objects;
-import java.util.Optional;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** The passwords in a config.json, as "docker login" and "podman login" write it. */
-record DockerConfig(@Nullable Map<String, @Nullable Login> auths) {
-  record Login(@Nullable String auth, @Nullable String username, @Nullable String password) {
-    Optional<String> basic() {
+/** A config.json, as "docker login" and "podman login" write it. Errors never show its secrets. */
+record DockerConfig(
+    @Nullable Map<String, @Nullable Auth> auths,
+    @Nullable Map<String, @Nullable String> credHelpers,
+    @Nullable String credsStore) {
+
+  record Auth(
+      @Nullable String auth,
+      @Nullable String username,
+      @Nullable String password,
+      @Nullable String identitytoken,
+      @Nullable String registrytoken) {
+    Login login() {
+      String basic = username == null || password == null ? "" : Login.basic(username, password);
       if (auth != null && !auth.isBlank()) {
-        return Optional.of(
-            Base64.getEncoder().encodeToString(Base64.getDecoder().decode(auth.strip())));
+        basic =
+            Base64.getEncoder()
+                .encodeToString(Base64.getDecoder().decode(auth.replaceAll("\\s", "")));
       }
-      return username == null || password == null
-          ? Optional.empty()
-          : Optional.of(
-              Base64.getEncoder().encodeToString((username + ":" + password).getBytes(UTF_8)));
+      return new Login(
+          basic,
+          Strings.nullToEmpty(identitytoken),
+          Strings.nullToEmpty(registrytoken),
+          "check the name, and the login in REGISTRY_AUTH_FILE");
     }
   }
 
   /**
-   * Returns the value of a header Authorization for an image. The longest entry that fits counts.
-   * Errors never show what is in the file.
+   * Finds the login for a repository. A helper comes first, then the longest entry that fits.
+   *
+   * @param helpers those that may run
    */
-  static Optional<String> authorization(Path file, ImageReference image) {
+  static Login find(Path file, List<String> helpers, String registry, String repository) {
     try {
       DockerConfig config =
           new Gson().fromJson(FileText.decode(Files.readAllBytes(file)), DockerConfig.class);
-      if (config == null || config.auths() == null) {
-        throw new JsonParseException("no auths");
-      }
-      String name = image.registry() + "/" + image.repository() + "/";
-      return config.auths().entrySet().stream()
-          .filter(entry -> entry.getValue() != null && name.startsWith(prefix(entry.getKey())))
-          .sorted((one, other) -> prefix(other.getKey()).length() - prefix(one.getKey()).length())
-          .flatMap(entry -> Objects.requireNonNull(entry.getValue()).basic().stream())
-          .findFirst()
-          .map(basic -> "Basic " + basic);
+      return config == null
+          ? missing(registry)
+          : config.find(helpers, registry, registry + "/" + repository + "/");
     } catch (IOException e) {
       throw ApiErrors.failedPrecondition("REGISTRY_AUTH_FILE: " + FileText.describe(e));
     } catch (JsonParseException | IllegalArgumentException e) {
       throw ApiErrors.failedPrecondition(
           "REGISTRY_AUTH_FILE: "
               + file
-              + " must be JSON with \"auths\", whose \"auth\" values are base64");
+              + " must be a config.json of Docker, whose \"auth\" values are base64");
     }
+  }
+
+  private Login find(List<String> helpers, String registry, String name) {
+    String helper = matching(credHelpers, name).findFirst().orElse(Strings.nullToEmpty(credsStore));
+    Login helped =
+        helper.isEmpty() ? missing(registry) : CredentialHelper.ask(helper, helpers, registry);
+    return Stream.concat(Stream.of(helped), matching(auths, name).map(Auth::login))
+        .filter(login -> !login.secrets().isEmpty())
+        .findFirst()
+        .orElse(helped);
+  }
+
+  static Login missing(String registry) {
+    return Login.anonymous(
+        "check the name, or add a login for " + registry + " to REGISTRY_AUTH_FILE");
+  }
+
+  private static <T> Stream<T> matching(@Nullable Map<String, @Nullable T> entries, String name) {
+    return entries == null
+        ? Stream.empty()
+        : entries.keySet().stream()
+            .filter(key -> name.startsWith(prefix(key)))
+            .sorted(Comparator.comparingInt(key -> -prefix(key).length()))
+            .flatMap(key -> Stream.ofNullable(entries.get(key)));
   }
 
   /** Docker also writes URLs, such as {@code https://index.docker.io/v1/}. */
   private static String prefix(String key) {
     String[] parts =
         key.replaceFirst("^https?://([^/]*).*", "$1").replaceFirst("/*$", "/").split("/", 2);
-    return ImageReference.canonical(parts[0]) + "/" + parts[1];
+    return ImageReference.canonical(withoutDefaultPort(parts[0])) + "/" + parts[1];
+  }
+
+  private static String withoutDefaultPort(String server) {
+    return server.replaceFirst(":443$", "");
   }
 }

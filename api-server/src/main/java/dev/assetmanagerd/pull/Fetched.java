@@ -8,6 +8,7 @@ import dev.assetmanagerd.packing.Decompression;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.io.InputStream;
+import java.util.Optional;
 import org.apache.commons.io.input.ProxyInputStream;
 import org.jspecify.annotations.Nullable;
 
@@ -20,12 +21,12 @@ final class Fetched extends ProxyInputStream {
   private final String checksum;
   private final long sizeBytes;
   private final Meter meter;
-  private final Hasher digest = Hashing.sha256().newHasher();
+  private final Hasher digest;
   private long position;
   private @Nullable String found;
 
   /**
-   * @param checksum empty if any will do
+   * @param checksum a SHA-256 or SHA-512; empty if any will do
    * @param sizeBytes negative if any will do
    */
   Fetched(InputStream in, String name, String checksum, long sizeBytes, Meter meter) {
@@ -34,6 +35,7 @@ final class Fetched extends ProxyInputStream {
     this.checksum = checksum;
     this.sizeBytes = sizeBytes;
     this.meter = meter;
+    this.digest = (checksum.length() == 128 ? Hashing.sha512() : Hashing.sha256()).newHasher();
   }
 
   @Override
@@ -56,7 +58,7 @@ final class Fetched extends ProxyInputStream {
       throw PullErrors.of(e);
     }
     if (bytes >= 0) {
-      digest.putBytes(target, offset, bytes);
+      digest.putBytes(target, offset, checksum.isEmpty() ? 0 : bytes);
       position += bytes;
       meter.add(bytes);
     } else if (found == null) {
@@ -69,7 +71,8 @@ final class Fetched extends ProxyInputStream {
     }
     if (bytes < 0 && !checksum.isEmpty() && !checksum.equals(found)) {
       throw ApiErrors.dataLoss(
-          "source: %s should have the SHA-256 %s, but has %s".formatted(name, checksum, found));
+          "source: %s should have the SHA-%d %s, but has %s"
+              .formatted(name, checksum.length() * 4, checksum, found));
     }
     return bytes;
   }
@@ -87,7 +90,7 @@ final class Fetched extends ProxyInputStream {
   /** Returns the unpacked bytes. They too end only if all fetched bytes are right. */
   InputStream unpacked() throws IOException {
     try {
-      return new ProxyInputStream(Decompression.open(this)) {
+      return new ProxyInputStream(Decompression.open(this, /* longWindow= */ false)) {
         @Override
         protected void afterRead(int bytes) throws IOException {
           meter.add(0);
@@ -107,6 +110,10 @@ final class Fetched extends ProxyInputStream {
   }
 
   private StatusRuntimeException damaged(IOException failure) throws IOException {
+    Optional<String> limit = Decompression.exceededLimit(failure);
+    if (limit.isPresent()) {
+      return ApiErrors.failedPrecondition("source: " + name + " is not unpacked: " + limit.get());
+    }
     if (!checksum.isEmpty()) {
       ByteStreams.exhaust(this); // a wrong digest says more
     }

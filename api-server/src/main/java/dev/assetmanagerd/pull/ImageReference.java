@@ -9,11 +9,12 @@ import java.util.regex.Pattern;
 /**
  * The name of an image, as Docker reads it.
  *
- * @param version a tag, or {@code sha256:} with a digest
+ * @param version a tag, or a digest
  */
 record ImageReference(String registry, String repository, String version) {
   static final String SCHEME = "oci://";
   static final String DOCKER_HUB = "docker.io";
+  static final String DIGEST = "sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128}";
 
   private static final String PART = "[a-z0-9]++((\\.|__?|-++)[a-z0-9]++)*+";
   private static final Pattern SYNTAX =
@@ -23,15 +24,21 @@ record ImageReference(String registry, String repository, String version) {
               + PART
               + "(/"
               + PART
-              + ")*+)(:(?<tag>\\w[\\w.-]{0,127}))?(@(?<digest>sha256:[0-9a-f]{64}))?");
+              + ")*+)(:(?<tag>\\w[\\w.-]{0,127}))?(@(?<digest>"
+              + DIGEST
+              + "))?");
+
+  /** Whether the source of a pull is meant as an image, and not as a URL. */
+  static boolean isImage(String source) {
+    return !source.contains("://") || source.matches("(oci|docker)://.*");
+  }
 
   static ImageReference parse(String field, String text) {
-    Matcher parts =
-        SYNTAX.matcher(text.startsWith(SCHEME) ? text.substring(SCHEME.length()) : text);
+    Matcher parts = SYNTAX.matcher(text.replaceFirst("^(oci|docker)://", ""));
     if (!parts.matches()) {
       throw ApiErrors.invalid(
           field,
-          text.replaceFirst("(?<=//)[^/]*@(?=.*/)", ""),
+          text.replaceFirst("(?<=//|^)[^/]*@(?=.*/)", ""),
           "must be REGISTRY/NAME:TAG or REGISTRY/NAME@sha256:DIGEST, with the name in lower case");
     }
     String registry =

@@ -18,6 +18,7 @@ import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Canonical;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.channel.ChannelService;
 import dev.assetmanagerd.image.ImageContent;
 import dev.assetmanagerd.image.v1.GetPullRequest;
 import dev.assetmanagerd.image.v1.GetPullResponse;
@@ -27,9 +28,9 @@ import dev.assetmanagerd.image.v1.InspectAssetResponse;
 import dev.assetmanagerd.image.v1.PullAssetRequest;
 import dev.assetmanagerd.image.v1.PullAssetResponse;
 import dev.assetmanagerd.log.v1.Build;
-import dev.assetmanagerd.log.v1.Command;
-import dev.assetmanagerd.log.v1.RequestBuild;
+import dev.assetmanagerd.prefetch.Fleet;
 import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.storage.blob.InvalidLocationException;
 import io.grpc.stub.StreamObserver;
 import java.util.Locale;
@@ -41,7 +42,8 @@ public record ImageService(
     AssetSettings assets,
     Builds builds,
     Pulls pulls,
-    AssetContents contents)
+    AssetContents contents,
+    Fleet fleet)
     implements ImageServiceGrpc.AsyncService {
   @Override
   public void pullAsset(PullAssetRequest request, StreamObserver<PullAssetResponse> response) {
@@ -51,6 +53,11 @@ public record ImageService(
             PullAssetResponse.newBuilder()
                 .setPull(BuildListing.shown(request(checked(request))))
                 .build());
+  }
+
+  @Override
+  public void startPull(PullAssetRequest request, StreamObserver<PullAssetResponse> response) {
+    pullAsset(request, response);
   }
 
   private Build request(PullAssetRequest request) {
@@ -63,22 +70,24 @@ public record ImageService(
       var unused =
           registry.readLinearizableAndWait(registry.deadline(), view -> check(view, request, key));
     }
-    RequestBuild.Builder build =
-        RequestBuild.newBuilder()
-            .setKey(key)
-            .setImage(request.getSource())
-            .setSuggestedAssetId(request.getMetadata().getId())
-            .setTimeoutMillis(builds.timeout().toMillis())
-            .setPull(request.toByteString());
+
     return registry
         .proposeAndWait(
-            scope, scope.keyed(Command.newBuilder().setRequestBuild(build)), registry.deadline())
+            scope, scope.keyed(Pulls.order(key, request, builds.timeout())), registry.deadline())
         .getBuildRequested()
         .getBuild();
   }
 
   /** Refuses now what would fail after the download. */
   private static boolean check(RegistryView view, PullAssetRequest request, String key) {
+    if ((request.getInit() || request.hasWarm()) && !view.has(Feature.PULL_OPTIONS)) {
+      throw ApiErrors.failedPrecondition(
+          "%s: needs format level %d; when all nodes are upgraded, run `cluster upgrade`"
+              .formatted(request.getInit() ? "init" : "warm", Feature.PULL_OPTIONS.level()));
+    }
+    if (!request.getBusybox().isEmpty()) {
+      var unused = AssetReads.found(view, "busybox", request.getBusybox());
+    }
     String id = request.getMetadata().getId();
     if (view.asset(id)
         .filter(asset -> !asset.getBuildId().equals(Builds.pullId(key)))
@@ -88,7 +97,7 @@ public record ImageService(
               + ApiErrors.quoted(id)
               + " exists, and is not from a pull with the same source and options");
     }
-    if (!request.getOverlay().isEmpty() && !request.getOverlay().equals(Pull.NO_OVERLAY)) {
+    if (!request.getOverlay().isEmpty() && !request.getOverlay().equals(ImageBuild.NO_OVERLAY)) {
       var unused = AssetReads.found(view, "overlay", request.getOverlay());
     }
     if (view.builds().unfinished(Builds.MAX_UNFINISHED).size() >= Builds.MAX_UNFINISHED) {
@@ -103,14 +112,32 @@ public record ImageService(
   private PullAssetRequest checked(PullAssetRequest given) {
     String source = Fields.requiredText("source", given.getSource(), Fields.MAX_LOCATION_CHARS);
     String checksum =
-        given.getChecksum().strip().toLowerCase(Locale.ROOT).replaceFirst("^sha256:", "");
-    PullAssetRequest request =
-        given.toBuilder().setChecksum(Fields.optionalChecksum("checksum", checksum)).build();
+        given.getChecksum().strip().toLowerCase(Locale.ROOT).replaceFirst("^sha(256|512):", "");
+    if (!checksum.matches("([0-9a-f]{64}){0,2}")) {
+      throw ApiErrors.invalid(
+          "checksum", checksum, "must be a SHA-256 or SHA-512: 64 or 128 hexadecimal digits");
+    }
+    PullAssetRequest request = given.toBuilder().setChecksum(checksum).build();
     checkMetadata(request.getMetadata());
-    if (source.startsWith(ImageReference.SCHEME)) {
+    if (ImageReference.isImage(source)) {
       checkImage(request, ImageReference.parse("source", source));
+      // An older leader knows only this scheme.
+      request =
+          request.toBuilder()
+              .setSource(source.replaceFirst("^(\\w+://)?", ImageReference.SCHEME))
+              .build();
     } else {
       checkUrl(request);
+    }
+    if (!request.getBusybox().isEmpty() && !request.getInit()) {
+      throw ApiErrors.invalid("busybox", "needs init");
+    }
+    if (request.hasWarm()) {
+      if (request.getChannel().isEmpty()) {
+        throw ApiErrors.invalid("warm", "needs a channel");
+      }
+      var unused =
+          fleet.selector("warm.hosts", ChannelService.warmMove(request.getWarm()).getWarmHosts());
     }
     if (!request.getChannel().isEmpty()) {
       Fields.channel("channel", request.getChannel());
@@ -147,7 +174,7 @@ public record ImageService(
     String mirror = pulls.settings().mirrors().get(image.registry());
     allowed("source", "https://" + (mirror == null ? image : image.at(mirror)).host() + "/");
     if (!request.getPlatform().isEmpty()) {
-      var unused = Manifest.Platform.parse("platform", request.getPlatform());
+      var unused = Platform.parse("platform", request.getPlatform());
     }
     if (!request.getOverlay().isEmpty()) {
       Fields.idOrChannel("overlay", request.getOverlay());
@@ -157,14 +184,18 @@ public record ImageService(
 
   private void checkUrl(PullAssetRequest request) {
     if (!request.getSource().matches("(?i)https?://.*")) {
-      throw ApiErrors.invalid("source", request.getSource(), "must begin with https:// or oci://");
+      throw ApiErrors.invalid(
+          "source",
+          request.getSource(),
+          "must begin with https://, oci:// or docker://, or be the name of an image");
     }
     allowed("source", request.getSource());
     if (!request.getPlatform().isEmpty()
         || !request.getOverlay().isEmpty()
-        || request.hasFreeBytes()) {
+        || request.hasFreeBytes()
+        || request.getInit()) {
       throw ApiErrors.invalid(
-          "source", "is a URL, but platform, overlay and free_bytes are for oci://");
+          "source", "is a URL, but platform, overlay, init and free_bytes are for images");
     }
     if (!request.getChecksumsUrl().isEmpty()) {
       allowed("checksums_url", request.getChecksumsUrl());
@@ -221,7 +252,7 @@ public record ImageService(
             .problem(asset.getType(), asset.getSizeBytes())
             .or(
                 () ->
-                    AssetContents.lacksInit(
+                    AssetContents.builderWarning(
                         registry.readLocal(view -> view.metadata(asset.getId()))));
     return InspectAssetResponse.newBuilder()
         .setFormat(content.format().id())

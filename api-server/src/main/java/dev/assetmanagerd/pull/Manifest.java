@@ -1,6 +1,7 @@
 package dev.assetmanagerd.pull;
 
 import dev.assetmanagerd.call.ApiErrors;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -11,10 +12,17 @@ import org.jspecify.annotations.Nullable;
 record Manifest(
     @Nullable List<Descriptor> manifests,
     @Nullable Descriptor config,
-    @Nullable List<Descriptor> layers) {
+    @Nullable List<Descriptor> layers,
+    @Nullable Integer schemaVersion) {
+  private static final int MAX_LAYERS = 256;
   static final String TYPES =
       "application/vnd.oci.image.index.v1+json, application/vnd.oci.image.manifest.v1+json, "
           + "application/vnd.docker.distribution.manifest.list.v2+json, application/vnd.docker.distribution.manifest.v2+json";
+
+  Manifest {
+    manifests = manifests == null ? null : List.copyOf(manifests);
+    layers = layers == null ? null : List.copyOf(layers);
+  }
 
   record Descriptor(
       String mediaType,
@@ -26,9 +34,9 @@ record Manifest(
       // The digest becomes a part of a URL.
       if (mediaType == null
           || digest == null
-          || !digest.matches("sha256:[0-9a-f]{64}")
+          || !digest.matches(ImageReference.DIGEST)
           || size < 0) {
-        throw new IllegalArgumentException("a descriptor needs a media type, a SHA-256 and a size");
+        throw new IllegalArgumentException("a descriptor needs a media type, a digest and a size");
       }
     }
 
@@ -37,58 +45,56 @@ record Manifest(
     }
   }
 
-  record Platform(@Nullable String os, @Nullable String architecture, @Nullable String variant) {
-    private static final Map<String, String> OF_KERNEL =
-        Map.of("x86_64", "amd64", "aarch64", "arm64", "i386", "386");
-
-    /** Takes "linux/arm64/v8", "arm64" or "aarch64". */
-    static Platform parse(String field, String text) {
-      if (!text.matches("(linux/)?[a-z0-9_]+(/v[0-9.]+)?")) {
-        throw ApiErrors.invalid(field, text, "must be like linux/amd64 or linux/arm64/v8");
-      }
-      String[] parts = text.replaceFirst("^linux/", "").split("/", 2);
-      return new Platform(
-          "linux", OF_KERNEL.getOrDefault(parts[0], parts[0]), parts.length > 1 ? parts[1] : null);
-    }
-
-    boolean accepts(@Nullable Platform offered) {
-      return offered != null
-          && Objects.equals(os, offered.os)
-          && Objects.equals(architecture, offered.architecture)
-          && (variant == null || offered.variant == null || variant.equals(offered.variant));
-    }
-
-    @Override
-    public String toString() {
-      return os + "/" + architecture + (variant == null ? "" : "/" + variant);
-    }
-  }
-
-  /** Returns the entry of an index for a platform. */
-  static Descriptor choose(List<Descriptor> manifests, Platform wanted) {
-    return manifests.stream()
-        .filter(
-            entry ->
-                wanted.accepts(entry.platform())
-                    || (manifests.size() == 1 && entry.platform() == null))
-        .findFirst()
+  /** Returns the entry of an index that fits a platform best. One without a platform comes last. */
+  Descriptor choose(Platform wanted) {
+    List<Descriptor> entries = Objects.requireNonNull(manifests);
+    return entries.stream()
+        .filter(entry -> entry.platform() == null || wanted.runs(entry.platform()))
+        .max(
+            Comparator.comparingDouble(
+                entry -> entry.platform() == null ? -1 : wanted.rank(entry.platform())))
         .orElseThrow(
             () ->
                 ApiErrors.notFound(
                     "platform: the image is not made for %s, only for %s"
                         .formatted(
                             wanted,
-                            manifests.stream()
+                            entries.stream()
                                 .map(entry -> String.valueOf(entry.platform()))
+                                .filter(name -> !name.equals("unknown/unknown")) // attestations
                                 .distinct()
                                 .collect(Collectors.joining(", ")))));
   }
 
+  /** Throws unless the layers can be used. */
+  List<Descriptor> checkedLayers() {
+    if (layers == null && Objects.equals(schemaVersion, 1)) {
+      throw ApiErrors.failedPrecondition(
+          "source: has Docker's retired schema 1; convert it with: skopeo copy --format oci");
+    }
+    if (layers == null || layers.isEmpty() || layers.size() > MAX_LAYERS) {
+      throw ApiErrors.failedPrecondition(
+          "source: has %d layers in a known format; 1 to %d are allowed"
+              .formatted(layers == null ? 0 : layers.size(), MAX_LAYERS));
+    }
+    if (isContainerImage()
+        && layers.stream().anyMatch(layer -> layer.mediaType().endsWith("+encrypted"))) {
+      throw ApiErrors.failedPrecondition(
+          "source: has encrypted layers; push the image without encryption");
+    }
+    return layers;
+  }
+
+  /** Old versions of Docker gave the configuration no type of its own. */
   boolean isContainerImage() {
     return config != null
-        && config
-            .mediaType()
-            .matches(
-                "application/vnd\\.(oci\\.image\\.config|docker\\.container\\.image)\\.v1\\+json");
+        && (config
+                .mediaType()
+                .matches(
+                    "application/vnd\\.(oci\\.image\\.config|docker\\.container\\.image)\\.v1\\+json")
+            || (config.mediaType().equals("application/octet-stream")
+                && layers != null
+                && layers.stream()
+                    .allMatch(layer -> layer.mediaType().contains(".docker.image.rootfs."))));
   }
 }

@@ -1,96 +1,81 @@
 package dev.assetmanagerd.pull;
 
-import com.google.common.io.ByteStreams;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
-import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.image.ImageContent;
 import dev.assetmanagerd.image.v1.PullAssetRequest;
 import dev.assetmanagerd.packing.Decompression;
 import dev.assetmanagerd.pull.Manifest.Descriptor;
-import dev.assetmanagerd.pull.Manifest.Platform;
-import dev.assetmanagerd.rootfs.BadImageException;
-import dev.assetmanagerd.rootfs.Ext4Writer;
-import dev.assetmanagerd.rootfs.FileTree;
-import dev.assetmanagerd.storage.file.SparseReader;
 import dev.assetmanagerd.storage.http.WebClient;
+import dev.assetmanagerd.storage.http.WebResponse;
 import io.grpc.StatusRuntimeException;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.SequenceInputStream;
 import java.net.URI;
-import java.nio.channels.Channels;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** Fetches one source, and stores it as an asset. Use it once; it blocks. */
 record Pull(
     PullSettings settings,
     WebClient web,
-    Pull.Cluster cluster,
+    PullTarget target,
     PullAssetRequest request,
     Meter meter) {
-  private static final Logger log = LoggerFactory.getLogger(Pull.class);
+  private static final int MAX_LIST_BYTES = 4 << 20;
 
-  static final String NO_OVERLAY = "none";
-
-  private static final int LAYERS_MAX = 256;
-  private static final int LIST_BYTES_MAX = 4 << 20;
-
-  /** Keeps an entry of the log small. */
-  private static final int METADATA_BYTES_MAX = 128 << 10;
-
-  /** What a pull needs from its node. */
-  interface Cluster {
-    /** Stores the bytes up to the end of the stream, and registers the asset. */
-    void store(UploadAssetMetadata metadata, ByteString companion, InputStream bytes)
-        throws IOException;
-
-    Asset overlay(String reference);
-
-    InputStream open(Asset asset) throws IOException;
-  }
-
-  void run() throws IOException {
-    if (request.getSource().startsWith(ImageReference.SCHEME)) {
-      fromRegistry(ImageReference.parse("source", request.getSource()));
-    } else {
-      fromUrl();
+  /** Returns the result, which is an earlier asset if nothing has changed. */
+  Asset run() throws IOException {
+    if (!ImageReference.isImage(request.getSource())) {
+      return fromUrl();
     }
+    ImageReference image = ImageReference.parse("source", request.getSource());
+    return RegistryClient.use(web, settings, image, registry -> fromRegistry(image, registry));
   }
 
-  private void fromUrl() throws IOException {
+  /** Whether the pull would build another image than an earlier one did. Fetches no layer. */
+  boolean differsFrom(ByteString metadata) throws IOException {
+    String digest =
+        RegistryClient.use(
+            web, settings, ImageReference.parse("source", request.getSource()), this::resolve);
+    return !new ImageBuild(settings, target, request, digest).repeats(metadata);
+  }
+
+  private String resolve(RegistryClient registry) throws IOException {
+    return registry.resolve(Platform.parse("platform", request.getPlatform()));
+  }
+
+  private Asset fromUrl() throws IOException {
     String path = URI.create(request.getSource()).getPath();
     String checksum = request.getChecksum();
     if (!request.getChecksumsUrl().isEmpty()) {
       try (InputStream list = get(request.getChecksumsUrl())) {
-        checksum = ChecksumList.find(list.readNBytes(LIST_BYTES_MAX), path);
+        checksum = ChecksumList.find(list.readNBytes(MAX_LIST_BYTES), path);
       } catch (IOException e) {
         throw PullErrors.of("checksums_url", e);
       }
     }
-    try (WebClient.Response file = get(request.getSource())) {
+    try (WebResponse file = get(request.getSource())) {
       meter.expect(file.length(), 95);
       requireAllowed(file.length());
-      storeFile(
+      if (!checksum.isEmpty()) {
+        file.markVerified(-1);
+      }
+      return storeFile(
           new Fetched(file, "the file", checksum, -1, meter),
           path.substring(path.lastIndexOf('/') + 1),
           request.getSource());
     }
   }
 
-  private WebClient.Response get(String url) throws IOException {
-    WebClient.Response response = web.get(url, Map.of());
+  private WebResponse get(String url) throws IOException {
+    WebResponse response = web.get(url, Map.of(), WebClient.Logins.NONE);
     if (response.status() != 200) {
       response.close();
       throw response.failure();
@@ -106,7 +91,7 @@ record Pull(
   }
 
   /** A kernel unpacks its initrd itself, and sooner than it would read the unpacked one. */
-  private void storeFile(Fetched file, String fileName, String origin) throws IOException {
+  private Asset storeFile(Fetched file, String fileName, String origin) throws IOException {
     meter.begin("fetching");
     UploadAssetMetadata.Builder metadata = request.getMetadata().toBuilder().setSourceImage(origin);
     boolean asItIs = metadata.getType() == AssetType.ASSET_TYPE_INITRD;
@@ -125,169 +110,96 @@ record Pull(
       if (metadata.getName().isEmpty()) {
         metadata.setName(
             fileName.isEmpty()
-                ? metadata.getId()
+                ? target.newId()
                 : asItIs ? fileName : Decompression.nameWithoutSuffix(fileName));
       }
-      cluster.store(
+      return target.store(
           metadata.build(),
           ByteString.EMPTY,
           new SequenceInputStream(new ByteArrayInputStream(head), bytes));
     }
   }
 
-  /** A mirror may be down, or lack the image or one of its layers. */
-  private void fromRegistry(ImageReference image) throws IOException {
-    String mirror = settings.mirrors().get(image.registry());
-    if (mirror == null) {
-      fromRegistry(image, image);
-      return;
-    }
-    try {
-      fromRegistry(image, image.at(mirror));
-    } catch (IOException | StatusRuntimeException e) {
-      String why =
-          String.valueOf(
-              (e instanceof IOException io ? PullErrors.of(io) : (StatusRuntimeException) e)
-                  .getStatus()
-                  .getDescription());
-      if (!why.startsWith("source: ")) {
-        throw e;
-      }
-      try {
-        web.check("https://" + image.host() + "/");
-      } catch (IOException onlyTheMirrorIsAllowed) {
-        throw e;
-      }
-      log.warn("the mirror of {} has failed, so the registry is asked: {}", image, why);
-      fromRegistry(image, image);
-    }
-  }
-
-  private void fromRegistry(ImageReference image, ImageReference at) throws IOException {
+  private Asset fromRegistry(ImageReference image, RegistryClient registry) throws IOException {
     meter.begin("reading the manifest");
-    RegistryClient registry = new RegistryClient(web, settings, at);
-    Platform platform =
-        Platform.parse(
-            "platform",
-            request.getPlatform().isEmpty()
-                ? System.getProperty("os.arch")
-                : request.getPlatform());
-    RegistryClient.Found found = registry.find(platform);
-    List<Descriptor> layers = Objects.requireNonNullElse(found.manifest().layers(), List.of());
-    if (layers.isEmpty()
-        || layers.size() > LAYERS_MAX
-        || layers.stream().anyMatch(Objects::isNull)) {
-      throw ApiErrors.failedPrecondition(
-          "source: has %d layers in a known format; 1 to %d are allowed"
-              .formatted(layers.size(), LAYERS_MAX));
+    String digest = resolve(registry);
+    Optional<Asset> known = fromEarlier(image, digest);
+    if (known.isPresent()) {
+      return known.get();
     }
+    Manifest manifest = registry.manifest(digest);
+    List<Descriptor> layers = manifest.checkedLayers();
     layers.forEach(layer -> requireAllowed(layer.size()));
-    String origin = image.withDigest(found.digest()).toString();
-    long bytes = layers.stream().mapToLong(Descriptor::size).sum();
-    if (found.manifest().isContainerImage()) {
-      ImageConfig config =
-          registry.config(Objects.requireNonNull(found.manifest().config()), meter);
-      if (request.getPlatform().isEmpty()
-          ? !"linux".equals(config.os())
-          : !platform.accepts(config.platform())) {
-        throw ApiErrors.failedPrecondition(
-            "platform: the image is made for %s, not for %s"
-                .formatted(config.platform(), platform));
-      }
-      meter.expect(bytes, 70);
-      build(registry, layers, image, found.digest(), config);
-      return;
+    if (manifest.isContainerImage()) {
+      return new ImageBuild(settings, target, request, digest)
+          .run(registry, rootfsMetadata(image, digest).build(), meter);
+    }
+    if (request.getInit() && !Pulls.isAutomatic(request)) {
+      throw ApiErrors.invalid("init", "is for container images, but the source is a file");
     }
     if (layers.size() > 1 || !layers.get(0).annotation("io.deis.oras.content.unpack").isEmpty()) {
       throw ApiErrors.failedPrecondition(
           "source: is an artifact of several files or a directory; push one file");
     }
-    meter.expect(bytes, 95);
+    String origin = image.withDigest(digest).toString();
+    for (Asset asset : target.earlier(origin)) {
+      if (layers.get(0).digest().equals("sha256:" + asset.getChecksum())
+          && target.satisfies(asset, request.getMetadata())
+          && target.hasBytes(asset)) {
+        return target.reuse(asset);
+      }
+    }
+    meter.expect(layers.get(0).size(), 95);
     String title = layers.get(0).annotation("org.opencontainers.image.title");
     try (Fetched file = registry.open(layers.get(0), meter)) {
-      storeFile(file, title.isEmpty() ? image.repository() : title, origin);
+      return storeFile(file, title.isEmpty() ? image.repository() : title, origin);
     }
   }
 
-  private void build(
-      RegistryClient registry,
-      List<Descriptor> layers,
-      ImageReference image,
-      String digest,
-      ImageConfig config)
-      throws IOException {
-    UploadAssetMetadata.Builder metadata = rootfsMetadata(image, digest);
-    Optional<String> missing = Ext4Writer.problem();
-    if (missing.isPresent()) {
-      throw ApiErrors.failedPrecondition(missing.get());
+  /** Finds an asset that has the result already, or copies the bytes of one with other names. */
+  private Optional<Asset> fromEarlier(ImageReference image, String digest) throws IOException {
+    boolean automatic = Pulls.isAutomatic(request);
+    UploadAssetMetadata asked = request.getMetadata();
+    Asset sameBytes = null;
+    for (Asset asset :
+        target.earlier(automatic ? asked.getSourceImage() : image.withDigest(digest).toString())) {
+      Optional<ByteString> json = target.metadata(asset);
+      boolean fits;
+      if (json.isEmpty()) {
+        // Any upload can claim a source, so a file counts only if the channel has it.
+        fits = target.isChannelAt(asset.getId()) && target.satisfies(asset, asked);
+      } else if (new ImageBuild(settings, target, request, digest).repeats(json.get())) {
+        sameBytes = asset;
+        fits = target.satisfies(asset, rootfsMetadata(image, digest).build());
+      } else {
+        // A pull with an id can be repeated, also after an upgrade of the builder.
+        fits = asset.getId().equals(asked.getId()) && ImageBuild.isOfAnotherVersion(json.get());
+      }
+      // Queries take the newest asset, so an automatic build always makes a new one.
+      if (fits && !automatic && target.hasBytes(asset)) {
+        return Optional.of(target.reuse(asset));
+      }
     }
-    String named = request.getOverlay().isEmpty() ? settings.overlay() : request.getOverlay();
-    Optional<Asset> overlay =
-        named.equals(NO_OVERLAY) ? Optional.empty() : Optional.of(cluster.overlay(named));
-    Path directory = Files.createTempDirectory(Files.createDirectories(settings.directory()), "");
-    String part = "";
-    try {
-      FileTree tree = new FileTree(directory, settings.maxBytes());
-      for (int i = 0; i < layers.size(); i++) {
-        part = "layer %d of %d".formatted(i + 1, layers.size());
-        meter.begin("fetching " + part);
-        try (Fetched layer = registry.open(layers.get(i), meter)) {
-          add(layer, tree::addLayer);
-        }
-      }
-      if (overlay.isPresent()) {
-        part = "overlay " + overlay.get().getId();
-        try (Fetched archive =
-            new Fetched(
-                cluster.open(overlay.get()),
-                "the " + part,
-                overlay.get().getChecksum(),
-                -1,
-                meter)) {
-          add(archive, tree::addOverlay);
-        }
-      }
-      part = "source";
-      ByteString companion =
-          config.metadata(
-              image.toString().substring(ImageReference.SCHEME.length()), digest, tree.init());
-      if (companion.size() > METADATA_BYTES_MAX) {
-        throw ApiErrors.failedPrecondition(
-            "source: its command and environment have more than " + METADATA_BYTES_MAX + " bytes");
-      }
-      if (tree.init().isEmpty()) {
-        log.warn("the image {} has no init; see BUILDER_OVERLAY", image);
-      }
-      meter.begin("writing the file system");
-      long free = request.hasFreeBytes() ? request.getFreeBytes() : settings.freeBytes();
-      Path file =
-          Ext4Writer.write(
-              tree, digest + overlay.map(Asset::getChecksum).orElse(""), free, settings.maxBytes());
-      meter.begin("storing");
-      try (InputStream bytes = Channels.newInputStream(SparseReader.open(file, 0))) {
-        cluster.store(metadata.build(), companion, bytes);
-      }
-    } catch (BadImageException e) {
-      throw ApiErrors.failedPrecondition(part + ": " + e.getMessage());
-    } finally {
-      Thread.interrupted(); // the files must go even if the pull was cancelled
-      DurableFiles.deleteRecursively(directory);
-    }
+    return sameBytes == null
+        ? Optional.empty()
+        : copy(sameBytes, rootfsMetadata(image, digest).build());
   }
 
-  private interface Archives {
-    void add(InputStream tar) throws IOException;
-  }
-
-  private void add(Fetched archive, Archives tree) throws IOException {
-    try (InputStream tar = archive.unpacked()) {
-      try {
-        tree.add(tar);
-      } catch (BadImageException e) {
-        ByteStreams.exhaust(archive); // a wrong digest says more
+  private Optional<Asset> copy(Asset asset, UploadAssetMetadata metadata) throws IOException {
+    Optional<ByteString> json = target.metadata(asset);
+    if (json.isEmpty() || !target.hasBytes(asset)) {
+      return Optional.empty();
+    }
+    meter.begin("copying " + asset.getId());
+    try (InputStream bytes =
+        new Fetched(target.open(asset), asset.getId(), asset.getChecksum(), -1, meter)) {
+      return Optional.of(
+          target.store(metadata, ImageBuild.renamed(json.get(), request.getSource()), bytes));
+    } catch (StatusRuntimeException e) {
+      if (!ApiErrors.isDataLoss(e)) {
         throw e;
       }
-      ByteStreams.exhaust(archive);
+      return Optional.empty();
     }
   }
 

@@ -2,28 +2,24 @@ package dev.assetmanagerd.pull;
 
 import com.google.common.base.Ascii;
 import com.google.protobuf.ByteString;
-import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.asset.AssetFiles;
-import dev.assetmanagerd.asset.AssetReads;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.build.LocalBuilds;
-import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.image.v1.PullAssetRequest;
 import dev.assetmanagerd.log.v1.Build;
-import dev.assetmanagerd.log.v1.Built;
-import dev.assetmanagerd.log.v1.Origin;
+import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.PullOrder;
-import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.log.v1.RequestBuild;
 import dev.assetmanagerd.storage.http.WebClient;
 import dev.assetmanagerd.transfer.TransferModule;
 import java.io.IOException;
-import java.io.InputStream;
 import java.nio.file.Files;
 import java.time.Duration;
+import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -33,7 +29,7 @@ import org.slf4j.LoggerFactory;
 public final class Pulls implements LocalBuilds.Maker, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(Pulls.class);
 
-  private static final String BUILDER = "assetmanagerd";
+  static final String BUILDER = "assetmanagerd";
 
   private final PullSettings settings;
   private final RegistryAccess registry;
@@ -70,80 +66,76 @@ public final class Pulls implements LocalBuilds.Maker, AutoCloseable {
   /** Most nodes never pull, and would only start later for it. */
   synchronized WebClient web() {
     if (web == null) {
-      web = new WebClient(settings.web(), settings.anyHost());
+      web = new WebClient(settings.web(), settings.anyHost(), settings.proxy());
     }
     return web;
   }
 
   @Override
-  public void make(Build build, long term, LocalBuilds.Progress progress) {
+  public String make(Build build, long term, LocalBuilds.Progress progress) {
     Optional<PullOrder> order = registry.readLocal(view -> view.pull(build.getKey()));
     try {
       PullAssetRequest.Builder request =
           order.isPresent()
               ? PullAssetRequest.newBuilder().mergeFrom(order.get().getRequest())
-              : automatic(build);
-      request
-          .getMetadataBuilder()
-          .setId(build.getSuggestedAssetId())
-          .setBuildId(build.getBuildId());
-      var node =
-          new OfNode(order.map(PullOrder::getOrigin).orElse(null), request.getChannel(), term);
-      new Pull(settings, web(), node, request.build(), new Meter(progress)).run();
+              : automatic(build.getImage(), build.getBuildId(), build.getBuildLabelsMap());
+      request.getMetadataBuilder().setBuildId(build.getBuildId());
+      var target =
+          new PullTarget(
+              registry,
+              transfers,
+              files,
+              fetchTimeout,
+              request.build(),
+              order.map(PullOrder::getOrigin).orElse(null),
+              build.getSuggestedAssetId(),
+              term);
+      return new Pull(settings, web(), target, request.build(), new Meter(progress)).run().getId();
     } catch (IOException e) {
       throw PullErrors.of(e);
     }
   }
 
+  /** Asks the registry whether a request would now build another image than an earlier one. */
+  boolean isOutdated(PullAssetRequest request, ByteString metadata, long term) throws IOException {
+    var target = new PullTarget(registry, transfers, files, fetchTimeout, request, null, "", term);
+    return new Pull(settings, web(), target, request, new Meter((percent, step) -> {}))
+        .differsFrom(metadata);
+  }
+
   /** The result has the labels that builderd's would have. */
-  private static PullAssetRequest.Builder automatic(Build build) {
+  PullAssetRequest.Builder automatic(String image, String buildId, Map<String, String> labels) {
     UploadAssetMetadata.Builder metadata =
         UploadAssetMetadata.newBuilder()
-            .setName(Ascii.truncate(build.getImage(), Fields.MAX_NAME_CHARS, "…"))
+            .setName(Ascii.truncate(image, Fields.MAX_NAME_CHARS, "…"))
             .setType(AssetType.ASSET_TYPE_ROOTFS)
             .setCreatedBy(BUILDER)
-            .setSourceImage(build.getImage())
-            .putLabels("build_id", build.getBuildId())
+            .setSourceImage(image)
+            .putLabels("build_id", buildId)
             .putLabels("created_by", BUILDER)
-            .putAllLabels(build.getBuildLabelsMap());
+            .putAllLabels(labels);
     return PullAssetRequest.newBuilder()
-        .setSource(ImageReference.parse("docker_image", build.getImage()).toString())
-        .setPlatform(build.getBuildLabelsOrDefault("arch", ""))
+        .setSource(ImageReference.parse("docker_image", image).toString())
+        .setPlatform(labels.getOrDefault("arch", ""))
+        .setInit(settings.init())
         .setMetadata(metadata);
   }
 
-  private final class OfNode implements Pull.Cluster {
-    private final @Nullable Origin origin;
-    private final String channel;
-    private final long term;
+  /** Callers of PullAsset cannot set source_image. */
+  static boolean isAutomatic(PullAssetRequest request) {
+    return !request.getMetadata().getSourceImage().isEmpty();
+  }
 
-    OfNode(@Nullable Origin origin, String channel, long term) {
-      this.origin = origin;
-      this.channel = channel;
-      this.term = term;
-    }
-
-    @Override
-    public void store(UploadAssetMetadata metadata, ByteString companion, InputStream bytes) {
-      Built built = Built.newBuilder().setMetadata(companion).setChannel(channel).build();
-      CallScope scope =
-          CallScope.ofJob(
-              origin,
-              command -> command.setOnlyInTerm(term).getRegisterAssetBuilder().setBuilt(built));
-      var unused = transfers.receive(scope, metadata, bytes);
-    }
-
-    @Override
-    public Asset overlay(String reference) {
-      return registry.readLocal(view -> AssetReads.found(view, "overlay", reference));
-    }
-
-    @Override
-    public InputStream open(Asset asset) throws IOException {
-      try (LocalBlob file = files.hold(asset, fetchTimeout)) {
-        return Files.newInputStream(file.path());
-      }
-    }
+  /** Returns the command that starts a pull. */
+  static Command.Builder order(String key, PullAssetRequest request, Duration timeout) {
+    return Command.newBuilder()
+        .setRequestBuild(
+            RequestBuild.newBuilder()
+                .setKey(key)
+                .setImage(request.getSource())
+                .setSuggestedAssetId(request.getMetadata().getId())
+                .setTimeoutMillis(timeout.toMillis())
+                .setPull(request.toByteString()));
   }
 
   @Override

@@ -16,10 +16,11 @@ public final class BadImageException extends IOException {
    * @param path has one character for each byte
    */
   BadImageException(String path, String rule) {
-    super(
-        ApiErrors.quoted(
-                new String(path.getBytes(StandardCharsets.ISO_8859_1), StandardCharsets.UTF_8))
-            + " "
-            + rule);
+    super(quoted(path) + " " + rule);
+  }
+
+  static String quoted(String path) {
+    return ApiErrors.quoted(
+        new String(path.getBytes(StandardCharsets.ISO_8859_1), StandardCharsets.UTF_8));
   }
 }

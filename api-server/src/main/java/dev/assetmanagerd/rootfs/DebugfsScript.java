@@ -7,7 +7,7 @@ import java.util.Map;
 
 /**
  * Writes the commands with which debugfs fills a file system. All texts of the image are quoted,
- * and {@link FileTree} has refused those with line breaks. Use it once.
+ * and {@link Layers} has left out those with line breaks. Use it once.
  */
 final class DebugfsScript {
   /** debugfs reads longer lines in pieces, and would run each piece as a command. */
@@ -47,7 +47,7 @@ final class DebugfsScript {
     // Without the dot, a name could be read as an option or as the number of an inode.
     String path = quoted("./" + plain);
     Linked before =
-        inode.hardLinked ? linked.putIfAbsent(inode, new Linked(parent + plain, 1)) : null;
+        inode.links > 1 ? linked.putIfAbsent(inode, new Linked(parent + plain, 1)) : null;
     if (before != null) {
       linked.put(inode, new Linked(before.firstPath(), before.names() + 1));
       line("mknod " + name + " p"); // makes room in the directory, which ln does not

@@ -38,6 +38,19 @@ public final class Ext4Writer {
   /** As mke2fs has by default. */
   private static final int FREE_BYTES_PER_INODE = 16 << 10;
 
+  /** Replaces the host's mke2fs.conf. Linux has known all these features since 3.18. */
+  private static final String CONFIG =
+      """
+      [defaults]
+      base_features = sparse_super,large_file,filetype,resize_inode,dir_index,ext_attr
+      default_mntopts = acl,user_xattr
+      enable_periodic_fsck = 0
+      [fs_types]
+      ext4 = {
+        features = has_journal,extent,huge_file,flex_bg,metadata_csum,64bit,dir_nlink,extra_isize
+      }
+      """;
+
   private long blocks;
   private long inodes;
 
@@ -82,18 +95,26 @@ public final class Ext4Writer {
     try (Writer script = Files.newBufferedWriter(directory.resolve("script"), ISO_8859_1)) {
       new DebugfsScript(script).write(tree.root);
     }
+    Files.writeString(directory.resolve("mke2fs.conf"), CONFIG);
     Path image = Files.createFile(directory.resolve("image"));
     UUID uuid = UUID.nameUUIDFromBytes(identity.getBytes(UTF_8));
     run(
         directory,
-        "mke2fs -q -F -t ext4 -b %s -I %s -N %s -m 0 -J size=%s -U %s -E hash_seed=%s,root_owner=0:0,lazy_journal_init=1 image %sM"
+        "mke2fs -q -F -t ext4 -T default -b %s -I %s -N %s -m 0 -J size=%s -U %s -E hash_seed=%s,root_owner=0:0,lazy_journal_init=1 image %sM"
             .formatted(BLOCK_BYTES, INODE_BYTES, inodes, journalMib, uuid, uuid, mib));
     run(directory, "debugfs -w -f script image");
     return image;
   }
 
+  /** Returns the version of e2fsprogs. */
+  public static String version(Path scratchDirectory) throws IOException {
+    run(scratchDirectory, "mke2fs -V");
+    return Files.readString(scratchDirectory.resolve("errors"), ISO_8859_1)
+        .replaceFirst("(?s).*mke2fs (\\S+).*", "$1");
+  }
+
   private void add(Inode inode, Set<Inode> linked) {
-    if (inode.hardLinked && !linked.add(inode)) {
+    if (inode.links > 1 && !linked.add(inode)) {
       return;
     }
     inodes++;
@@ -124,6 +145,7 @@ public final class Ext4Writer {
             .redirectOutput(ProcessBuilder.Redirect.DISCARD)
             .redirectError(errors.toFile());
     builder.environment().clear();
+    builder.environment().put("MKE2FS_CONFIG", "mke2fs.conf");
     builder.environment().put("E2FSPROGS_FAKE_TIME", Long.toString(TIME));
     Process process = builder.start();
     try {

@@ -25,6 +25,8 @@ final class Inode {
   long uid;
   long gid;
   long modified;
+
+  /** The bytes that it takes on a disk, without holes. */
   long size;
 
   /** The number of the file on the host that has its bytes. */
@@ -33,7 +35,8 @@ final class Inode {
   /** The target of a symbolic link, or "MAJOR MINOR" of a device. */
   String detail = "";
 
-  boolean hardLinked;
+  /** How many names it has in the tree. */
+  int links;
 
   /** The numbers of the files on the host that have the values, by name. */
   Map<String, Integer> attributes = Map.of();

@@ -2,11 +2,18 @@ package dev.assetmanagerd.rootfs;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import com.google.common.base.Splitter;
+import com.google.common.collect.Lists;
 import com.google.common.io.ByteStreams;
+import com.google.common.io.CountingInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.StringJoiner;
 import java.util.TreeMap;
 import org.apache.commons.compress.archivers.tar.TarUtils;
 import org.jspecify.annotations.Nullable;
@@ -17,11 +24,18 @@ import org.jspecify.annotations.Nullable;
  */
 final class TarReader {
   private static final int BLOCK_BYTES = 512;
-  private static final int EXTENSION_BYTES_MAX = 1 << 20;
+  private static final int MAX_EXTENSION_BYTES = 1 << 20;
   private static final String ATTRIBUTE = "SCHILY.xattr.";
+  private static final String SPARSE = "GNU.sparse.";
+  private static final int MAX_EXTENTS = 100_000;
+  private static final long MAX_FILE_BYTES = 1L << 43;
+
+  /** A part of a file that is not a hole. */
+  record Extent(long offset, long length) {}
 
   /**
    * @param type as in the archive: '0' for a file, '1' for a hard link, and so on
+   * @param data where the bytes of the entry belong in its file
    */
   record Header(
       String path,
@@ -31,6 +45,7 @@ final class TarReader {
       long gid,
       long modified,
       long size,
+      List<Extent> data,
       String link,
       long major,
       long minor,
@@ -81,9 +96,9 @@ final class TarReader {
   }
 
   private void extend(char type, long size, Map<String, String> extended) throws IOException {
-    if (size > EXTENSION_BYTES_MAX) {
+    if (size > MAX_EXTENSION_BYTES) {
       throw new BadImageException(
-          "a header has " + size + " bytes; at most " + EXTENSION_BYTES_MAX + " are allowed");
+          "a header has " + size + " bytes; at most " + MAX_EXTENSION_BYTES + " are allowed");
     }
     begin(size);
     byte[] bytes = content.readAllBytes();
@@ -92,23 +107,30 @@ final class TarReader {
     }
     // Each record is "LENGTH KEY=VALUE\n".
     String records = type == 'x' ? new String(bytes, ISO_8859_1) : "";
+    StringJoiner extents = new StringJoiner(",");
     for (int at = 0; at < records.length(); ) {
       int space = records.indexOf(' ', at);
       int end = at + Integer.parseInt(records.substring(at, space));
       String pair = records.substring(space + 1, end - 1);
-      extended.put(pair.substring(0, pair.indexOf('=')), pair.substring(pair.indexOf('=') + 1));
+      String key = pair.substring(0, pair.indexOf('='));
+      String value = pair.substring(key.length() + 1);
+      if (key.equals(SPARSE + "offset") || key.equals(SPARSE + "numbytes")) {
+        extents.add(value); // version 0.0 repeats these keys
+      } else if (!value.isEmpty() || key.startsWith(ATTRIBUTE)) {
+        extended.put(key, value);
+      }
       at = end;
+    }
+    if (extents.length() > 0) {
+      extended.put(SPARSE + "map", extents.toString());
     }
   }
 
-  private Header header(byte[] block, char type, Map<String, String> extended)
-      throws BadImageException {
+  private Header header(byte[] block, char type, Map<String, String> extended) throws IOException {
     String prefix = text(block, 257, 6).equals("ustar") ? text(block, 345, 155) : "";
     String path =
         extended.getOrDefault("path", (prefix.isEmpty() ? "" : prefix + "/") + text(block, 0, 100));
-    if (type == 'S' || extended.keySet().stream().anyMatch(key -> key.startsWith("GNU.sparse."))) {
-      throw new BadImageException(path, "is a sparse entry; make the archive without --sparse");
-    }
+    path = extended.getOrDefault(SPARSE + "name", path);
     Map<String, String> attributes = new TreeMap<>();
     extended.forEach(
         (key, value) -> {
@@ -117,20 +139,97 @@ final class TarReader {
           }
         });
     boolean device = type == '3' || type == '4';
-    long size = type == '0' ? number(extended, "size", block, 124, 12) : 0;
-    begin(size);
+    boolean file = type == '0' || type == 'S';
+    long stored = file ? number(extended, "size", block, 124, 12) : 0;
+    begin(stored);
+    long size = stored;
+    List<Extent> data = List.of(new Extent(0, size));
+    String sparseSize = extended.getOrDefault(SPARSE + "realsize", extended.get(SPARSE + "size"));
+    if (type == 'S') {
+      size = number(block, 483, 12);
+      data = readGnuMap(block);
+    } else if (file && sparseSize != null) {
+      size = Long.parseLong(sparseSize);
+      data =
+          extended.containsKey(SPARSE + "realsize")
+              ? readMapInContent()
+              : parseMap(extended.getOrDefault(SPARSE + "map", ""));
+    }
+    checkExtents(path, data, size);
     return new Header(
         path,
-        type == '0' && path.endsWith("/") ? '5' : type,
+        !file ? type : path.endsWith("/") ? '5' : '0',
         (int) number(block, 100, 8) & 07777,
         number(extended, "uid", block, 108, 8),
         number(extended, "gid", block, 116, 8),
         number(extended, "mtime", block, 136, 12),
         size,
+        data,
         extended.getOrDefault("linkpath", text(block, 157, 100)),
         device ? number(block, 329, 8) : 0,
         device ? number(block, 337, 8) : 0,
         attributes);
+  }
+
+  /** The header has four extents, and says whether a block with 21 more follows. */
+  private List<Extent> readGnuMap(byte[] header) throws IOException {
+    List<Extent> data = new ArrayList<>();
+    byte[] block = Arrays.copyOfRange(header, 386, 483);
+    while (true) {
+      int end = block.length / 24 * 24;
+      for (int at = 0; at < end && block[at] != 0; at += 24) {
+        data.add(new Extent(number(block, at, 12), number(block, at + 12, 12)));
+      }
+      if (block[end] == 0 || data.size() > MAX_EXTENTS) {
+        return data;
+      }
+      block = in.readNBytes(BLOCK_BYTES);
+    }
+  }
+
+  private static List<Extent> parseMap(String map) {
+    List<String> numbers = Splitter.on(',').omitEmptyStrings().splitToList(map);
+    return Lists.partition(numbers, 2).stream()
+        .map(pair -> new Extent(Long.parseLong(pair.get(0)), Long.parseLong(pair.get(1))))
+        .toList();
+  }
+
+  /** In version 1.0, the content begins with lines of numbers, padded to a whole block. */
+  private List<Extent> readMapInContent() throws IOException {
+    CountingInputStream map = new CountingInputStream(content);
+    List<Extent> data = new ArrayList<>();
+    for (long left = readLine(map); left > 0 && data.size() <= MAX_EXTENTS; left--) {
+      data.add(new Extent(readLine(map), readLine(map)));
+    }
+    var unused = content.readNBytes(Math.floorMod(-map.getCount(), BLOCK_BYTES));
+    return data;
+  }
+
+  private static long readLine(InputStream map) throws IOException {
+    StringBuilder digits = new StringBuilder();
+    for (int next = map.read(); next != '\n' && digits.length() < 20; next = map.read()) {
+      digits.append((char) next);
+    }
+    return Long.parseLong(digits.toString());
+  }
+
+  private static void checkExtents(String path, List<Extent> data, long size)
+      throws BadImageException {
+    if (size < 0 || size > MAX_FILE_BYTES || data.size() > MAX_EXTENTS) {
+      throw new BadImageException(
+          path,
+          "has more than %d TiB or more than %d holes"
+              .formatted(MAX_FILE_BYTES >> 40, MAX_EXTENTS));
+    }
+    long end = 0;
+    for (Extent extent : data) {
+      if (extent.offset() < end
+          || extent.length() < 0
+          || extent.length() > size - extent.offset()) {
+        throw new BadImageException(path, "has a damaged list of holes");
+      }
+      end = extent.offset() + extent.length();
+    }
   }
 
   private static long number(

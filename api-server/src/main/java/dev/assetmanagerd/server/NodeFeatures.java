@@ -53,6 +53,7 @@ import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.process.ProgramVersion;
 import dev.assetmanagerd.pull.ImageService;
 import dev.assetmanagerd.pull.Pulls;
+import dev.assetmanagerd.pull.TagRefresh;
 import dev.assetmanagerd.raft.IndexOffset;
 import dev.assetmanagerd.raft.RaftNode;
 import dev.assetmanagerd.raft.ReplicatedRegistry;
@@ -214,9 +215,10 @@ record NodeFeatures(
                 assets.files(),
                 settings.fetchTimeout()));
     LocalBuilds.start(node, config.builderd(), pulls);
+    TagRefresh.start(node, config.builderd(), pulls);
     node.serve(
         ImageServiceGrpc.bindService(
-            new ImageService(registry, settings, in.builds(), pulls, contents)));
+            new ImageService(registry, settings, in.builds(), pulls, contents, prefetch.fleet())));
     ChannelWarming.start(node, prefetch.fleet());
     return new ForAssets(assets, prefetch);
   }

@@ -16,6 +16,7 @@ import dev.assetmanagerd.pull.PullSettings;
 import dev.assetmanagerd.registry.audit.AuditPolicy;
 import dev.assetmanagerd.storage.cache.BlobCacheOptions;
 import dev.assetmanagerd.storage.http.HttpSourceOptions;
+import dev.assetmanagerd.storage.http.WebProxy;
 import dev.assetmanagerd.storage.place.FileAccess;
 import dev.assetmanagerd.storage.place.FileOwner;
 import dev.assetmanagerd.storage.place.PlacementMode;
@@ -176,6 +177,13 @@ class NodeConfigTest {
     all.put("REGISTRY_MIRRORS", "docker.io=mirror.test:5000/hub");
     all.put("BUILDER", "builtin");
     all.put("BUILDER_OVERLAY", "overlays/init");
+    all.put("BUILDER_INIT", "true");
+    all.put("BUILDER_BUSYBOX", "busybox/arm64");
+    all.put("BUILDER_REFRESH", "1h");
+    all.put("BUILDER_MAX_FILES", "1000");
+    all.put("PULL_PROXY", "proxy.example.com:3128");
+    all.put("PULL_NO_PROXY", "*.example.com");
+    all.put("REGISTRY_CREDENTIAL_HELPERS", "ecr-login");
     all.put("BUILDER_FREE_SPACE", "46");
     all.put("IMAGE_CHECK", "refuse");
     all.put("BUILDERD_ENABLED", "0");
@@ -351,11 +359,19 @@ class NodeConfigTest {
                     true,
                     true),
                 false,
+                Optional.of(
+                    new WebProxy(
+                        URI.create("http://proxy.example.com:3128"), List.of("*.example.com"))),
                 Optional.of(Path.of("/t/config.json")),
+                List.of("ecr-login"),
                 Map.of("docker.io", "mirror.test:5000/hub"),
                 "overlays/init",
+                true,
+                List.of("busybox/arm64"),
+                Duration.ofHours(1),
                 46,
                 12,
+                1000,
                 Path.of("/d/cache/builds")));
     assertThat(config.self().api()).isEqualTo(h2Api);
 

@@ -2,6 +2,7 @@ package dev.assetmanagerd.fuzz;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.assetmanagerd.pull.PullFuzzers;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,14 +23,22 @@ class FuzzingTest {
   private static final Path FOUND_BEFORE =
       Path.of("src", "test", "resources", "fuzz").toAbsolutePath();
   private static final String GUIDED_BY =
-      "dev.assetmanagerd.connect.**:dev.assetmanagerd.registry.**";
-  private static final int SECONDS = Integer.getInteger("fuzz.seconds", 8);
+      "dev.assetmanagerd.connect.**:dev.assetmanagerd.registry.**:dev.assetmanagerd.pull.**:dev.assetmanagerd.rootfs.**";
+  private static final int SECONDS = Integer.getInteger("fuzz.seconds", 3);
 
   /** The same inputs in every build, so that what fails is the change; 0: others each time. */
   private static final int SEED = Integer.getInteger("fuzz.seed", 1);
 
   @ParameterizedTest
-  @ValueSource(classes = {RpcFrontFuzzer.class, LogEntryFuzzer.class})
+  @ValueSource(
+      classes = {
+        RpcFrontFuzzer.class,
+        LogEntryFuzzer.class,
+        PullFuzzers.Archives.class,
+        PullFuzzers.Manifests.class,
+        PullFuzzers.Challenges.class,
+        PullFuzzers.ChecksumLists.class
+      })
   void noInputCrashesItHangsItOrMakesItGrow(Class<?> target) throws Exception {
     Path work = Files.createDirectories(WORK.resolve(target.getSimpleName()));
     Path output = work.resolve("output.txt");
@@ -64,7 +73,7 @@ class FuzzingTest {
     command.add("-seed=" + SEED);
     command.add("-timeout=20"); // seconds for one input
     command.add("-rss_limit_mb=2048");
-    command.add("-max_len=2000");
+    command.add("-max_len=" + (target == PullFuzzers.Archives.class ? 8192 : 2000));
     command.add("-artifact_prefix=" + work + "/");
     command.add(corpus.toString());
     Path before = FOUND_BEFORE.resolve(target.getSimpleName());

@@ -4,12 +4,17 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.rootfs.TestShell;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.nio.channels.FileChannel;
+import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -30,6 +35,11 @@ class ImageContentTest {
   @ParameterizedTest
   @CsvSource({
     "0, 7f454c4602010100000000000000000002003e00, an ELF kernel for x86_64, KD",
+    "0, 7f454c460201010000000000000000000300b70001000000000000080080ffff, an ELF kernel for aarch64, D",
+    "0, 7f454c460201010000000000000000000200b7000100000000001040, an ELF kernel for aarch64, KD",
+    "56, 52534305, a kernel Image for RISC-V, KD",
+    "36, 18286f01, a zImage kernel for 32-bit Arm, KD",
+    "0, 4d5a00007a696d67, a compressed kernel for EFI, D",
     "56, 41524d64, a kernel Image for aarch64, KD",
     "510, 55aa000048647253, a bzImage kernel for i386, KD",
     "1080, 53ef, an ext4 file system, RID",
@@ -94,5 +104,43 @@ class ImageContentTest {
         .get()
         .asString()
         .contains("of 409600 bytes, but has only 409599");
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = ';',
+      value = {
+        "cp /bin/ls f; an ELF program; D",
+        "busybox cp $(command -v busybox) f; an ELF program; D",
+        "qemu-img create -f vmdk f 1M; a VMDK; ''",
+        "qemu-img create -f vmdk -o subformat=streamOptimized f 1M; a VMDK; ''",
+        "qemu-img create -f vmdk -o subformat=monolithicFlat f 1M; a VMDK; ''",
+        "qemu-img create -f vpc f 1M; a VHD; ''",
+        "qemu-img create -f vpc -o subformat=fixed f 1M; of an unknown; D",
+        "qemu-img create -f vhdx f 1M; a VHDX; ''",
+        "qemu-img create -f vdi f 1M; a VDI; ''",
+        "qemu-img create -f qed f 1M; a QED; ''",
+        "qemu-img create -f parallels f 1M; a Parallels; ''",
+        "xz -F lzma </bin/ls >f; compressed with lzma; I",
+        "busybox lzop </bin/ls >f; compressed with lzop; I",
+        "lz4 -l </bin/ls >f; compressed with lz4; I",
+        "lz4 </bin/ls >f; compressed with lz4; ''",
+        "cpio -o -H newc <<<. >f; a cpio; ID",
+        "cpio -o -H odc <<<. >f; a cpio; D"
+      })
+  void filesOfRealToolsBootOnlyAsTheirTypes(
+      String script, String description, String initials, @TempDir Path directory)
+      throws Exception {
+    TestShell.run(directory, script);
+
+    ImageContent content = ImageCheck.read(FileChannel.open(directory.resolve("f")));
+
+    assertThat(content.description()).startsWith(description);
+    assertThat(
+            TYPES.stream()
+                .filter(type -> content.problem(type, 1 << 20).isEmpty())
+                .map(type -> type.name().substring(11, 12))
+                .collect(Collectors.joining()))
+        .isEqualTo(initials);
   }
 }

@@ -5,9 +5,12 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -46,6 +49,7 @@ class PullFormatsTest {
         "a.b/c?x",
         "a.b/c@md5:0",
         "oci://me:secret@a.b/c",
+        "me:secret@a.b/c",
         "a.b/c:"
       })
   void otherNamesAreRefusedWithoutTheirPassword(String text) {
@@ -84,7 +88,7 @@ class PullFormatsTest {
     assertThat(ChecksumList.find((SUM + "\n").getBytes(UTF_8), "/a")).isEqualTo(SUM);
     assertThatThrownBy(() -> ChecksumList.find(list, "/a")).hasMessageContaining("more than one");
     assertThatThrownBy(() -> ChecksumList.find(list, "/b"))
-        .hasMessageContaining("has no SHA-256 for \"b\"");
+        .hasMessageContaining("has no SHA-256 or SHA-512 for \"b\"");
   }
 
   @Test
@@ -97,17 +101,45 @@ class PullFormatsTest {
               "r.example": {"username": "a", "password": "b"}, "r.example/team": {"auth": "dDp0"}}, "credsStore": "x"}
             """);
 
-    assertThat(DockerConfig.authorization(file, image("nginx"))).contains("Basic aHViOng=");
-    assertThat(DockerConfig.authorization(file, image("r.example/teams"))).contains("Basic YTpi");
-    assertThat(DockerConfig.authorization(file, image("r.example/team/app")))
-        .contains("Basic dDp0");
-    assertThat(DockerConfig.authorization(file, image("r.example.org/app"))).isEmpty();
-    assertThat(DockerConfig.authorization(file, image("helper.example/app"))).isEmpty();
+    assertThat(basic(file, "nginx")).isEqualTo("aHViOng=");
+    assertThat(basic(file, "r.example/teams")).isEqualTo("YTpi");
+    assertThat(basic(file, "r.example/team/app")).isEqualTo("dDp0");
+    assertThat(basic(file, "r.example.org/app")).isEmpty();
+    assertThat(basic(file, "helper.example/app")).isEmpty();
 
     Files.writeString(file, "{\"auths\": {\"r.example\": {\"auth\": \"me:secret\"}}}");
-    assertThatThrownBy(() -> DockerConfig.authorization(file, image("r.example/app")))
+    assertThatThrownBy(() -> basic(file, "r.example/app"))
         .hasMessageContaining("are base64")
         .message()
         .doesNotContain("secret");
+  }
+
+  @CanIgnoreReturnValue
+  private static String basic(Path file, String name) {
+    return DockerConfig.find(file, List.of(), image(name).registry(), image(name).repository())
+        .basic();
+  }
+
+  @Test
+  void sumsOfOtherAlgorithmsAreSkipped() {
+    String digests =
+        "# MD5 HASH\n%s  a\n# BLAKE2B HASH\n%s  a\n# SHA512 HASH\n%s  a\n"
+            .formatted("0".repeat(32), OTHER + OTHER, SUM + SUM);
+
+    assertThat(ChecksumList.find(digests.getBytes(UTF_8), "/a")).isEqualTo(SUM + SUM);
+    assertThat(ChecksumList.find((digests + "SHA256 (a) = " + SUM).getBytes(UTF_8), "/a"))
+        .isEqualTo(SUM);
+  }
+
+  @Test
+  void headerMayHaveSeveralChallenges() {
+    assertThat(
+            Challenge.parse(
+                "Negotiate, Basic realm=\"a \\\"b\\\", Bearer\", BEARER Realm = \"https://r/t?a=b\",service=r:5000"))
+        .containsExactly(
+            new Challenge("negotiate", Map.of()),
+            new Challenge("basic", Map.of("realm", "a \"b\", Bearer")),
+            new Challenge("bearer", Map.of("realm", "https://r/t?a=b", "service", "r:5000")));
+    assertThat(Challenge.parse("Bearer realm=\"" + "a\\b".repeat(5000) + "\"")).hasSize(1);
   }
 }

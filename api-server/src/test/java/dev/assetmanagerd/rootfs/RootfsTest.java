@@ -12,6 +12,7 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.apache.commons.compress.archivers.tar.TarConstants;
 import org.junit.jupiter.api.Test;
@@ -21,9 +22,9 @@ class RootfsTest {
   @TempDir Path directory;
 
   private FileTree tree(TestLayer... layers) throws IOException {
-    FileTree tree = new FileTree(Files.createTempDirectory(directory, ""), 1 << 20);
+    FileTree tree = new FileTree(Files.createTempDirectory(directory, ""), 1 << 20, 1000);
     for (TestLayer layer : layers) {
-      tree.addLayer(new ByteArrayInputStream(layer.bytes()));
+      new Layers(tree).addLayer(new ByteArrayInputStream(layer.bytes()));
     }
     return tree;
   }
@@ -80,52 +81,77 @@ class RootfsTest {
   @Test
   void overlayFollowsTheLinksOfTheImageAndBringsTheInit() throws IOException {
     FileTree tree = tree(new TestLayer().files("usr/sbin/").symlink("sbin", "/../usr/sbin"));
-    assertThat(tree.init()).isEmpty();
+    assertThat(new GuestFiles(tree).init()).isEmpty();
 
-    tree.addOverlay(
-        new ByteArrayInputStream(new TestLayer().files("./", "sbin/", "sbin/init").bytes()));
+    new Layers(tree)
+        .addOverlay(
+            new ByteArrayInputStream(new TestLayer().files("./", "sbin/", "sbin/init").bytes()));
 
     assertThat(paths(tree.root, "")).containsExactly("sbin", "usr", "usr/sbin", "usr/sbin/init");
-    assertThat(tree.init()).contains("/sbin/init");
+    assertThat(new GuestFiles(tree).init()).contains("/sbin/init");
   }
 
   @Test
   void badLayersAreRefusedByTheirRuleAndOnlyNumberedFilesAreWritten() throws IOException {
     Map<byte[], String> bad =
         Map.of(
-            new TestLayer().files("a/../../escape").bytes(), "has .. in it",
-            new TestLayer().symlink("out", directory.toString()).files("out/escape").bytes(),
-                "leads through a symbolic link",
+            new TestLayer().symlink("a", "a").files("a/b").bytes(),
+            "loop of symbolic links",
+            new TestLayer().symlink("a", "b/".repeat(900)).files("a/" + "c/".repeat(900)).bytes(),
+            "longer than 2000",
             new TestLayer().symlink("etc", "/etc").hardLink("steal", "etc/passwd").bytes(),
-                "hard link to no file",
-            new TestLayer().files("a\n!touch escape").bytes(), "line break",
-            new TestLayer().symlink("a", "b\rquit").bytes(), "line break",
-            new TestLayer().files("x".repeat(256)).bytes(), "more than 255 bytes",
-            new TestLayer().files("a/".repeat(1001)).bytes(), "longer than 2000 bytes",
-            Arrays.copyOf(new TestLayer().files("cut-off").bytes(), 514), "is cut off",
-            "<html>".repeat(200).getBytes(UTF_8), "not a tar archive",
+            "hard link to no file",
+            new TestLayer().files("x".repeat(256)).bytes(),
+            "more than 255 bytes",
+            new TestLayer().files("a/".repeat(1001)).bytes(),
+            "longer than 2000 bytes",
+            Arrays.copyOf(new TestLayer().files("cut-off").bytes(), 514),
+            "is cut off",
+            "<html>".repeat(200).getBytes(UTF_8),
+            "not a tar archive",
             new TestLayer().files("x".repeat(200), "y".repeat(200), "z".repeat(200)).bytes(),
-                "the 500 bytes of MAX_ASSET_SIZE");
+            "the 500 bytes of MAX_ASSET_SIZE");
 
     for (Map.Entry<byte[], String> layer : bad.entrySet()) {
-      FileTree tree = new FileTree(directory, 500);
+      FileTree tree = new FileTree(directory, 500, 1000);
       assertThatExceptionOfType(BadImageException.class)
-          .isThrownBy(() -> tree.addLayer(new ByteArrayInputStream(layer.getKey())))
+          .isThrownBy(() -> new Layers(tree).addLayer(new ByteArrayInputStream(layer.getKey())))
           .withMessageContaining(layer.getValue());
     }
     assertThat(directory.toFile().list()).allMatch(name -> name.matches("\\d+"));
   }
 
   @Test
-  void moreFilesThanTheLimitAreRefused() {
-    TestLayer layer = new TestLayer();
-    for (int i = 0; i <= FileTree.ENTRIES_MAX / 900; i++) {
-      layer.files(i + "/a".repeat(900) + "/");
-    }
+  void pathsNeverLeaveTheImage() throws IOException {
+    FileTree tree = tree(new TestLayer().symlink("out", "../..").files("a/../../one", "out/two"));
 
+    assertThat(paths(tree.root, "")).containsExactly("one", "out", "two");
+    assertThat(directory.toFile().list()).hasSize(1);
+  }
+
+  @Test
+  void layerThatReplacesAllFilesAddsNothingToTheLimitsOrTheDisk() throws IOException {
+    String[] names = IntStream.range(0, 999).mapToObj(i -> "app/" + i).toArray(String[]::new);
+
+    assertThat(
+            tree(new TestLayer().files(names), new TestLayer().files(names))
+                .directory()
+                .toFile()
+                .list())
+        .hasSize(999);
     assertThatExceptionOfType(BadImageException.class)
-        .isThrownBy(() -> tree(layer))
-        .withMessageContaining("more than 300000 files");
+        .isThrownBy(() -> tree(new TestLayer().files(names).files("more")))
+        .withMessageContaining("more than 1000 files");
+  }
+
+  @Test
+  void whiteoutBelowALinkOfTheSameLayerIsSkipped() throws IOException {
+    FileTree tree =
+        tree(
+            new TestLayer().files("lib/libc.so", "usr/lib/libc.so"),
+            new TestLayer().symlink("lib", "usr/lib").files("lib/.wh.libc.so", "lib/.wh..wh..opq"));
+
+    assertThat(paths(tree.root, "")).containsExactly("lib", "usr", "usr/lib", "usr/lib/libc.so");
   }
 
   @Test

@@ -39,7 +39,7 @@ public final class TestLayer {
   }
 
   @CanIgnoreReturnValue
-  TestLayer hardLink(String path, String target) {
+  public TestLayer hardLink(String path, String target) {
     return add(path, TarConstants.LF_LINK, entry -> entry.setLinkName(target));
   }
 

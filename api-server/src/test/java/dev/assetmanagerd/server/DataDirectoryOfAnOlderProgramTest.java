@@ -95,11 +95,12 @@ class DataDirectoryOfAnOlderProgramTest {
     environment.put(PREFIX + "NODE_ID", "n1");
     environment.put(PREFIX + "BUILDERD_ENABLED", "false");
     environment.put(PREFIX + "GC_ENABLED", "false");
+    environment.put(PREFIX + "PULL_HOSTS", "127.0.0.1:27955");
     return NodeConfig.read(environment);
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {2, 3, 4})
+  @ValueSource(ints = {2, 3, 4, 5})
   void oldRegistryHasTheSameHashAsInTheOldProgram(int level) throws IOException {
     unpack(level);
     try (RegistryDatabase registry =
@@ -112,7 +113,7 @@ class DataDirectoryOfAnOlderProgramTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {2, 3, 4})
+  @ValueSource(ints = {2, 3, 4, 5})
   void oldLogIsReplayedToTheSameHash(int level) throws IOException {
     unpack(level);
     Path segment;
@@ -181,6 +182,27 @@ class DataDirectoryOfAnOlderProgramTest {
               latest -> assertThat(latest).contains("UploadAsset"),
               before -> assertThat(before).contains("RemoveSignatures"),
               hint -> assertThat(hint).contains("there are more"));
+      assertThat(server.terminated()).isNotDone();
+    }
+  }
+
+  @Test
+  void dataOfLevelFiveOpensWholeAndAnInitNeedsTheUpgrade() throws Exception {
+    unpack(5);
+    try (NodeServer server = NodeServer.start(config())) {
+      awaitReady();
+      assertThat(levels()).startsWith(5);
+      assertHoldsAllThatItHeld();
+      assertThat(command("asset pull 127.0.0.1:27955/app --init")).contains("cluster upgrade");
+
+      ok(node.call(CLUSTER + "UpgradeCluster", "{}"));
+
+      assertThat(levels()).containsExactly(FormatLevels.HIGHEST, FormatLevels.HIGHEST);
+      assertHoldsAllThatItHeld();
+      assertThat(command("channel get fleet/warm")).contains("second", "all hosts");
+      assertThat(command("asset prepare app/stable --target " + directory.resolve("jails/vm")))
+          .contains("rootfs.ext4");
+      assertThat(directory.resolve("jails/vm/metadata.json")).content().contains("\"/app\"");
       assertThat(server.terminated()).isNotDone();
     }
   }
@@ -340,7 +362,7 @@ class DataDirectoryOfAnOlderProgramTest {
     JsonArray builds =
         ok(node.call("assetmanagerd.build.v1.BuildService/ListBuilds", "{}"))
             .getAsJsonArray("builds");
-    assertThat(builds).hasSize(2);
+    assertThat(builds).filteredOn(build -> !build.toString().contains("oci://")).hasSize(2);
   }
 
   private JsonArray leases(String holder) throws Exception {

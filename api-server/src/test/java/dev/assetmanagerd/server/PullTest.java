@@ -5,143 +5,26 @@ import static dev.assetmanagerd.server.TestWeb.sha256;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
-import static org.awaitility.Awaitility.await;
 
-import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.sun.net.httpserver.HttpHandler;
-import dev.assetmanagerd.config.NodeConfig;
-import dev.assetmanagerd.registry.FormatLevels;
 import dev.assetmanagerd.rootfs.Ext4Writer;
 import dev.assetmanagerd.rootfs.TestLayer;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
-import java.io.PrintWriter;
-import java.io.StringWriter;
-import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.Arrays;
-import java.util.HexFormat;
 import java.util.List;
-import java.util.Map;
-import java.util.Random;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.commons.compress.compressors.CompressorStreamFactory;
-import org.jspecify.annotations.Nullable;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.TestInstance;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Pulls from servers that behave as a test wants. ContainerImageTest has a real registry. */
-@Tag("slow")
-@TestInstance(TestInstance.Lifecycle.PER_CLASS)
-class PullTest {
-  private static final int MAX_ASSET_SIZE = 30 << 20;
-
-  private final Random random = new Random(1);
-  private Path directory;
-  private TestWeb web;
-  private TestWeb other;
-  private TestNode node;
-  private @Nullable NodeServer server;
-
-  @BeforeAll
-  void start(@TempDir Path temporary) throws Exception {
-    directory = temporary;
-    web = new TestWeb();
-    other = new TestWeb();
-    node = new TestNode(directory.resolve("node"));
-    Files.writeString(
-        directory.resolve("auth.json"),
-        "{\"auths\": {\"%s\": {\"auth\": \"bWU6cHc=\"}}}".formatted(web.host()));
-    startNode("warn");
-  }
-
-  private void startNode(String check) throws Exception {
-    if (server != null) {
-      server.close();
-    }
-    Map<String, String> environment = node.environment();
-    Map.of(
-            "PULL_HOSTS",
-            web.host() + "," + other.host(),
-            "HTTP_SOURCE_ALLOW_PRIVATE",
-            "true",
-            "HTTP_SOURCE_ALLOW_PLAIN",
-            "true",
-            "REGISTRY_AUTH_FILE",
-            directory.resolve("auth.json").toString(),
-            "REGISTRY_MIRRORS",
-            "docker.io=%s/hub,%s=%s/empty".formatted(web.host(), other.host(), web.host()),
-            "BUILDER",
-            "builtin",
-            "BUILDER_FREE_SPACE",
-            "1MiB",
-            "MAX_ASSET_SIZE",
-            Integer.toString(MAX_ASSET_SIZE),
-            "IMAGE_CHECK",
-            check)
-        .forEach((option, value) -> environment.put("UNKEY_ASSETMANAGERD_" + option, value));
-    server = NodeServer.start(NodeConfig.read(environment));
-    server.firstReady().get(60, TimeUnit.SECONDS);
-    await()
-        .atMost(Duration.ofSeconds(30))
-        .until(
-            () ->
-                node.get(node.port, "/health")
-                    .body()
-                    .contains("\"format_level\":" + FormatLevels.HIGHEST));
-  }
-
-  @AfterEach
-  void nothingIsLeftBehind() {
-    await()
-        .untilAsserted(
-            () -> {
-              assertThat(node.blobs().resolve(".staging")).isEmptyDirectory();
-              assertThat(directory.resolve("node/cache/builds").toFile().list()).isNullOrEmpty();
-            });
-  }
-
-  @AfterAll
-  void stop() throws IOException {
-    server.close();
-    web.close();
-    other.close();
-  }
-
-  /** Returns all output of a command, which must end with this exit code. */
-  @CanIgnoreReturnValue
-  private String run(int exitCode, String line) {
-    String[] arguments = (line + " --endpoint=127.0.0.1:" + node.port).split(" +", -1);
-    StringWriter all = new StringWriter();
-    int found =
-        Main.commandLineFor(arguments)
-            .setOut(new PrintWriter(all))
-            .setErr(new PrintWriter(all))
-            .execute(arguments);
-    assertThat(found).as("%s: %s", line, all).isEqualTo(exitCode);
-    return all.toString();
-  }
-
-  private byte[] kernel() {
-    byte[] bytes = new byte[100_000];
-    random.nextBytes(bytes);
-    return ByteBuffer.wrap(bytes)
-        .put(HexFormat.of().parseHex("7f454c4602010100000000000000000002003e00"))
-        .array();
-  }
-
+class PullTest extends PullFixture {
   /** In two streams, as parallel compressors make them. */
   private static byte[] compressed(String algorithm, byte[] bytes) throws IOException {
     ByteArrayOutputStream all = new ByteArrayOutputStream();
@@ -198,7 +81,7 @@ class PullTest {
     assertThat(run(5, "asset pull http://127.0.0.1:1/x")).contains("PULL_HOSTS");
     assertThat(run(5, "asset pull http://" + web.host() + "/away"))
         .contains("redirects to a forbidden location");
-    assertThat(run(2, "asset pull nginx")).contains("must begin with https:// or oci://");
+    assertThat(run(2, "asset pull ftp://a/b")).contains("must begin with https://");
     assertThat(run(2, "asset pull " + web.file("/page", "<html>".getBytes(UTF_8))))
         .contains("the file is an HTML page; check its address");
     String none = "http://" + web.host() + "/none";
@@ -328,20 +211,15 @@ class PullTest {
     byte[] manifest =
         web.image("hub/library/nginx", "amd64", new TestLayer().files("sbin/init").bytes());
     other.image("app", "amd64", new TestLayer().files("a").bytes());
-    String query =
-        "{\"label_selector\": {\"docker_image\": \"%s\", \"team\": \"web\"}, \"build_options\": {\"enable_auto_build\": true, \"wait_for_completion\": true}}";
-    String method = "asset.v1.AssetManagerService/QueryAssets";
 
-    assertThat(node.call(method, query.formatted("nginx:latest")).body())
+    assertThat(query("nginx:latest"))
         .contains(
             "\"completed\"",
             "\"team\":\"web\"",
             "\"sourceImage\":\"nginx:latest\"",
             sha256(manifest));
-    assertThat(node.call(method, query.formatted(other.host() + "/app")).body())
-        .contains("\"completed\"");
-    assertThat(node.call(method, query.formatted("none")).body())
-        .contains("\"failed\"", "status 404");
+    assertThat(query(other.host() + "/app")).contains("\"completed\"");
+    assertThat(query("none")).contains("\"failed\"", "status 404");
   }
 
   @Test
@@ -350,7 +228,7 @@ class PullTest {
     byte[] layer = new TestLayer().files("a").bytes();
     web.image("lying", "amd64", layer);
     web.file("/v2/lying/blobs/sha256:" + sha256(layer), new TestLayer().files("b").bytes());
-    web.image("escaping", "amd64", new TestLayer().files("../a").bytes());
+    web.image("impossible", "amd64", new TestLayer().files("a", "a/b").bytes());
     web.file(
         "/v2/odd/manifests/latest",
         "{\"layers\": [{\"mediaType\": \"x\", \"digest\": \"../x\"}]}".getBytes(UTF_8));
@@ -366,7 +244,7 @@ class PullTest {
     String pull = "asset pull oci://" + web.host();
 
     assertThat(run(8, pull + "/lying")).contains("should have the SHA-256");
-    assertThat(run(5, pull + "/escaping")).contains("layer 1 of 1: \"../a\" has .. in it");
+    assertThat(run(5, pull + "/impossible")).contains("layer 1 of 1: \"a/b\" leads through a file");
     assertThat(run(5, pull + "/odd")).contains("invalid Manifest");
     assertThat(run(3, pull + "/limited")).contains("status 429", "slow down");
   }
@@ -386,12 +264,117 @@ class PullTest {
 
     commands.forEach(
         command -> assertThat(run(0, command)).contains("warning: the file is an HTML page"));
-    startNode("refuse");
+    startNode("IMAGE_CHECK=refuse");
+    commands.forEach(
+        command -> assertThat(run(5, command)).contains("is an HTML page", "IMAGE_CHECK"));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"'', false", "'\"1\"', false", "'', true", "'W/\"1\"', true"})
+  void downloadGoesOnWithoutAVersionOrRanges(String etag, boolean ranges) {
+    byte[] kernel = kernel();
+    for (String checksum : List.of("", " --checksum " + sha256(kernel))) {
+      web.paths.put("/breaks", TestWeb.breaking(etag, ranges, kernel, kernel, kernel));
+
+      assertThat(run(0, "asset pull -o json http://" + web.host() + "/breaks" + checksum))
+          .contains(sha256(kernel));
+    }
+  }
+
+  @Test
+  void twoVersionsOfAFileAreNeverJoined() {
+    web.paths.put("/changes", TestWeb.breaking("", true, kernel(), kernel()));
+
+    assertThat(run(5, "asset pull http://" + web.host() + "/changes")).contains("has changed");
+  }
+
+  @Test
+  void sha512IsVerified() throws Exception {
+    byte[] kernel = kernel();
+    Files.write(directory.resolve("disk.raw"), kernel);
+    String list = shell("sha512sum disk.raw");
+    String pull = "asset pull " + web.file("/disk.raw", kernel);
+    String withList = pull + " --checksums " + web.file("/SHA512SUMS", list.getBytes(UTF_8));
+
+    run(0, withList);
+    run(0, pull + " --checksum sha512:" + list.substring(0, 128));
+    web.file("/disk.raw", kernel());
+    assertThat(run(8, withList)).contains("should have the SHA-512");
+  }
+
+  @Test
+  void fileThatNeedsTooMuchMemoryIsRefusedWithARemedyThatWorks() throws Exception {
+    byte[] kernel = kernel();
+    Files.write(directory.resolve("long"), kernel);
+    shell("cat long | zstd --long=30 >long.zst; xz -k --lzma2=dict=96MiB long");
+
+    assertThat(
+            run(
+                5,
+                "asset pull "
+                    + web.file("/long", Files.readAllBytes(directory.resolve("long.zst")))))
+        .contains("128 MiB", "asset upload --decompress");
+    assertThat(
+            run(
+                0,
+                "asset upload --decompress --type kernel -o json " + directory.resolve("long.zst")))
+        .contains(sha256(kernel));
+    assertThat(
+            run(
+                5,
+                "asset pull "
+                    + web.file("/long", Files.readAllBytes(directory.resolve("long.xz")))))
+        .contains("64 MiB", "unpack it with xz");
+  }
+
+  @Test
+  void unchangedFileDoesNotMoveItsChannel() {
+    String pull = "asset pull -o name --channel file/daily " + web.file("/daily", kernel());
+
+    String first = run(0, pull);
+    assertThat(run(0, pull)).isEqualTo(first);
+    web.file("/daily", kernel());
+    assertThat(run(0, pull)).isNotEqualTo(first);
+    assertThat(run(0, "channel rollback file/daily -o json")).contains(first.strip());
+  }
+
+  @Test
+  void proxyCarriesPullsUnderTheRulesForHosts() throws Exception {
+    assumeThat(Path.of("/usr/bin/tinyproxy")).exists();
+    int port = new TestNode(directory.resolve("proxy")).port;
+    Path log = directory.resolve("proxy.log");
+    Path config =
+        Files.writeString(
+            directory.resolve("proxy.conf"),
+            "Listen 127.0.0.1\nBasicAuth me s3cret\nPort " + port + "\n");
+    Process proxy =
+        new ProcessBuilder("tinyproxy", "-dc", config.toString())
+            .redirectErrorStream(true)
+            .redirectOutput(log.toFile())
+            .start();
     try {
-      commands.forEach(
-          command -> assertThat(run(5, command)).contains("is an HTML page", "IMAGE_CHECK"));
+      String url = web.file("/proxied", kernel());
+      web.image("proxied", "amd64", new TestLayer().files("a").bytes());
+      String option = "PULL_PROXY=http://me:s3cret@127.0.0.1:" + port;
+      startNode(option, "PULL_NO_PROXY=" + other.host());
+
+      run(0, "asset pull " + url);
+      run(0, "asset pull oci://" + web.host() + "/proxied");
+      run(0, "asset pull " + other.file("/direct", kernel()));
+      assertThat(log)
+          .content()
+          .contains("GET " + url, "CONNECT " + web.host())
+          .doesNotContain("/direct");
+      assertThat(run(5, "asset pull http://127.0.0.1:" + node.port + "/x")).contains("PULL_HOSTS");
+
+      startNode(option, "HTTP_SOURCE_ALLOW_PRIVATE=false");
+      assertThat(run(2, "asset pull " + url)).contains("an address of this host");
+      startNode(option.replace("me:", "you:"));
+      assertThat(run(5, "asset pull oci://" + web.host() + "/proxied"))
+          .contains("through the proxy 127.0.0.1:" + port)
+          .doesNotContain("s3cret");
     } finally {
-      startNode("warn");
+      proxy.destroyForcibly();
     }
   }
 }

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 import static org.awaitility.Awaitility.await;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import com.google.gson.JsonObject;
+import com.google.gson.JsonParser;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -44,8 +46,8 @@ final class ContainerImageTest {
           System.getProperty("java.home"),
           "project",
           PROJECT.toString(),
-          "kernel",
-          Objects.requireNonNullElse(System.getenv("ASSETMANAGERD_TEST_KERNEL"), ""),
+          "debian",
+          Objects.requireNonNullElse(System.getenv("ASSETMANAGERD_TEST_DEBIAN"), ""),
           "registry",
           "127.0.0.1:7000",
           "node",
@@ -64,7 +66,7 @@ final class ContainerImageTest {
     work = directory;
     assumeThat(
             run(
-                "[ $UID = 0 ] || echo root; [ -f \"$kernel\" ] || echo kernel; for tool in docker-registry skopeo umoci oras busybox qemu-system-x86_64 jq; do command -v $tool >/dev/null || echo $tool; done"))
+                "[ $UID = 0 ] || echo root; [ -f $debian/nginx.tar ] || echo ASSETMANAGERD_TEST_DEBIAN; for tool in docker-registry skopeo umoci oras busybox qemu-system-x86_64 jq go depmod; do command -v $tool >/dev/null || echo $tool; done"))
         .as("what is missing")
         .isEmpty();
     run(
@@ -72,20 +74,30 @@ final class ContainerImageTest {
         chmod 755 . && mkdir -p program/lib && install -d -o nobody home
         cp $project/assetmanagerd program/ && cp $project/api-server/target/{lib/*,assetmanagerd-api-server-*}.jar program/lib/
         echo "{version: 0.1, storage: {filesystem: {rootdirectory: $PWD/registry}}, http: {addr: '$registry'}}" >registry.yml
+        cp -r $project/docs $debian/linux-image-*.deb home/
+        echo '[fs_types]
+          ext4 = {
+            features = has_journal,extent,inline_data
+          }' >mke2fs.conf
         """);
     registry = start("registry", "exec docker-registry serve registry.yml");
     startDev();
     run(
-        "$project/cluster-tests/pull/make-images . $registry; cp $kernel vmlinuz; oras push --plain-http $registry/kernel:6 vmlinuz");
+        "$project/cluster-tests/pull/make-images . $registry; $project/cluster-tests/pull/make-programs $registry $debian/nginx.tar");
     awaitDev();
+    run(
+        "assetmanagerd asset upload - --id init --type disk-image <overlay.tar; assetmanagerd channel move base/init init");
   }
 
   private void startDev() {
     dev =
         start(
             "dev",
-            "cd home && UNKEY_ASSETMANAGERD_BUILDER_OVERLAY=base/init exec setpriv --reuid=nobody --regid=nogroup --clear-groups"
-                + " ../program/assetmanagerd dev --agents 1 --port 7083 --metrics-port 7467");
+            """
+            cd home && export UNKEY_ASSETMANAGERD_{BUILDER_OVERLAY=base/init,PULL_HOSTS=$registry,REGISTRY_MIRRORS=docker.io=$registry}
+            exec unshare --mount sh -c 'mount --bind ../mke2fs.conf /etc/mke2fs.conf &&
+              exec setpriv --reuid=nobody --regid=nogroup --clear-groups ../program/assetmanagerd dev --agents 1 --port 7083 --metrics-port 7467'
+            """);
   }
 
   private void awaitDev() {
@@ -142,30 +154,119 @@ final class ContainerImageTest {
 
   @Test
   @Order(1)
+  void commandsOfThePageEndWithAnAnswerOfNginx() throws Exception {
+    String page = Files.readString(PROJECT.resolve("docs/operations/container-to-vm.md"));
+    String commands =
+        page.split("```(bash)?\n", 3)[1]
+            .replace("\\\n", "")
+            .replace(":80", ":70")
+            .replace("-:70", "-:80");
+    assertThat(commands.lines()).hasSizeLessThanOrEqualTo(5);
+
+    String output =
+        run(
+            """
+      cd home && vm=.dev/a1/jails/web && mkfifo monitor.{in,out}
+      trap 'cat $vm/console; [ ! -e $vm/pid ] || kill $(cat $vm/pid)' EXIT
+      %s
+      echo system_powerdown >monitor.in
+      timeout 60 sh -c "while [ -e $vm/pid ]; do sleep 0.1; done"
+      e2fsck -fn $vm/rootfs.ext4; dumpe2fs -h $vm/rootfs.ext4
+      """
+                .formatted(
+                    commands.replace("-daemonize", "-daemonize -monitor pipe:$PWD/monitor")));
+
+    assertThat(output)
+        .contains("Welcome to nginx!", "\"GET / HTTP/1.1\" 200", "init: exit status 0")
+        .doesNotContain("needs_recovery");
+    assertThat(output)
+        .as("the nodes' mke2fs.conf has no effect")
+        .contains("metadata_csum")
+        .doesNotContain("inline_data");
+  }
+
+  /** Boots an image of the probe, presses Ctrl-Alt-Del after its report, and returns that. */
+  private JsonObject probe(String image, String qemuOptions) throws Exception {
+    String console =
+        run(
+            """
+      image=%s && vm=$PWD/home/.dev/a1/jails/$image
+      assetmanagerd asset pull $registry/$image --init --overlay none --free-space 0 --id $image --endpoint $agent
+      assetmanagerd asset prepare kernel initrd $image --file-name initrd=initrd --target $vm --endpoint $agent
+      cd $vm
+      { timeout 120 sh -c 'until grep -Eqs "probe:|exit status" console; do sleep 0.1; done'; echo sendkey ctrl-alt-delete || true; } |
+        timeout 150 qemu-system-x86_64 -m 256 -no-reboot -display none -serial file:console -monitor stdio -kernel vmlinux %s >/dev/null || true
+      cat console
+      """
+                .formatted(image, qemuOptions));
+    assertThat(console).contains("probe: ", "init: exit status 42");
+    return JsonParser.parseString(console.replaceFirst("(?s).*probe: ([^\n]*).*", "$1"))
+        .getAsJsonObject();
+  }
+
+  @Test
+  @Order(2)
+  void imageFromScratchSeesExactlyItsUserAndItsTexts() throws Exception {
+    JsonObject found =
+        probe(
+            "scratch",
+            "-nic none -drive file=rootfs.ext4,format=raw,if=none,id=d -device nvme,drive=d,serial=1"
+                + " -append 'console=ttyS0 quiet panic=-1 root=/dev/nvme0n1 rootwait init=/usr/bin/metald-init'");
+
+    assertThat(found)
+        .isEqualTo(
+            JsonParser.parseString(
+                """
+      {"arguments": ["probe", "two  words", "$(reboot)", "*"],
+       "variables": ["HOSTNAME=localhost", "HOME=/", "LINES=one\\ntwo\\n", "PATH=/app/bin",
+                     "QUOTES='one' \\"two\\"", "a.b-c=`id` $(id) \\\\n é"],
+       "directory": "/it's here", "ids": [1234, 5678, 5678], "resolv.conf": "", "ignoresSIGINT": false}
+      """));
+  }
+
+  @Test
+  @Order(3)
+  void programOnAReadOnlyDiskGetsItsGroupsTheKernelsParametersAndItsStopSignal() throws Exception {
+    JsonObject found =
+        probe(
+            "member",
+            "-initrd initrd -nic user,model=virtio-net-pci -drive file=rootfs.ext4,format=raw,if=virtio,readonly=on"
+                + " -append 'console=ttyS0 quiet panic=-1 ip=dhcp workdir=/app env.LINES=\"just one\"'");
+
+    assertThat(found.toString())
+        .contains(
+            "[100,101,29,44,101]",
+            "HOME=/home/app",
+            "LINES=just one",
+            "nameserver 10.0.2.3",
+            "\"directory\":\"/app\"");
+  }
+
+  @Test
+  @Order(4)
   void queryBuildsARootFileSystemThatBootsAndEachVmHasItsOwn() throws Exception {
     run(
         """
-        assetmanagerd asset upload - --id init --type disk-image <overlay.tar
-        assetmanagerd channel move base/init init
-        assetmanagerd asset pull oci://$registry/kernel:6 --id kernel
+        cp home/.dev/a1/jails/web/vmlinux . && oras push --plain-http $registry/kernel:6 vmlinux
+        assetmanagerd asset pull oci://$registry/kernel:6 --id pushed
         rootfs=$(curl -fsS http://$node/asset.v1.AssetManagerService/QueryAssets -H 'Content-Type: application/json' -d '{
           "type": "ASSET_TYPE_ROOTFS", "label_selector": {"docker_image": "'$registry'/busybox:latest"},
           "build_options": {"enable_auto_build": true, "wait_for_completion": true, "build_timeout_seconds": 1800}}' |
           tee /dev/stderr | jq -er '.assets[0].id')
         for vm in one two; do
-          assetmanagerd asset prepare kernel $rootfs --target $PWD/home/.dev/a1/jails/$vm --endpoint $agent
+          assetmanagerd asset prepare pushed $rootfs --target $PWD/home/.dev/a1/jails/$vm --endpoint $agent
         done
         """);
 
     assertThat(boot("one")).contains("guest: from the image, boots: x.");
     assertThat(run("debugfs -R 'cat /boots' home/.dev/a1/jails/one/rootfs.ext4")).isEqualTo("x");
-    assertThat(boot("two")).contains("guest: from the image, boots: x.");
+    assertThat(run("debugfs -R 'cat /boots' home/.dev/a1/jails/two/rootfs.ext4")).isEmpty();
     assertThat(run("jq -c '[.command, .env.GREETING, .init]' home/.dev/a1/jails/two/metadata.json"))
         .isEqualTo("[[\"/bin/sh\"],\"hello\",\"/sbin/init\"]\n");
   }
 
   @Test
-  @Order(2)
+  @Order(5)
   void pullWhoseLeaderIsKilledEndsInOneAssetWithTheTreeOfUmoci() throws Exception {
     try (ChildProcess pull =
         start(
@@ -194,7 +295,7 @@ final class ContainerImageTest {
         assetmanagerd asset download large/stable --to large.ext4
         e2fsck -fn large.ext4
         mkdir mounted && unshare --mount sh -c 'mount -o loop,ro large.ext4 mounted && $project/cluster-tests/pull/list-tree mounted >found'
-        diff expected found
+        grep -vE "^..[.]/(container.env|container.cmd|proc|sys|dev)'" found | diff expected -
         """);
     assertThat(work.resolve("found"))
         .content()
@@ -211,6 +312,9 @@ final class ContainerImageTest {
         .isEqualTo("large:latest\n");
     assertThat(run("find home/.dev -path '*/cache/builds/*' -o -path '*/.staging/*'")).isEmpty();
     assertThat(run("find home/.dev/blobs/?? -type f").lines())
-        .hasSameSizeAs(run("assetmanagerd asset list -o name").lines().toList());
+        .hasSameSizeAs(
+            run("assetmanagerd asset list -o json | jq -r '.assets[].checksum' | sort -u")
+                .lines()
+                .toList());
   }
 }

@@ -57,6 +57,9 @@ public final class FormatLevels {
     if (command.getMarkDeleting().getCollection() != 0) {
       kind = Math.max(kind, Feature.COLLECTIONS.level());
     }
+    if (command.getRegisterAsset().getBuilt().hasWarmMove()) {
+      kind = Math.max(kind, Feature.PULL_OPTIONS.level());
+    }
     return command.hasRaiseFormatLevel()
         ? Math.max(kind, command.getRaiseFormatLevel().getLevel())
         : kind;

@@ -267,6 +267,15 @@ public final class RegistryView {
     return PullRows.metadata(open(), assetId, formatLevel());
   }
 
+  /** The newest AVAILABLE assets with this source_image. May read all assets. */
+  public List<Asset> madeFrom(String sourceImage, int limit) {
+    String query =
+        "SELECT id FROM assets NOT INDEXED WHERE source_image = ? AND status = 2 ORDER BY created_at DESC, id DESC LIMIT ?";
+    return open().list(query, row -> row.text(1), sourceImage, limit).stream()
+        .flatMap(id -> asset(id).stream())
+        .toList();
+  }
+
   /** An AVAILABLE asset with these bytes. */
   public Optional<Asset> availableWith(String checksum) {
     return open()

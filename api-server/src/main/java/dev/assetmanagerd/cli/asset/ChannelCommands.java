@@ -15,10 +15,7 @@ import dev.assetmanagerd.channel.v1.Warming;
 import dev.assetmanagerd.cli.base.ChangeCommand;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.Table;
-import dev.assetmanagerd.cli.base.Values;
-import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
-import io.grpc.Status;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -100,7 +97,7 @@ public final class ChannelCommands {
         : note.getMovedBy() + " (" + note.getCaller() + ")";
   }
 
-  private static GetChannelResponse get(NodeClient client, String name) {
+  static GetChannelResponse get(NodeClient client, String name) {
     return client.read(
         ChannelServiceGrpc.getGetChannelMethod(),
         GetChannelRequest.newBuilder().setName(name).build());
@@ -132,36 +129,6 @@ public final class ChannelCommands {
     }
   }
 
-  /** Options for warming hosts before a move. */
-  static final class WarmOptions {
-    @Option(
-        names = "--warm",
-        required = true,
-        description =
-            "Moves only when the hosts have the asset. The cluster goes on if this command ends. Agents that join or return later fetch it, too.")
-    private boolean warm;
-
-    @Option(names = "--hosts", paramLabel = "SELECTOR", description = PrefetchCommands.HOSTS)
-    private String hosts = "";
-
-    @Option(
-        names = "--share",
-        paramLabel = "PERCENT",
-        converter = Values.Percents.class,
-        description =
-            "Moves when this share of the hosts has the asset, such as 90%%. Default: all.")
-    private int percent;
-
-    @Option(
-        names = "--warm-timeout",
-        paramLabel = "DURATION",
-        description = "When the cluster gives up the move. Default: 1h.")
-    private Duration timeout = Duration.ofHours(1);
-
-    @Option(names = "--no-wait", description = "Does not wait for the move.")
-    private boolean noWait;
-  }
-
   @Command(
       name = "move",
       description = "Points a channel to an asset. Creates the channel if it is new.")
@@ -190,6 +157,9 @@ public final class ChannelCommands {
     @ArgGroup(exclusive = false)
     private WarmOptions warming = new WarmOptions();
 
+    @Option(names = "--no-wait", description = "Does not wait for a warm move.")
+    private boolean noWait;
+
     @Override
     public Duration defaultTimeout() {
       return warming.warm ? warming.timeout.plusMinutes(10) : super.defaultTimeout();
@@ -202,39 +172,15 @@ public final class ChannelCommands {
       Optional.ofNullable(move.expected).ifPresent(request::setExpectedRevision);
       Optional.ofNullable(keep).ifPresent(request::setKeep);
       if (warming.warm) {
-        request
-            .getWarmBuilder()
-            .setHosts(warming.hosts)
-            .setPercent(warming.percent)
-            .setTimeoutSeconds(positiveSeconds("--warm-timeout", warming.timeout));
+        request.setWarm(warming.request(positiveSeconds("--warm-timeout", warming.timeout)));
       }
       Channel channel =
           change(client, ChannelServiceGrpc.getMoveChannelMethod(), request.build()).getChannel();
-      if (channel.hasWarming() && !warming.noWait) {
-        channel = awaitMove(client, channel.getWarming());
+      if (channel.hasWarming() && !noWait) {
+        channel = WarmOptions.awaitMove(client, name, channel.getWarming(), err());
       }
       return print(
           MoveChannelResponse.newBuilder().setChannel(channel).build(), table(List.of(channel)));
-    }
-
-    private Channel awaitMove(NodeClient client, Warming wanted) {
-      HostProgress progress =
-          new HostProgress(client, wanted.getAssetId(), wanted.getHosts(), err());
-      Channel channel = progress.withRetries(() -> get(client, name)).getChannel();
-      while (channel.getWarming().equals(wanted)) {
-        var unused = progress.next();
-        channel = progress.withRetries(() -> get(client, name)).getChannel();
-      }
-      if (channel.getWarming().toBuilder().clearError().build().equals(wanted)) {
-        throw new CallFailedException(
-            Status.Code.FAILED_PRECONDITION,
-            name + " has not moved: " + channel.getWarming().getError());
-      }
-      if (!channel.getCurrent().getAssetId().equals(wanted.getAssetId())) {
-        throw new CallFailedException(
-            Status.Code.ABORTED, "another call has moved " + name + " meanwhile; see its history");
-      }
-      return channel;
     }
   }
 

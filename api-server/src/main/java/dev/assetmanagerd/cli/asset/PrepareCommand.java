@@ -9,9 +9,11 @@ import dev.assetmanagerd.cli.base.ChangeCommand;
 import dev.assetmanagerd.cli.base.Structs;
 import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.cli.lease.LeaseCommands;
+import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import io.grpc.Channel;
 import io.grpc.Metadata;
+import io.grpc.Status;
 import io.grpc.stub.MetadataUtils;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -66,6 +68,13 @@ final class PrepareCommand extends ChangeCommand {
               + " what the node configures.")
   private @Nullable Integer ahead;
 
+  @Option(
+      names = "--file-name",
+      paramLabel = "ID=NAME",
+      description =
+          "Names the file of an asset or channel. Default: vmlinux, rootfs.ext4, or the name of the blob. May be given several times.")
+  private List<String> fileNames = new ArrayList<>();
+
   @Mixin private LeaseCommands.SessionOption session = new LeaseCommands.SessionOption();
 
   /** Large assets may have to be copied. */
@@ -76,6 +85,13 @@ final class PrepareCommand extends ChangeCommand {
 
   @Override
   protected int run(NodeClient client) {
+    for (String name : fileNames) {
+      if (!name.matches("[ -~&&[^,]]+")) {
+        throw new CallFailedException(
+            Status.Code.INVALID_ARGUMENT,
+            "--file-name: \"" + name + "\" must be ASCII, without a comma");
+      }
+    }
     var request =
         PrepareAssetsRequest.newBuilder()
             .addAllAssetIds(ids)
@@ -114,6 +130,9 @@ final class PrepareCommand extends ChangeCommand {
 
   private Channel withHeaders(Channel channel) {
     Channel with = session.in(channel);
+    if (!fileNames.isEmpty()) {
+      with = NodeClient.withHeader(with, "assetmanager-target-names", String.join(",", fileNames));
+    }
     if (leaseTtl != null) {
       with =
           NodeClient.withHeader(

@@ -8,6 +8,7 @@ import dev.assetmanagerd.api.v1.GetAssetRequest;
 import dev.assetmanagerd.api.v1.GetAssetResponse;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.build.v1.AutomaticBuild;
+import dev.assetmanagerd.channel.v1.Warming;
 import dev.assetmanagerd.cli.base.AssetTable;
 import dev.assetmanagerd.cli.base.ChangeCommand;
 import dev.assetmanagerd.cli.base.Table;
@@ -26,6 +27,7 @@ import java.util.Locale;
 import java.util.Set;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -45,13 +47,13 @@ final class PullCommand extends ChangeCommand {
   @Parameters(
       paramLabel = "SOURCE",
       description =
-          "https://HOST/PATH, oci://REGISTRY/NAME:TAG or oci://REGISTRY/NAME@sha256:DIGEST.")
+          "https://HOST/PATH, or an image such as nginx:1.27 or REGISTRY/NAME@sha256:DIGEST. It may begin with oci:// or docker://.")
   private String source = "";
 
   @Option(
       names = "--checksum",
-      paramLabel = "SHA-256",
-      description = "Of the file as the server has it.")
+      paramLabel = "HEX",
+      description = "SHA-256 or SHA-512 of the file as the server has it.")
   private String checksum = "";
 
   @Option(
@@ -96,6 +98,21 @@ final class PullCommand extends ChangeCommand {
       description = "Moves this channel to the asset.")
   private String channel = "";
 
+  @ArgGroup(exclusive = false)
+  private WarmOptions warming = new WarmOptions();
+
+  @Option(
+      names = "--init",
+      description = "Adds an init that runs the image's program as \"docker run\" would.")
+  private boolean init;
+
+  @Option(
+      names = "--busybox",
+      paramLabel = "ID|CHANNEL",
+      description =
+          "A static busybox for --init, of the image's architecture. Default: the cluster's.")
+  private String busybox = "";
+
   @Option(
       names = "--platform",
       paramLabel = "PLATFORM",
@@ -136,15 +153,36 @@ final class PullCommand extends ChangeCommand {
     GetAssetResponse response =
         withRetries(client, () -> client.read(AssetManagerServiceGrpc.getGetAssetMethod(), get));
     var unused = AssetCommands.content(client, get.getId(), err());
+    if (warming.warm) {
+      awaitMove(client, get.getId());
+    }
     return print(response, AssetTable.of(List.of(response.getAsset())));
   }
 
+  private void awaitMove(NodeClient client, String assetId) {
+    Warming begun =
+        withRetries(client, () -> ChannelCommands.get(client, channel)).getChannel().getWarming();
+    var unused =
+        WarmOptions.awaitMove(
+            client, channel, begun.toBuilder().setAssetId(assetId).clearError().build(), err());
+  }
+
   private PullAssetResponse begin(NodeClient client) {
+    boolean newOptions = init || warming.warm;
     try {
-      return change(client, ImageServiceGrpc.getPullAssetMethod(), request());
+      return change(
+          client,
+          newOptions
+              ? ImageServiceGrpc.getStartPullMethod()
+              : ImageServiceGrpc.getPullAssetMethod(),
+          request());
     } catch (CallFailedException e) {
       throw e.code() == Status.Code.UNIMPLEMENTED
-          ? new CallFailedException(e.code(), "the node runs an older program, which cannot pull")
+          ? new CallFailedException(
+              e.code(),
+              newOptions
+                  ? "the node or agent runs an older program, which knows neither --init nor --warm"
+                  : "the node runs an older program, which cannot pull")
           : e;
     }
   }
@@ -158,6 +196,8 @@ final class PullCommand extends ChangeCommand {
             .setPlatform(platform)
             .setOverlay(overlay)
             .setChannel(channel)
+            .setInit(init)
+            .setBusybox(busybox)
             .setMetadata(
                 UploadAssetMetadata.newBuilder()
                     .setId(id)
@@ -166,6 +206,9 @@ final class PullCommand extends ChangeCommand {
                     .putAllLabels(Values.Label.map(labels))
                     .setCreatedBy(System.getProperty("user.name", ""))
                     .addAllMoreSignatures(signatures));
+    if (warming.warm) {
+      request.setWarm(warming.request(positiveSeconds("--warm-timeout", warming.timeout)));
+    }
     return (freeBytes == null ? request : request.setFreeBytes(freeBytes)).build();
   }
 

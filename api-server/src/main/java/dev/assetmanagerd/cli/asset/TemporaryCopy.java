@@ -1,8 +1,10 @@
 package dev.assetmanagerd.cli.asset;
 
 import dev.assetmanagerd.cli.base.BadFileException;
+import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.packing.Decompression;
 import dev.assetmanagerd.storage.file.SparseAppender;
+import io.grpc.Status;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
@@ -11,6 +13,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Objects;
+import java.util.Optional;
 
 /**
  * A sparse copy of bytes that can be read only once, or must be unpacked. With it, their upload can
@@ -41,7 +44,8 @@ final class TemporaryCopy {
       throws IOException {
     byte[] buffer = new byte[BUFFER_BYTES];
     boolean reading = true;
-    try (InputStream in = decompress ? Decompression.open(source) : source) {
+    try (InputStream in =
+        decompress ? Decompression.open(source, /* longWindow= */ true) : source) {
       for (int length = BUFFER_BYTES; length == BUFFER_BYTES; ) {
         reading = true;
         length = in.readNBytes(buffer, 0, BUFFER_BYTES);
@@ -55,6 +59,11 @@ final class TemporaryCopy {
             "cannot write a temporary copy; --temp-dir may name another directory: "
                 + e.getMessage(),
             e);
+      }
+      Optional<String> limit = Decompression.exceededLimit(e);
+      if (limit.isPresent()) {
+        throw new CallFailedException(
+            Status.Code.FAILED_PRECONDITION, "--decompress: " + limit.get());
       }
       throw decompress
           ? new BadFileException(

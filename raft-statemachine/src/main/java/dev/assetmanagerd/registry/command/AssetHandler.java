@@ -108,7 +108,9 @@ final class AssetHandler {
       return malformed;
     }
     String channel = command.getBuilt().getChannel();
-    Outcome unfit = channel.isEmpty() ? null : channels.refusal(channel, wanted);
+    MoveChannel.Builder move =
+        command.getBuilt().getWarmMove().toBuilder().setName(channel).clearExpectedRevision();
+    Outcome unfit = channel.isEmpty() ? null : channels.refusal(move.build(), wanted);
     if (unfit != null) {
       return unfit;
     }
@@ -150,14 +152,7 @@ final class AssetHandler {
       PullRows.addMetadata(sql, asset.getId(), command.getBuilt().getMetadata());
       if (!channel.isEmpty()) {
         Note.Builder note = Note.newBuilder().setReason("pulled");
-        var unused =
-            channels.move(
-                MoveChannel.newBuilder()
-                    .setName(channel)
-                    .setAssetId(asset.getId())
-                    .setNote(note)
-                    .build(),
-                time);
+        var unused = channels.move(move.setAssetId(asset.getId()).setNote(note).build(), time);
       }
       completeBuilds(asset, time);
     }

@@ -180,14 +180,13 @@ public final class ChannelHandler {
   }
 
   /** Says why a channel could not move to an asset that is about to be registered. */
-  @Nullable Outcome refusal(String name, Asset asset) {
+  @Nullable Outcome refusal(MoveChannel move, Asset asset) {
+    String name = move.getName();
     Optional<Integer> type = rows.type(name);
     if (type.isEmpty()) {
-      return rows.count() >= CHANNELS_MAX
-          ? tooMany()
-          : malformed(MoveChannel.newBuilder().setName(name).build());
+      return rows.count() >= CHANNELS_MAX ? tooMany() : malformed(move);
     }
-    return type.get() == asset.getTypeValue() ? null : unfit(name, asset.toBuilder());
+    return type.get() == asset.getTypeValue() ? malformed(move) : unfit(name, asset.toBuilder());
   }
 
   private static @Nullable Outcome malformed(MoveChannel command) {

@@ -41,7 +41,9 @@ public enum Feature {
   /** Indexes for searching and sorting assets. */
   SEARCH(5),
   /** Deleted assets remember the garbage collection that took them. */
-  COLLECTIONS(5);
+  COLLECTIONS(5),
+  /** Pulls can add an init, and warm the hosts before they move a channel. */
+  PULL_OPTIONS(6);
 
   private final int level;
 

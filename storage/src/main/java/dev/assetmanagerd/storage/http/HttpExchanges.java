@@ -9,29 +9,37 @@ import java.net.UnknownHostException;
 import java.nio.file.NoSuchFileException;
 import java.security.cert.CertificateException;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Function;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLPeerUnverifiedException;
+import org.apache.hc.client5.http.DnsResolver;
+import org.apache.hc.client5.http.SystemDefaultDnsResolver;
 import org.apache.hc.client5.http.classic.methods.HttpUriRequestBase;
 import org.apache.hc.client5.http.config.ConnectionConfig;
 import org.apache.hc.client5.http.config.RequestConfig;
 import org.apache.hc.client5.http.config.TlsConfig;
 import org.apache.hc.client5.http.impl.DefaultSchemePortResolver;
 import org.apache.hc.client5.http.impl.classic.CloseableHttpClient;
+import org.apache.hc.client5.http.impl.classic.HttpClientBuilder;
 import org.apache.hc.client5.http.impl.classic.HttpClients;
 import org.apache.hc.client5.http.impl.io.PoolingHttpClientConnectionManager;
 import org.apache.hc.client5.http.impl.io.PoolingHttpClientConnectionManagerBuilder;
+import org.apache.hc.client5.http.impl.routing.DefaultProxyRoutePlanner;
 import org.apache.hc.client5.http.impl.routing.DefaultRoutePlanner;
+import org.apache.hc.client5.http.protocol.HttpClientContext;
 import org.apache.hc.client5.http.ssl.DefaultClientTlsStrategy;
 import org.apache.hc.core5.http.ClassicHttpResponse;
+import org.apache.hc.core5.http.ContentType;
 import org.apache.hc.core5.http.Header;
 import org.apache.hc.core5.http.HttpHost;
 import org.apache.hc.core5.http.io.SocketConfig;
+import org.apache.hc.core5.http.io.entity.StringEntity;
 import org.apache.hc.core5.util.Timeout;
 import org.jspecify.annotations.Nullable;
 
@@ -45,15 +53,36 @@ final class HttpExchanges implements AutoCloseable {
   private final HostList hosts;
   private final boolean allowPlain;
   private final Duration answerTimeout;
+  private final CheckedResolver resolver;
+  private final Optional<WebProxy> proxy;
   private final CloseableHttpClient client;
+
+  /** Connects to the proxy alone, which may have a private address. */
+  private final CloseableHttpClient proxyClient;
+
   private final ScheduledExecutorService watchdog;
 
   HttpExchanges(
-      HttpSourceOptions options, HostList hosts, CheckedResolver resolver, SSLContext tls) {
+      HttpSourceOptions options,
+      HostList hosts,
+      CheckedResolver resolver,
+      SSLContext tls,
+      Optional<WebProxy> proxy) {
     this.hosts = hosts;
     this.allowPlain = options.allowPlain();
     this.answerTimeout = options.answerTimeout();
-    this.client = client(options, resolver, tls);
+    this.resolver = resolver;
+    this.proxy = proxy;
+    this.client = client(options, resolver, tls).build();
+    this.proxyClient =
+        proxy
+            .map(
+                via ->
+                    client(options, SystemDefaultDnsResolver.INSTANCE, tls)
+                        .setRoutePlanner(new DefaultProxyRoutePlanner(via.host()))
+                        .setDefaultCredentialsProvider(via.credentials())
+                        .build())
+            .orElse(client);
     this.watchdog = Threads.timer("http-source-watchdog");
   }
 
@@ -93,13 +122,30 @@ final class HttpExchanges implements AutoCloseable {
   /** Sends a request. The caller closes the response, whatever its status is. */
   Answer send(String method, HttpLocation location, Map<String, String> headers)
       throws IOException {
+    return send(method, location, target -> headers, null);
+  }
+
+  /**
+   * Sends a request whose secrets a redirect must not take to another server.
+   *
+   * @param headers for the first address, and for each one that a redirect leads to
+   * @param form the body; null for none
+   */
+  Answer send(
+      String method,
+      HttpLocation location,
+      Function<HttpLocation, Map<String, String>> headers,
+      @Nullable String form)
+      throws IOException {
     HttpLocation target = location;
     long endNanos = System.nanoTime() + answerTimeout.toNanos();
     for (int redirects = 0; redirects <= MAX_REDIRECTS; redirects++) {
-      // Registries send their clients to other servers for blobs, which must not see the password.
-      Map<String, String> sent =
-          target.hasServerOf(location) ? headers : withoutAuthorization(headers);
-      Answer answer = sendOnce(method, target, sent, endNanos - System.nanoTime());
+      if (form != null && !target.hasServerOf(location)) {
+        throw new HttpSourceException(
+            Kind.REFUSED, location, "redirects a login to another server", null);
+      }
+      Answer answer =
+          sendOnce(method, target, headers.apply(target), form, endNanos - System.nanoTime());
       String next = isRedirect(answer.status()) ? answer.header("Location") : "";
       if (!isRedirect(answer.status())) {
         return answer;
@@ -114,19 +160,36 @@ final class HttpExchanges implements AutoCloseable {
         Kind.REFUSED, location, "redirects more than " + MAX_REDIRECTS + " times", null);
   }
 
-  private static Map<String, String> withoutAuthorization(Map<String, String> headers) {
-    Map<String, String> rest = new HashMap<>(headers);
-    rest.remove("Authorization");
-    return rest;
+  /** Behind a proxy, names often cannot be resolved. Then only the proxy can check the address. */
+  private void checkAddressIfKnown(HttpLocation target) throws ForbiddenAddressException {
+    try {
+      var unused = resolver.resolve(target.host());
+    } catch (UnknownHostException e) {
+      if (e instanceof ForbiddenAddressException forbidden) {
+        throw forbidden;
+      }
+    }
   }
 
   private Answer sendOnce(
-      String method, HttpLocation target, Map<String, String> headers, long nanos)
+      String method,
+      HttpLocation target,
+      Map<String, String> headers,
+      @Nullable String form,
+      long nanos)
       throws IOException {
     HttpUriRequestBase request = new HttpUriRequestBase(method, target.uri());
     headers.forEach(request::setHeader);
     request.setHeader("Accept-Encoding", "identity");
     HttpHost host = new HttpHost(target.uri().getScheme(), target.host(), target.port());
+    if (form != null) {
+      request.setEntity(
+          new StringEntity(form, ContentType.create("application/x-www-form-urlencoded")));
+    }
+    boolean proxied = proxy.isPresent() && proxy.get().serves(target);
+    String way = proxied ? " through the proxy " + proxy.get() : "";
+    HttpClientContext context = HttpClientContext.create();
+    Answer answer;
     AtomicBoolean late = new AtomicBoolean();
     ScheduledFuture<?> alarm =
         watchdog.schedule(
@@ -137,11 +200,18 @@ final class HttpExchanges implements AutoCloseable {
             Math.max(0, nanos),
             TimeUnit.NANOSECONDS);
     try {
-      return new Answer(target, request, client.executeOpen(host, request, null));
+      if (proxied) {
+        checkAddressIfKnown(target);
+      }
+      answer =
+          new Answer(
+              target,
+              request,
+              (proxied ? proxyClient : client).executeOpen(host, request, context));
     } catch (ForbiddenAddressException e) {
       throw new InvalidLocationException(target.shown(), String.valueOf(e.getMessage()));
     } catch (UnknownHostException e) {
-      throw unavailable(target, "has a host that cannot be found", e);
+      throw unavailable(target, "has a host that cannot be found" + way, e);
     } catch (IOException e) {
       if (isDistrusted(e)) {
         throw new HttpSourceException(
@@ -150,12 +220,23 @@ final class HttpExchanges implements AutoCloseable {
       throw unavailable(
           target,
           late.get()
-              ? "did not answer within " + answerTimeout.toMillis() + " ms"
-              : "cannot be reached: " + e.getMessage(),
+              ? "did not answer within " + answerTimeout.toMillis() + " ms" + way
+              : "cannot be reached" + way + ": " + e.getMessage(),
           e);
     } finally {
       alarm.cancel(false);
     }
+    // Without a tunnel, the answer is the proxy's own, and must not pass for the server's.
+    if (proxied
+        && (answer.status() == 407 || (target.isTls() && context.getSSLSession() == null))) {
+      answer.close();
+      throw new HttpSourceException(
+          answer.status() >= 500 ? Kind.UNAVAILABLE : Kind.REFUSED,
+          target,
+          "cannot be reached" + way + ", which answered with status " + answer.status(),
+          null);
+    }
+    return answer;
   }
 
   private static boolean isDistrusted(Throwable failure) {
@@ -194,8 +275,8 @@ final class HttpExchanges implements AutoCloseable {
     return status == 301 || status == 302 || status == 303 || status == 307 || status == 308;
   }
 
-  private static CloseableHttpClient client(
-      HttpSourceOptions options, CheckedResolver resolver, SSLContext tls) {
+  private static HttpClientBuilder client(
+      HttpSourceOptions options, DnsResolver resolver, SSLContext tls) {
     Timeout connect = Timeout.of(options.connectTimeout());
     Timeout idle = Timeout.of(options.idleTimeout());
     PoolingHttpClientConnectionManager connections =
@@ -222,8 +303,7 @@ final class HttpExchanges implements AutoCloseable {
         .disableAutomaticRetries()
         .disableContentCompression()
         .disableCookieManagement()
-        .disableAuthCaching()
-        .build();
+        .disableAuthCaching();
   }
 
   @Override
@@ -231,6 +311,7 @@ final class HttpExchanges implements AutoCloseable {
     watchdog.shutdownNow();
     try {
       client.close();
+      proxyClient.close();
     } catch (IOException e) {
       throw new java.io.UncheckedIOException(e);
     }

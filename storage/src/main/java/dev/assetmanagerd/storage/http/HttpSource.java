@@ -47,7 +47,9 @@ public final class HttpSource implements BlobReader, AutoCloseable {
   }
 
   HttpSource(HttpSourceOptions options, CheckedResolver resolver, SSLContext tls) {
-    this.exchanges = new HttpExchanges(options, HostList.parse(options.hosts()), resolver, tls);
+    this.exchanges =
+        new HttpExchanges(
+            options, HostList.parse(options.hosts()), resolver, tls, Optional.empty());
   }
 
   @Override

@@ -6,14 +6,21 @@ import dev.assetmanagerd.storage.blob.InvalidLocationException;
 import dev.assetmanagerd.storage.http.HttpExchanges.Answer;
 import dev.assetmanagerd.storage.http.HttpSourceException.Kind;
 import java.io.IOException;
-import java.io.InputStream;
 import java.net.InetAddress;
+import java.net.URI;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import java.util.stream.Collectors;
 import javax.net.ssl.SSLException;
+import org.apache.hc.core5.http.Header;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads whole responses under the address rules of {@link HttpSource}. It repeats requests that a
@@ -21,30 +28,47 @@ import javax.net.ssl.SSLException;
  */
 public final class WebClient implements AutoCloseable {
   private static final Set<Integer> BUSY = Set.of(408, 425, 429, 500, 502, 503, 504);
-  private static final int RETRIES_MAX = 3;
+  private static final int MAX_RETRIES = 3;
   private static final Backoff PAUSES = Backoff.ofMillis(500, 4000);
 
   /** No request is repeated later than this after the first. */
   private static final Duration RETRY_TIME = Duration.ofMinutes(1);
+
+  /** Logs in at the servers that ask for it. A redirect may lead to several. */
+  public interface Logins {
+    Logins NONE = target -> Optional.empty();
+
+    /** Returns the header Authorization for an address. */
+    Optional<String> authorization(URI target);
+
+    /** Takes the header WWW-Authenticate of a status 401, and returns whether to retry. */
+    default boolean logIn(URI target, String challenges) throws IOException {
+      return false;
+    }
+  }
 
   private final HttpExchanges exchanges;
 
   /**
    * @param anyHost whether all hosts and ports are allowed, whatever the options list
    */
-  public WebClient(HttpSourceOptions options, boolean anyHost) {
+  public WebClient(HttpSourceOptions options, boolean anyHost, Optional<WebProxy> proxy) {
     this.exchanges =
         new HttpExchanges(
             options,
             anyHost ? HostList.EVERY : HostList.parse(options.hosts()),
             new CheckedResolver(
                 InetAddress::getAllByName, new AddressRules(options.allowPrivate())::objection),
-            HttpSource.systemTls());
+            HttpSource.systemTls(),
+            proxy);
   }
 
-  /** Throws unless the rules allow a URL. Its addresses are checked only when it is read. */
-  public void check(String url) throws InvalidLocationException {
-    var unused = exchanges.parse(url);
+  /**
+   * Returns the canonical form of a URL that the rules allow. Its addresses are checked only when
+   * it is read.
+   */
+  public URI check(String url) throws InvalidLocationException {
+    return exchanges.parse(url).uri();
   }
 
   /** Returns whether a request has failed because its server does not speak TLS. */
@@ -54,23 +78,78 @@ public final class WebClient implements AutoCloseable {
   }
 
   /** Returns the response, whatever its status is. The caller closes it. */
-  public Response get(String url, Map<String, String> headers) throws IOException {
+  public WebResponse get(String url, Map<String, String> headers, Logins logins)
+      throws IOException {
     HttpLocation location = exchanges.parse(url);
-    return new Response(location, headers, send(location, headers));
+    return new WebResponse(
+        more -> {
+          Map<String, String> all = new HashMap<>(headers);
+          all.putAll(more);
+          return sendWithLogins(location, all, logins);
+        });
   }
 
-  private Answer send(HttpLocation location, Map<String, String> headers) throws IOException {
+  /** Like {@link #get}, but sends a form. */
+  public WebResponse post(String url, String form) throws IOException {
+    HttpLocation location = exchanges.parse(url);
+    return new WebResponse(more -> send(location, target -> Map.of(), form));
+  }
+
+  private Answer sendWithLogins(HttpLocation location, Map<String, String> headers, Logins logins)
+      throws IOException {
+    Set<String> challengers = new HashSet<>();
+    while (true) {
+      Answer answer =
+          send(
+              location,
+              target -> {
+                Map<String, String> all = new HashMap<>(headers);
+                logins
+                    .authorization(target.uri())
+                    .ifPresent(value -> all.put("Authorization", value));
+                return all;
+              },
+              null);
+      URI target = answer.location().uri();
+      if (answer.status() != 401
+          || !challengers.add(target.getAuthority())
+          || challengers.size() > MAX_RETRIES) {
+        return answer;
+      }
+      String challenges =
+          Arrays.stream(answer.response().getHeaders("WWW-Authenticate"))
+              .map(Header::getValue)
+              .collect(Collectors.joining(", "));
+      boolean retry = true;
+      try {
+        retry = logins.logIn(target, challenges);
+      } finally {
+        if (retry) {
+          answer.close();
+        }
+      }
+      if (!retry) {
+        return answer;
+      }
+    }
+  }
+
+  private Answer send(
+      HttpLocation location,
+      Function<HttpLocation, Map<String, String>> headers,
+      @Nullable String form)
+      throws IOException {
     long end = System.nanoTime() + RETRY_TIME.toNanos();
     for (int retries = 0; ; retries++) {
       long pause = PAUSES.pause(retries).toNanos();
       try {
-        Answer answer = exchanges.send("GET", location, headers);
+        Answer answer = exchanges.send(form == null ? "GET" : "POST", location, headers, form);
         String wanted = answer.header("Retry-After");
         if (wanted.matches("\\d{1,9}")) {
           pause = Math.max(pause, TimeUnit.SECONDS.toNanos(Long.parseLong(wanted)));
         }
         if (!BUSY.contains(answer.status())
-            || retries == RETRIES_MAX
+            || retries == MAX_RETRIES
             || end - System.nanoTime() < pause) {
           return answer;
         }
@@ -78,7 +157,7 @@ public final class WebClient implements AutoCloseable {
       } catch (HttpSourceException e) {
         if (e.kind() != Kind.UNAVAILABLE
             || lacksTls(e)
-            || retries == RETRIES_MAX
+            || retries == MAX_RETRIES
             || end - System.nanoTime() < pause) {
           throw e;
         }
@@ -88,99 +167,6 @@ public final class WebClient implements AutoCloseable {
       } catch (InterruptedException e) {
         throw Await.interrupted("to repeat a request", e);
       }
-    }
-  }
-
-  /** A response, which reads as its body. For one thread. */
-  public final class Response extends InputStream {
-    private final HttpLocation location;
-    private final Map<String, String> headers;
-    private final Answer first;
-    private Answer current;
-    private InputStream body;
-    private long position;
-    private long resumedAt = -1;
-
-    private Response(HttpLocation location, Map<String, String> headers, Answer first)
-        throws IOException {
-      this.location = location;
-      this.headers = headers;
-      this.first = first;
-      this.current = first;
-      this.body = bodyOf(first);
-    }
-
-    private static InputStream bodyOf(Answer answer) throws IOException {
-      var entity = answer.response().getEntity();
-      return entity == null ? InputStream.nullInputStream() : entity.getContent();
-    }
-
-    public int status() {
-      return first.status();
-    }
-
-    /** Returns the value of a header; empty if there is none. */
-    public String header(String name) {
-      return first.header(name);
-    }
-
-    /** Whether it comes from another server than the one that was asked. */
-    public boolean isRedirectedAway() {
-      return !first.location().hasServerOf(location);
-    }
-
-    /** Returns the announced length of the body, or -1. */
-    public long length() {
-      return HttpVersion.length(first).orElse(-1);
-    }
-
-    /** Describes a status other than 200. */
-    public IOException failure() {
-      return HttpExchanges.failure(first);
-    }
-
-    @Override
-    public int read() throws IOException {
-      byte[] one = new byte[1];
-      return read(one, 0, 1) < 0 ? -1 : one[0] & 0xff;
-    }
-
-    @Override
-    public int read(byte[] target, int offset, int length) throws IOException {
-      while (true) {
-        try {
-          int bytes = body.read(target, offset, length);
-          position += Math.max(0, bytes);
-          return bytes;
-        } catch (IOException e) {
-          resume(e);
-        }
-      }
-    }
-
-    /** Needs a version of the file, so that two of them are never joined. */
-    private void resume(IOException cause) throws IOException {
-      current.close();
-      String version = header("ETag").startsWith("\"") ? header("ETag") : header("Last-Modified");
-      if (!version.isEmpty() && position > resumedAt && status() == 200) {
-        resumedAt = position;
-        Map<String, String> rest = new HashMap<>(headers);
-        rest.put("Range", "bytes=" + position + "-");
-        rest.put("If-Range", version);
-        current = send(location, rest);
-        if (current.status() == 206
-            && current.header("Content-Range").startsWith("bytes " + position + "-")) {
-          body = bodyOf(current);
-          return;
-        }
-      }
-      throw HttpExchanges.unavailable(
-          location, "broke off after " + position + " bytes: " + cause.getMessage(), cause);
-    }
-
-    @Override
-    public void close() {
-      current.close();
     }
   }
 

@@ -1,0 +1,67 @@
+package dev.assetmanagerd.cli.asset;
+
+import dev.assetmanagerd.channel.v1.Channel;
+import dev.assetmanagerd.channel.v1.MoveChannelRequest;
+import dev.assetmanagerd.channel.v1.Warming;
+import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.client.CallFailedException;
+import dev.assetmanagerd.client.NodeClient;
+import io.grpc.Status;
+import java.io.PrintWriter;
+import java.time.Duration;
+import picocli.CommandLine.Option;
+
+/** Options for warming hosts before a move. */
+final class WarmOptions {
+  @Option(
+      names = "--warm",
+      required = true,
+      description =
+          "Moves only when the hosts have the asset. The cluster goes on if this command ends. Agents that join or return later fetch it, too.")
+  boolean warm;
+
+  @Option(names = "--hosts", paramLabel = "SELECTOR", description = PrefetchCommands.HOSTS)
+  private String hosts = "";
+
+  @Option(
+      names = "--share",
+      paramLabel = "PERCENT",
+      converter = Values.Percents.class,
+      description = "Moves when this share of the hosts has the asset, such as 90%%. Default: all.")
+  private int percent;
+
+  @Option(
+      names = "--warm-timeout",
+      paramLabel = "DURATION",
+      description = "When the cluster gives up the move. Default: 1h.")
+  Duration timeout = Duration.ofHours(1);
+
+  /** Returns the options for a request. */
+  MoveChannelRequest.Warm request(long timeoutSeconds) {
+    return MoveChannelRequest.Warm.newBuilder()
+        .setHosts(hosts)
+        .setPercent(percent)
+        .setTimeoutSeconds(timeoutSeconds)
+        .build();
+  }
+
+  /** Shows the progress of the hosts until the channel has moved. */
+  static Channel awaitMove(NodeClient client, String name, Warming wanted, PrintWriter err) {
+    HostProgress progress = new HostProgress(client, wanted.getAssetId(), wanted.getHosts(), err);
+    Channel channel = progress.withRetries(() -> ChannelCommands.get(client, name)).getChannel();
+    while (channel.getWarming().equals(wanted)) {
+      var unused = progress.next();
+      channel = progress.withRetries(() -> ChannelCommands.get(client, name)).getChannel();
+    }
+    if (channel.getWarming().toBuilder().clearError().build().equals(wanted)) {
+      throw new CallFailedException(
+          Status.Code.FAILED_PRECONDITION,
+          name + " has not moved: " + channel.getWarming().getError());
+    }
+    if (!channel.getCurrent().getAssetId().equals(wanted.getAssetId())) {
+      throw new CallFailedException(
+          Status.Code.ABORTED, "another call has moved " + name + " meanwhile; see its history");
+    }
+    return channel;
+  }
+}

@@ -1,0 +1,180 @@
+#!/.assetmanagerd/sh
+# shellcheck shell=dash disable=SC2154 # "program", the kernel and udhcpc set variables
+# Runs the program of a container image as "docker run" would, prints its exit status, and ends the VM.
+# If you change this file, raise ImageBuild.VERSION, and check Busybox.APPLETS.
+set -f
+home=/.assetmanagerd
+busybox=$home/busybox
+state=/dev/.assetmanagerd # the root may be read-only
+# shellcheck source=/dev/null
+. $home/program
+
+bb() { $busybox "$@"; }
+say() { echo "init: $*" >&2; }
+fail() { say "$2"; exit "$1"; }
+
+# Prints what follows a prefix in the kernel's parameters, one a line.
+parameters() {
+  local word
+  while IFS= read -r word; do
+    case $word in "$1"*) printf '%s\n' "${word#"$1"}" ;; esac
+  done <$state/parameters
+}
+
+mount_new() { # TYPE DIRECTORY OPTIONS. An initramfs may have mounted it.
+  bb grep -qs " $2 " /proc/mounts || bb mount -t "$1" -o "$3" "$1" "$2"
+}
+
+mount_all() {
+  mount_new proc /proc nosuid,nodev,noexec && mount_new sysfs /sys nosuid,nodev,noexec &&
+    mount_new devtmpfs /dev nosuid,mode=755 && bb mkdir -p $state /dev/pts /dev/shm /dev/mqueue || return
+  bb grep -oE '([^ "]|"[^"]*")+' /proc/cmdline | bb tr -d '"' >$state/parameters
+  bb ln -sfn /proc/self/fd /dev/fd
+  bb ln -sfn /proc/self/fd/0 /dev/stdin
+  bb ln -sfn /proc/self/fd/1 /dev/stdout
+  bb ln -sfn /proc/self/fd/2 /dev/stderr
+  # The kernel has opened another node of the console, which the program could not open again.
+  bb chown "$uid:$gid" /dev/console
+  command exec <>/dev/console >&0 2>&0 || exec <>/dev/null >&0 2>&0
+  { # Not every kernel or disk allows these.
+    mount_new devpts /dev/pts nosuid,noexec,gid=5,mode=620,ptmxmode=666
+    mount_new tmpfs /dev/shm nosuid,nodev,mode=1777
+    mount_new mqueue /dev/mqueue nosuid,nodev,noexec
+    mount_new cgroup2 /sys/fs/cgroup nosuid,nodev,noexec
+    bb umount -l /run # that of an initramfs hides the image's
+    bb grep -qx ro $state/parameters || bb mount -o remount,rw /
+  } 2>/dev/null
+  return 0
+}
+
+set_address() { # DEVICE ADDRESS NETMASK GATEWAY NAMESERVER...
+  bb ifconfig "$1" "$2" ${3:+netmask "$3"} up || return
+  if [ -n "$4" ]; then
+    bb ip route replace "$4" dev "$1" && bb ip route replace default via "$4" dev "$1" || return
+  fi
+  shift 4
+  [ $# = 0 ] || printf 'nameserver %s\n' "$@" >$state/resolv.conf
+}
+
+# Reads ip= as the kernel documents it, because the kernels of distributions ignore it.
+configure_network() {
+  local address gateway netmask name device method dns0 dns1 file
+  IFS=: read -r address _ gateway netmask name device method dns0 dns1 _ <<END
+$(parameters ip=)
+END
+  case $address in *.* | '') ;; *) method=$address address= ;; esac
+  bb ip link set lo up
+  bb cat /etc/resolv.conf >$state/resolv.conf
+  if [ ! -e "/sys/class/net/$device/device" ]; then # udev in an initramfs renames eth0
+    device=$(set +f; cd /sys/class/net && set -- */device && [ -e "$1" ] && echo "${1%/*}")
+  fi
+  # shellcheck disable=SC2086 # name servers may be missing
+  case $device/$address/$method in
+    *// | *//off | *//none) ;;
+    /*) say "ip= is set, but the kernel has found no network device" ;;
+    *//*) bb ip link set "$device" up && bb udhcpc -n -i "$device" -s $home/init >/dev/null 2>&1 ;;
+    *) set_address "$device" "$address" "$netmask" "$gateway" $dns0 $dns1 ;;
+  esac || say "cannot apply ip=$(parameters ip=)"
+
+  [ -n "$name" ] || read -r name </proc/sys/kernel/hostname
+  [ "$name" != '(none)' ] || name=localhost
+  echo "$name" >/proc/sys/kernel/hostname
+  echo "$name" >$state/hostname
+  printf '127.0.0.1 localhost\n::1 localhost ip6-localhost ip6-loopback\n' >$state/hosts
+  [ "$name" = localhost ] || echo "${address:-127.0.1.1} $name" >>$state/hosts
+  bb cat /etc/hosts >>$state/hosts
+  for file in hosts hostname resolv.conf; do bb mount -o bind $state/$file /etc/$file; done
+  # Docker lets every user listen on port 80, and ping.
+  echo 0 >/proc/sys/net/ipv4/ip_unprivileged_port_start
+  echo 0 2147483647 >/proc/sys/net/ipv4/ping_group_range
+}
+
+# In busybox, only su sets supplementary groups, and only from /etc. So it sees an /etc of ours for a moment, whose one
+# user is root with the program's groups.
+start_with_groups() {
+  bb mount -o bind $home/etc /etc || return 125
+  bb setsid $busybox su program $home/init execute
+}
+
+with_hostname() { exec $busybox env -i -- "HOSTNAME=$(bb cat /etc/hostname)" "$@"; }
+
+execute() {
+  local found variable IFS='
+'
+  bb umount -l /etc || exit 125
+  found=$(parameters workdir=)
+  cd "${found:-$directory}" || exit 125
+  # Busybox may run its own applet instead of a program with the same name.
+  if bb --list | bb grep -qxF -e "$1"; then
+    found=$(parameters env.PATH=)
+    found=$(PATH=${found:-$path} $busybox which "$1") || fail 127 "$1 is not in the image's PATH"
+    shift
+    set -- "$found" "$@"
+  fi
+  variable=$(parameters env. | bb grep '^[^=].*=')
+  echo $$ >$state/pid
+  # shellcheck disable=SC2086 # one variable a line
+  with_variables $variable $busybox nsenter -F -S "$uid" -- "$@"
+}
+
+stop() {
+  local pid
+  until [ -s $state/pid ]; do bb sleep 1; done
+  read -r pid <$state/pid
+  kill -"$stop_signal" "$pid" && bb sleep "${stop_timeout:-10}" && kill -KILL "$pid"
+}
+
+watch_power_buttons() {
+  local input
+  for input in $(set +f; bb grep -lsE 'Power Button|gpio-keys' /sys/class/input/event*/device/name); do
+    input=${input%/device/name}
+    (bb dd if="/dev/input/${input##*/}" bs=24 count=1 && kill 1) >/dev/null 2>&1 &
+  done
+}
+
+# Returns the program's exit status. While a shell waits, it reaps all children, and so all orphans.
+run() {
+  local reader status
+  bb mkfifo $state/status
+  (read -r status <$state/status; exit "${status:-137}") &
+  reader=$!
+  trap 'interrupted=yes; stop &' INT TERM PWR USR1 USR2
+  echo 0 >/proc/sys/kernel/ctrl-alt-del # sends us SIGINT, instead of resetting the machine
+  watch_power_buttons
+  # With "&", the program would ignore SIGINT and SIGQUIT. The second setsid forks without that effect.
+  bb setsid $busybox setsid $home/init supervise </dev/null 3>$state/status
+  interrupted=yes
+  while [ -n "$interrupted" ]; do
+    interrupted=
+    wait $reader
+    status=$?
+  done
+  return $status
+}
+
+boot() {
+  local status=125
+  if mount_all; then
+    configure_network
+    # shellcheck disable=SC3045 # busybox has it
+    ulimit -n 1048576
+    run
+    status=$?
+  fi
+  trap '' INT TERM PWR USR1 USR2
+  kill -KILL -1 2>/dev/null
+  bb sync
+  bb mount -o remount,ro / 2>/dev/null
+  say "exit status $status"
+  bb stty onlcr <&2 2>/dev/null # waits until the console has sent everything
+  bb reboot -f                  # Firecracker ends on a reboot only
+}
+
+# shellcheck disable=SC2086 # several name servers
+case $$:${1:-} in
+  1:*) boot ;;
+  *:supervise) start_with_groups 3>&-; echo $? >&3 ;;
+  *:execute) with_arguments execute ;;
+  *:bound | *:renew) set_address "$interface" "$ip" "$subnet" "${router%% *}" $dns ;; # called by udhcpc
+  *) fail 125 "must be process 1" ;;
+esac

@@ -1,0 +1,28 @@
+package dev.assetmanagerd.rootfs;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assumptions.assumeThat;
+
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import java.nio.file.Path;
+
+/** Runs the tools of other projects. */
+public final class TestShell {
+  private TestShell() {}
+
+  /** Returns the output of a script that succeeds. Skips the test if a program is missing. */
+  @CanIgnoreReturnValue
+  public static String run(Path directory, String script) throws Exception {
+    Process process =
+        new ProcessBuilder(
+                "bash", "-euo", "pipefail", "-c", "PATH=$PATH:/usr/sbin:/sbin\n" + script)
+            .directory(directory.toFile())
+            .redirectErrorStream(true)
+            .start();
+    String output = new String(process.getInputStream().readAllBytes(), UTF_8);
+    assumeThat(process.waitFor()).as(output).isNotEqualTo(127);
+    assertThat(process.exitValue()).as("%s%n%s", script, output).isZero();
+    return output;
+  }
+}

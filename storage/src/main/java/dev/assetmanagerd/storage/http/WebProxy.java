@@ -1,0 +1,43 @@
+package dev.assetmanagerd.storage.http;
+
+import java.net.URI;
+import java.util.List;
+import org.apache.hc.client5.http.auth.AuthScope;
+import org.apache.hc.client5.http.auth.UsernamePasswordCredentials;
+import org.apache.hc.client5.http.impl.auth.BasicCredentialsProvider;
+import org.apache.hc.core5.http.HttpHost;
+
+/**
+ * An HTTP proxy.
+ *
+ * @param url {@code http://[USER:PASSWORD@]HOST[:PORT]}
+ * @param except hosts that are reached directly, as in {@link HttpSourceOptions#hosts}
+ */
+public record WebProxy(URI url, List<String> except) {
+  HttpHost host() {
+    return new HttpHost(
+        "http", url.getHost().replaceAll("[\\[\\]]", ""), url.getPort() < 0 ? 80 : url.getPort());
+  }
+
+  boolean serves(HttpLocation target) {
+    return !HostList.parse(except).allows(target.uri().getHost(), target.port(), true);
+  }
+
+  BasicCredentialsProvider credentials() {
+    BasicCredentialsProvider credentials = new BasicCredentialsProvider();
+    if (url.getUserInfo() != null) {
+      String[] parts = url.getUserInfo().split(":", 2);
+      credentials.setCredentials(
+          new AuthScope(host()),
+          new UsernamePasswordCredentials(
+              parts[0], (parts.length > 1 ? parts[1] : "").toCharArray()));
+    }
+    return credentials;
+  }
+
+  /** Leaves out the password. */
+  @Override
+  public String toString() {
+    return host().toHostString();
+  }
+}
