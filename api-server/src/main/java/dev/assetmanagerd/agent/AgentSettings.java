@@ -1,7 +1,7 @@
 package dev.assetmanagerd.agent;
 
-import dev.assetmanagerd.prefetch.PrefetchOptions;
-import dev.assetmanagerd.prepare.PrepareOptions;
+import dev.assetmanagerd.host.prefetch.PrefetchOptions;
+import dev.assetmanagerd.host.prepare.PrepareOptions;
 import dev.assetmanagerd.storage.cache.BlobCacheOptions;
 import java.nio.file.Path;
 import java.time.Duration;

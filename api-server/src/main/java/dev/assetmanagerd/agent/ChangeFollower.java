@@ -25,7 +25,7 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Follows the watch stream, and keeps the {@link Knowledge} and its file up to date. */
+/** Follows the watch stream, and keeps the {@link OfflineCatalog} and its file up to date. */
 final class ChangeFollower implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(ChangeFollower.class);
 
@@ -51,7 +51,7 @@ final class ChangeFollower implements AutoCloseable {
   }
 
   private final Cluster cluster;
-  private final Knowledge knowledge;
+  private final OfflineCatalog knowledge;
   private final StateFile file;
   private final Listener listener;
   private final CountDownLatch stopping = new CountDownLatch(1);
@@ -61,7 +61,7 @@ final class ChangeFollower implements AutoCloseable {
 
   private int failures;
 
-  ChangeFollower(Cluster cluster, Knowledge knowledge, StateFile file, Listener listener) {
+  ChangeFollower(Cluster cluster, OfflineCatalog knowledge, StateFile file, Listener listener) {
     this.cluster = cluster;
     this.knowledge = knowledge;
     this.file = file;

@@ -10,10 +10,10 @@ import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.host.prepare.AssetSource;
 import dev.assetmanagerd.lease.v1.AcquireLeasesRequest;
 import dev.assetmanagerd.lease.v1.AcquireLeasesResponse;
 import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
-import dev.assetmanagerd.prepare.AssetSource;
 import dev.assetmanagerd.prepare.KeptLeases;
 import dev.assetmanagerd.storage.place.PlacementSource;
 import io.grpc.Context;
@@ -32,7 +32,7 @@ import java.util.concurrent.CompletableFuture;
  * Resolving counts as use, so the garbage collection leaves the assets alone. If somebody deletes
  * one while its bytes are fetched, the call fails as if the deletion had come first.
  */
-record ClusterAssets(Cluster cluster, Knowledge knowledge, OfflineAnswers offline)
+record ClusterAssets(Cluster cluster, OfflineCatalog knowledge, OfflineAnswers offline)
     implements AssetSource {
   /** The request headers of the current call. */
   static final Context.Key<Metadata> HEADERS = Context.key("assetmanagerd-agent-headers");

@@ -3,14 +3,14 @@ package dev.assetmanagerd.agent;
 import com.google.common.collect.Sets;
 import dev.assetmanagerd.agent.v1.BlobServiceGrpc;
 import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.asset.AssetFiles;
-import dev.assetmanagerd.asset.SignatureCheck;
 import dev.assetmanagerd.base.Threads;
-import dev.assetmanagerd.cluster.blob.CachedBlobStreams;
+import dev.assetmanagerd.host.blob.CachedBlobStreams;
+import dev.assetmanagerd.host.files.AssetFiles;
+import dev.assetmanagerd.host.files.SignatureCheck;
+import dev.assetmanagerd.host.prepare.Preparation;
 import dev.assetmanagerd.node.v1.ReadCachedBlobChunk;
 import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
 import dev.assetmanagerd.prefetch.v1.Agent;
-import dev.assetmanagerd.prepare.Preparation;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.process.ProgramVersion;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
@@ -81,7 +81,7 @@ public final class HostAgent {
    */
   public HostAgent(AgentSettings settings, Resources with) throws BlobStoreUnavailableException {
     StateFile file = new StateFile(settings.directory(), settings.clusterId(), Clock.systemUTC());
-    Knowledge knowledge = file.load();
+    OfflineCatalog knowledge = file.load();
     this.cache =
         with.closed(
             BlobCache.open(
@@ -151,7 +151,7 @@ public final class HostAgent {
   }
 
   private void registerMetrics(
-      Meters meters, AgentSettings settings, Knowledge knowledge, StateFile file) {
+      Meters meters, AgentSettings settings, OfflineCatalog knowledge, StateFile file) {
     meters.counter(
         "assetmanager_agent_offline_answers",
         "Calls that this agent has answered without the cluster",

@@ -1,12 +1,14 @@
 package dev.assetmanagerd.agent;
 
 import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.asset.AssetFiles;
+import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.channel.v1.Channel;
-import dev.assetmanagerd.prefetch.HostSelector;
-import dev.assetmanagerd.prefetch.Prefetcher;
-import dev.assetmanagerd.prepare.CopiesAhead;
+import dev.assetmanagerd.host.files.AssetFiles;
+import dev.assetmanagerd.host.prefetch.HostSelector;
+import dev.assetmanagerd.host.prefetch.Prefetcher;
+import dev.assetmanagerd.host.prepare.CopiesAhead;
 import dev.assetmanagerd.registry.model.AssetQuery;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.BlobCache;
@@ -30,7 +32,7 @@ final class HostImages
   private static final Logger log = LoggerFactory.getLogger(HostImages.class);
 
   private final AgentSettings settings;
-  private final Knowledge knowledge;
+  private final OfflineCatalog knowledge;
   private final ClusterAssets assets;
   private final BlobCache cache;
   private final ReadyCopies ready;
@@ -81,7 +83,7 @@ final class HostImages
   }
 
   /** The targets of the channels that want this host to be warm. */
-  static List<String> wanted(Knowledge knowledge, AgentSettings settings) {
+  static List<String> wanted(OfflineCatalog knowledge, AgentSettings settings) {
     return knowledge.channels().stream()
         .filter(Channel::hasWarmHosts)
         .filter(
@@ -94,7 +96,7 @@ final class HostImages
   }
 
   /** The cache evicts the bytes of those targets last. */
-  static PinnedBlobs pinned(Knowledge knowledge, AgentSettings settings) {
+  static PinnedBlobs pinned(OfflineCatalog knowledge, AgentSettings settings) {
     return digests ->
         wanted(knowledge, settings).stream()
             .flatMap(id -> knowledge.find(id).stream())
@@ -139,7 +141,14 @@ final class HostImages
   }
 
   @Override
-  public List<Asset> list(AssetQuery query) {
+  public List<Asset> labelled() {
+    AssetQuery query =
+        new AssetQuery(
+            AssetType.ASSET_TYPE_UNSPECIFIED,
+            AssetStatus.ASSET_STATUS_AVAILABLE,
+            CopiesAhead.LABEL,
+            null,
+            CopiesAhead.MAX_LABELLED);
     return knowledge.list(query).stream()
         .filter(this::isHereOrComing)
         .limit(query.limit())

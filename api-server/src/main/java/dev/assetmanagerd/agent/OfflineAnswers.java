@@ -4,10 +4,10 @@ import dev.assetmanagerd.agent.v1.KnownAsset;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.QueryAssetsResponse;
-import dev.assetmanagerd.asset.AssetFiles;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.cluster.peer.ForwardedCall;
+import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.registry.model.AssetQuery;
 import dev.assetmanagerd.text.DurationText;
 import io.grpc.Metadata;
@@ -23,13 +23,13 @@ import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Answers from the {@link Knowledge} when the cluster does not answer. Thread-safe. */
+/** Answers from the {@link OfflineCatalog} when the cluster does not answer. Thread-safe. */
 final class OfflineAnswers {
   /** How long the cluster may take, unless it is known to be away. */
   private static final Duration WAIT = Duration.ofMillis(1500);
 
   private final Cluster cluster;
-  private final Knowledge knowledge;
+  private final OfflineCatalog knowledge;
   private final StateFile file;
   private final AssetFiles files;
   private final Duration limit;
@@ -48,7 +48,7 @@ final class OfflineAnswers {
    * @param limit OFFLINE_STARTS
    */
   OfflineAnswers(
-      Cluster cluster, Knowledge knowledge, StateFile file, AssetFiles files, Duration limit) {
+      Cluster cluster, OfflineCatalog knowledge, StateFile file, AssetFiles files, Duration limit) {
     this.cluster = cluster;
     this.knowledge = knowledge;
     this.file = file;

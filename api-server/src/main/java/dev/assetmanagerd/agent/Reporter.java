@@ -10,7 +10,7 @@ import dev.assetmanagerd.base.Backoff;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.cluster.peer.SentTracer;
-import dev.assetmanagerd.prefetch.AgentDirectory;
+import dev.assetmanagerd.fleet.AgentDirectory;
 import dev.assetmanagerd.prefetch.v1.Agent;
 import dev.assetmanagerd.prefetch.v1.Host;
 import io.grpc.Deadline;
@@ -55,7 +55,7 @@ final class Reporter implements AutoCloseable {
       Set.of(Host.State.STATE_QUEUED, Host.State.STATE_FETCHING, Host.State.STATE_COPYING);
 
   private final Nodes nodes;
-  private final Knowledge knowledge;
+  private final OfflineCatalog knowledge;
   private final HostImages images;
   private final Supplier<Agent> status;
   private final CountDownLatch stopping = new CountDownLatch(1);
@@ -66,7 +66,7 @@ final class Reporter implements AutoCloseable {
   private volatile @Nullable String refusal;
   private Deadline nextSpread = Deadlines.after(Duration.ZERO);
 
-  Reporter(Nodes nodes, Knowledge knowledge, HostImages images, Supplier<Agent> status) {
+  Reporter(Nodes nodes, OfflineCatalog knowledge, HostImages images, Supplier<Agent> status) {
     this.nodes = nodes;
     this.knowledge = knowledge;
     this.images = images;

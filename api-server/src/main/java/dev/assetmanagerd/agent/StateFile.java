@@ -17,8 +17,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The file with an agent's {@link Knowledge}: a SHA-256, then an {@link AgentState}. Its time of
- * modification is the moment when the knowledge was last up to date. For one thread at a time.
+ * The file with an agent's {@link OfflineCatalog}: a SHA-256, then an {@link AgentState}. Its time
+ * of modification is the moment when the knowledge was last up to date. For one thread at a time.
  */
 public final class StateFile {
   private static final Logger log = LoggerFactory.getLogger(StateFile.class);
@@ -65,14 +65,14 @@ public final class StateFile {
   /**
    * An agent starts without a file that it cannot use, because the cluster can tell it all again.
    */
-  Knowledge load() {
+  OfflineCatalog load() {
     try {
       Files.deleteIfExists(DurableFiles.temporaryOf(file));
       Optional<AgentState> state = read();
       if (state.isPresent()) {
         Duration age =
             Duration.between(Files.getLastModifiedTime(file).toInstant(), clock.instant());
-        return new Knowledge(
+        return new OfflineCatalog(
             state.get(),
             Optional.of(age.abs())
                 .filter(any -> age.plus(CLOCK_SLACK).compareTo(Duration.ZERO) >= 0));
@@ -81,7 +81,7 @@ public final class StateFile {
       problem = e.getMessage();
       log.error("{}; this host starts no VM without the cluster until it has reached it", problem);
     }
-    return new Knowledge(AgentState.getDefaultInstance(), Optional.empty());
+    return new OfflineCatalog(AgentState.getDefaultInstance(), Optional.empty());
   }
 
   /** Why the last reading or writing has failed. */
@@ -90,7 +90,7 @@ public final class StateFile {
   }
 
   /** Writes the knowledge if it has changed, and otherwise only its time. */
-  synchronized void save(Knowledge knowledge) {
+  synchronized void save(OfflineCatalog knowledge) {
     // The age is read first, so that the file never claims to be newer than its content.
     Optional<FileTime> time = knowledge.age().map(age -> FileTime.from(clock.instant().minus(age)));
     long version = knowledge.version();

@@ -4,7 +4,7 @@ import com.google.common.collect.Iterables;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.Backoff;
 import dev.assetmanagerd.call.Deadlines;
-import dev.assetmanagerd.cluster.blob.PeerBlobStream;
+import dev.assetmanagerd.host.blob.PeerBlobStream;
 import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
 import dev.assetmanagerd.storage.cache.BlobPart;
 import dev.assetmanagerd.storage.cache.BlobSource;

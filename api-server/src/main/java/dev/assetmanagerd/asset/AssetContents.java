@@ -9,6 +9,7 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.image.ImageCheck;
 import dev.assetmanagerd.image.ImageContent;
 import io.grpc.StatusRuntimeException;

@@ -2,6 +2,7 @@ package dev.assetmanagerd.asset;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.storage.blob.BlobIndexes;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.index.BlockIndex;

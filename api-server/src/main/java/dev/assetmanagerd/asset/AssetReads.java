@@ -12,6 +12,7 @@ import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.PageToken;
 import dev.assetmanagerd.call.Pages;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.AssetCursor;
 import dev.assetmanagerd.registry.model.AssetPage;

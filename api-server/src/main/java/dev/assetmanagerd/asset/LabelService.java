@@ -5,6 +5,7 @@ import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.label.v1.ChangeLabelsRequest;
 import dev.assetmanagerd.label.v1.ChangeLabelsResponse;
 import dev.assetmanagerd.label.v1.Edit;
@@ -82,7 +83,9 @@ public final class LabelService implements LabelServiceGrpc.AsyncService {
       view.asset(edit.getAssetId())
           .filter(asset -> edit.getSetCount() > 0)
           .ifPresent(
-              asset -> signatures.requireSigned(view, "edits", LabelHandler.edited(asset, edit)));
+              asset ->
+                  signatures.requireSigned(
+                      "edits", LabelHandler.edited(asset, edit), view.signatures(asset.getId())));
     }
     return edits;
   }

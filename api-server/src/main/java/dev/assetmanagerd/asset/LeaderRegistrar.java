@@ -6,6 +6,8 @@ import dev.assetmanagerd.build.ArtifactRegistrar;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.host.files.LocalCopies;
+import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import java.io.IOException;
 import java.util.List;

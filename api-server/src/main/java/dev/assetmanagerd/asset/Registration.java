@@ -11,6 +11,8 @@ import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallReads;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.host.files.LocalCopies;
+import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.log.v1.AssetRegistered;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.MarkDeleting;

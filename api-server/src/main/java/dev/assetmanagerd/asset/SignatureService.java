@@ -7,6 +7,7 @@ import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.log.v1.AddSignature;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.RemoveSignatures;

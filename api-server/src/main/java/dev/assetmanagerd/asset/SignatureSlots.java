@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.log.v1.AssetRegistered;
 import dev.assetmanagerd.log.v1.RegisterAsset;
 import dev.assetmanagerd.registry.RegistryView;

@@ -4,6 +4,7 @@ import com.google.protobuf.ProtocolMessageEnum;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.registry.command.SignatureHandler;
 import dev.assetmanagerd.registry.table.ChannelRows;
 import java.util.Locale;
 import java.util.Map;
@@ -28,6 +29,7 @@ import org.jspecify.annotations.Nullable;
 public final class Fields {
   static final int MAX_ID_CHARS = 128;
   public static final int MAX_NAME_CHARS = 256;
+  public static final int MAX_SIGNATURES = SignatureHandler.SIGNATURES_MAX;
   public static final int MAX_LOCATION_CHARS = 1024;
   static final int MAX_LABELS = 64;
   public static final int MAX_LABEL_KEY_CHARS = 128;
@@ -187,5 +189,10 @@ public final class Fields {
       throw ApiErrors.invalid(field, "is " + number + ", which is not a known value");
     }
     return value;
+  }
+
+  /** Whether a reference names a channel, and not an asset. */
+  public static boolean isChannel(String reference) {
+    return ChannelRows.isName(reference);
   }
 }

@@ -3,7 +3,6 @@ package dev.assetmanagerd.channel;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.asset.AssetContents;
-import dev.assetmanagerd.asset.SignatureCheck;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
@@ -23,11 +22,12 @@ import dev.assetmanagerd.channel.v1.MoveChannelResponse;
 import dev.assetmanagerd.channel.v1.Note;
 import dev.assetmanagerd.channel.v1.RollBackChannelRequest;
 import dev.assetmanagerd.channel.v1.RollBackChannelResponse;
+import dev.assetmanagerd.fleet.Fleet;
+import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.DeleteChannel;
 import dev.assetmanagerd.log.v1.MoveChannel;
 import dev.assetmanagerd.log.v1.RollBackChannel;
-import dev.assetmanagerd.prefetch.Fleet;
 import dev.assetmanagerd.registry.RegistryView;
 import io.grpc.Deadline;
 import io.grpc.stub.StreamObserver;
@@ -156,7 +156,9 @@ public final class ChannelService implements ChannelServiceGrpc.AsyncService {
               deadline,
               view -> {
                 Optional<Asset> asset = target.apply(view).flatMap(view::asset);
-                asset.ifPresent(found -> signatures.requireSigned(view, field, found));
+                asset.ifPresent(
+                    found ->
+                        signatures.requireSigned(field, found, view.signatures(found.getId())));
                 return asset;
               });
     }

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.cluster;
 
-import dev.assetmanagerd.cluster.blob.CachedBlobStreams;
 import dev.assetmanagerd.cluster.member.ClusterTrail;
 import dev.assetmanagerd.cluster.member.FormatUpgrade;
 import dev.assetmanagerd.cluster.member.LeadershipTransfer;
@@ -12,6 +11,7 @@ import dev.assetmanagerd.cluster.peer.LocalNode;
 import dev.assetmanagerd.cluster.peer.NodeLinks;
 import dev.assetmanagerd.cluster.replica.ReplicaCheck;
 import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.host.blob.CachedBlobStreams;
 import dev.assetmanagerd.process.LogLevels;
 import dev.assetmanagerd.raft.ClusterName;
 import dev.assetmanagerd.raft.RaftNode;

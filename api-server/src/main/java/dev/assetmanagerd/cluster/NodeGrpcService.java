@@ -1,9 +1,9 @@
 package dev.assetmanagerd.cluster;
 
-import dev.assetmanagerd.cluster.blob.CachedBlobStreams;
 import dev.assetmanagerd.cluster.peer.LocalNode;
 import dev.assetmanagerd.cluster.peer.Replies;
 import dev.assetmanagerd.cluster.replica.ReplicaCheck;
+import dev.assetmanagerd.host.blob.CachedBlobStreams;
 import dev.assetmanagerd.node.v1.Foundation;
 import dev.assetmanagerd.node.v1.GetFoundationRequest;
 import dev.assetmanagerd.node.v1.GetNodeStatusRequest;

@@ -32,5 +32,10 @@ public final class AgentOptions {
           .help(
               "How long after its last contact with the cluster the agent answers queries, gets and prepares by itself. `0`: never.");
 
+  public static final Option<Boolean> OFFLINE_LEASES =
+      ALL.add("OFFLINE_LEASES", OptionTypes.BOOL, "false")
+          .help(
+              "Whether the agent also answers `AcquireAsset` without the cluster, and takes the lease when that is back. On in new installations.");
+
   private AgentOptions() {}
 }

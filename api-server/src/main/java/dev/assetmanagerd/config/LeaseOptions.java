@@ -27,6 +27,11 @@ public final class LeaseOptions {
       ALL.add("SESSION_DEFAULT_GRACE", OptionTypes.DURATION_OR_ZERO, "60s")
           .help("How long leases outlive their session, if the host does not say.");
 
+  public static final Option<Boolean> CONFINE_HOSTS =
+      ALL.add("CONFINE_HOSTS", OptionTypes.BOOL, "false")
+          .help(
+              "Whether calls through an agent may change only the leases and sessions of that host. Needs format level 6. On in new installations.");
+
   private LeaseOptions() {}
 
   static LeaseLimits read(Values values) {

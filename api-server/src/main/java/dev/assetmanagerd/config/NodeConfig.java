@@ -4,8 +4,8 @@ import dev.assetmanagerd.access.AccessPolicy;
 import dev.assetmanagerd.asset.AssetSettings;
 import dev.assetmanagerd.build.BuildSettings;
 import dev.assetmanagerd.garbage.GarbageOptions;
+import dev.assetmanagerd.host.prefetch.PrefetchOptions;
 import dev.assetmanagerd.lease.LeaseLimits;
-import dev.assetmanagerd.prefetch.PrefetchOptions;
 import dev.assetmanagerd.registry.audit.AuditPolicy;
 import dev.assetmanagerd.storage.cache.BlobCacheOptions;
 import dev.assetmanagerd.storage.http.HttpSourceOptions;
@@ -51,7 +51,7 @@ public record NodeConfig(
     Cluster cluster,
     Storage storage,
     List<Path> prepareRoots,
-    dev.assetmanagerd.prepare.PrepareOptions prepare,
+    dev.assetmanagerd.host.prepare.PrepareOptions prepare,
     LeaseLimits leases,
     GarbageOptions garbage,
     Rollouts rollouts,

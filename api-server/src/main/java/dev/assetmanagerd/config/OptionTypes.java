@@ -3,7 +3,7 @@ package dev.assetmanagerd.config;
 import com.google.common.base.Splitter;
 import com.google.common.net.InetAddresses;
 import dev.assetmanagerd.access.AccessPolicy;
-import dev.assetmanagerd.prefetch.HostSelector;
+import dev.assetmanagerd.host.prefetch.HostSelector;
 import dev.assetmanagerd.storage.place.FileOwner;
 import dev.assetmanagerd.text.DurationText;
 import dev.assetmanagerd.text.SizeText;

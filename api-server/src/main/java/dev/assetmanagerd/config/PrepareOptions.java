@@ -56,8 +56,8 @@ public final class PrepareOptions {
 
   private PrepareOptions() {}
 
-  public static dev.assetmanagerd.prepare.PrepareOptions read(Values values) {
-    return new dev.assetmanagerd.prepare.PrepareOptions(
+  public static dev.assetmanagerd.host.prepare.PrepareOptions read(Values values) {
+    return new dev.assetmanagerd.host.prepare.PrepareOptions(
         values.get(PREPARE_KERNEL),
         values.get(PREPARE_INITRD),
         values.get(PREPARE_ROOTFS),

@@ -1,6 +1,6 @@
 package dev.assetmanagerd.config;
 
-import dev.assetmanagerd.prefetch.PrefetchOptions;
+import dev.assetmanagerd.host.prefetch.PrefetchOptions;
 import java.nio.file.Path;
 import java.util.Map;
 

@@ -2,12 +2,12 @@ package dev.assetmanagerd.fleet;
 
 import dev.assetmanagerd.agent.v1.BlobServiceGrpc;
 import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.asset.AssetFiles;
 import dev.assetmanagerd.asset.AssetIndexes;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
-import dev.assetmanagerd.cluster.blob.CachedBlobStreams;
+import dev.assetmanagerd.host.blob.CachedBlobStreams;
+import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.node.v1.ReadCachedBlobChunk;
 import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
 import dev.assetmanagerd.registry.RegistryView;

@@ -1,4 +1,4 @@
-/** What a node does for agents. */
+/** What the cluster knows of its hosts, and what a node does for agents. */
 @NullMarked
 package dev.assetmanagerd.fleet;
 

@@ -10,6 +10,7 @@ import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.host.prepare.AssetSource;
 import dev.assetmanagerd.lease.LeaseLimits;
 import dev.assetmanagerd.lease.WorkingLeases;
 import dev.assetmanagerd.log.v1.AcquireLeases;

@@ -1,7 +1,10 @@
 package dev.assetmanagerd.prepare;
 
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.host.prepare.CopiesAhead;
 import dev.assetmanagerd.registry.model.AssetQuery;
 import io.grpc.Deadline;
 import java.time.Duration;
@@ -34,7 +37,14 @@ public record RegistryContent(RegistryAccess registry) implements CopiesAhead.As
   }
 
   @Override
-  public List<Asset> list(AssetQuery query) {
+  public List<Asset> labelled() {
+    AssetQuery query =
+        new AssetQuery(
+            AssetType.ASSET_TYPE_UNSPECIFIED,
+            AssetStatus.ASSET_STATUS_AVAILABLE,
+            CopiesAhead.LABEL,
+            null,
+            CopiesAhead.MAX_LABELLED);
     return registry.readLocal(view -> view.list(query)).assets();
   }
 }

@@ -32,9 +32,9 @@ import java.util.function.LongSupplier;
  * again, so that preparing a cached asset needs no requests. It is also used as long as the store
  * cannot be reached. Thread-safe; blocks for I/O.
  */
-final class RootfsCompanion {
+public final class RootfsCompanion {
   /** The largest metadata file that is placed. */
-  static final int MAX_BYTES = 1 << 20;
+  public static final int MAX_BYTES = 1 << 20;
 
   static final Duration FRESH = Duration.ofMinutes(1);
   private static final long MAX_REMEMBERED_BYTES = 16 << 20;

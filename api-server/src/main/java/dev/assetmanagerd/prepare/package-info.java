@@ -1,7 +1,4 @@
-/**
- * Places the files of assets into VM directories on this host. The storage module has the rules for
- * those directories.
- */
+/** What a node takes from its registry and its store to prepare a VM. */
 @NullMarked
 package dev.assetmanagerd.prepare;
 

@@ -3,6 +3,7 @@ package dev.assetmanagerd.process;
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.LoggerContext;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -41,6 +42,20 @@ final class LevelRules {
   /** The audit log, which is always on. */
   private static final String AUDIT = "audit";
 
+  /** A name that operators know also stands for the host's half of that feature. */
+  private static final Map<String, List<String>> ALIASES =
+      Map.of(
+          "prepare",
+          List.of("host.prepare"),
+          "prefetch",
+          List.of("host.prefetch", "fleet"),
+          "asset",
+          List.of("host.files"),
+          "cluster",
+          List.of("host.blob"),
+          "cluster.blob",
+          List.of("host.blob"));
+
   private final LoggerContext context;
 
   LevelRules(LoggerContext context) {
@@ -71,7 +86,8 @@ final class LevelRules {
     NOISY.forEach(name -> set(name, quiet ? atLeast(Level.WARN, root) : null));
     REPETITIVE.forEach(name -> set(name, quiet ? atLeast(Level.ERROR, root) : null));
     set(SILENT, Level.OFF);
-    others.forEach((name, other) -> context.getLogger(name).setLevel(Level.valueOf(other)));
+    others.forEach(
+        (name, other) -> withAliases(name).forEach(logger -> set(logger, Level.valueOf(other))));
     SENSITIVE.forEach(name -> set(name, null));
     for (String name : SENSITIVE) {
       if (!context.getLogger(name).getEffectiveLevel().isGreaterOrEqual(Level.INFO)) {
@@ -83,7 +99,7 @@ final class LevelRules {
   /** Makes a logger use the level of its parent. */
   void forget(String name) {
     if (!name.equals(Logger.ROOT_LOGGER_NAME)) {
-      set(name, null);
+      withAliases(name).forEach(logger -> set(logger, null));
     }
   }
 
@@ -93,5 +109,18 @@ final class LevelRules {
 
   private static Level atLeast(Level one, Level other) {
     return one.isGreaterOrEqual(other) ? one : other;
+  }
+
+  private static List<String> withAliases(String name) {
+    List<String> names = new ArrayList<>(List.of(name));
+    ALIASES.forEach(
+        (known, others) -> {
+          String prefix = "dev.assetmanagerd." + known;
+          if ((name + ".").startsWith(prefix + ".")) {
+            others.forEach(
+                other -> names.add("dev.assetmanagerd." + other + name.substring(prefix.length())));
+          }
+        });
+    return names;
   }
 }

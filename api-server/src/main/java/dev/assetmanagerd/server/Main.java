@@ -1,11 +1,11 @@
 package dev.assetmanagerd.server;
 
+import dev.assetmanagerd.admin.HostCommands;
 import dev.assetmanagerd.cli.CliCommands;
 import dev.assetmanagerd.cli.base.StandardOutput;
 import dev.assetmanagerd.cli.help.CompletionCommand;
 import dev.assetmanagerd.cli.help.HelpCommand;
 import dev.assetmanagerd.dev.DevCommand;
-import dev.assetmanagerd.host.HostCommands;
 import dev.assetmanagerd.process.ProgramVersion;
 import java.util.concurrent.Callable;
 import picocli.CommandLine;

@@ -1,21 +1,23 @@
 package dev.assetmanagerd.server;
 
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.asset.LocalCopies;
-import dev.assetmanagerd.cluster.blob.CachedBlobStreams;
 import dev.assetmanagerd.cluster.blob.PeerBlobs;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.StorageKind;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.garbage.scrub.Scrub;
-import dev.assetmanagerd.prefetch.Prefetcher;
+import dev.assetmanagerd.host.blob.CachedBlobStreams;
+import dev.assetmanagerd.host.files.LocalCopies;
+import dev.assetmanagerd.host.prefetch.Prefetcher;
 import dev.assetmanagerd.raft.ReplicatedRegistry;
 import dev.assetmanagerd.setup.Closing;
 import dev.assetmanagerd.setup.StartException;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
+import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.BlobCache;
+import dev.assetmanagerd.storage.cache.PinnedBlobs;
 import dev.assetmanagerd.storage.http.HttpSource;
 import dev.assetmanagerd.storage.http.HttpSourceOptions;
 import dev.assetmanagerd.telemetry.CacheMetrics;
@@ -28,6 +30,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -150,10 +153,19 @@ final class NodeCache {
   private static BlobCache open(NodeConfig config, ReplicatedRegistry registry)
       throws StartException {
     try {
-      return BlobCache.open(
-          config.storage().cache(), LocalCopies.leased(registry), Clock.systemUTC());
+      return BlobCache.open(config.storage().cache(), leased(registry), Clock.systemUTC());
     } catch (BlobStoreUnavailableException e) {
       throw new StartException("CACHE_DIR: " + e.getMessage(), e);
     }
+  }
+
+  /** Tells the cache to keep the blobs of leased assets, as far as this node knows the leases. */
+  private static PinnedBlobs leased(ReplicatedRegistry registry) {
+    return digests -> {
+      List<String> checksums = digests.stream().map(Sha256::hex).toList();
+      return registry.query(view -> view.leases().leasedChecksums(checksums)).stream()
+          .map(Sha256::new)
+          .collect(Collectors.toUnmodifiableSet());
+    };
   }
 }

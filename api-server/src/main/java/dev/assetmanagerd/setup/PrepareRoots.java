@@ -1,6 +1,6 @@
 package dev.assetmanagerd.setup;
 
-import dev.assetmanagerd.prepare.PrepareOptions;
+import dev.assetmanagerd.host.prepare.PrepareOptions;
 import dev.assetmanagerd.storage.place.FileAccess;
 import dev.assetmanagerd.storage.place.Placement;
 import dev.assetmanagerd.storage.place.PlacementException.Reason;

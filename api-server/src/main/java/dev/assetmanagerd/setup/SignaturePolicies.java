@@ -1,10 +1,10 @@
 package dev.assetmanagerd.setup;
 
 import dev.assetmanagerd.access.WatchedFile;
-import dev.assetmanagerd.asset.SignatureCheck;
 import dev.assetmanagerd.cli.base.Finding;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.RolloutOptions;
+import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.signature.SignaturePolicy;
 import java.io.IOException;
 import java.nio.file.Path;

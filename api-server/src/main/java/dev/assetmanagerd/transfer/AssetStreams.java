@@ -1,7 +1,7 @@
 package dev.assetmanagerd.transfer;
 
 import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.asset.AssetFiles;
+import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.cache.LocalBlob;

@@ -2,12 +2,12 @@ package dev.assetmanagerd.transfer;
 
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.asset.AssetFiles;
 import dev.assetmanagerd.asset.AssetIndexes;
 import dev.assetmanagerd.asset.AssetReads;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.PacedStream;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.packing.Packer;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.index.BlockIndex;

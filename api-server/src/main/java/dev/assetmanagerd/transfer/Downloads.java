@@ -1,12 +1,12 @@
 package dev.assetmanagerd.transfer;
 
 import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.asset.AssetFiles;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.PacedStream;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.lease.WorkingLeases;
 import dev.assetmanagerd.packing.Packer;
 import dev.assetmanagerd.packing.v1.PackedChunk;

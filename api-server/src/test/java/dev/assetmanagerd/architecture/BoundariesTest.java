@@ -67,6 +67,25 @@ class BoundariesTest {
   }
 
   @Test
+  void whatRunsOnEveryHostKnowsNeitherTheRegistryNorRaft() {
+    check(
+        noClasses()
+            .that()
+            .resideInAPackage(ROOT + "host..")
+            .should()
+            .dependOnClassesThat()
+            .resideInAnyPackage(
+                ROOT + "registry..",
+                ROOT + "raft..",
+                ROOT + "log.v1",
+                ROOT + "fleet",
+                ROOT + "agent")
+            .orShould()
+            .dependOnClassesThat()
+            .haveSimpleName("RegistryAccess"));
+  }
+
+  @Test
   void theClientKnowsNoCommandLine() {
     check(
         noClasses()
@@ -236,7 +255,7 @@ class BoundariesTest {
                 ROOT + "config",
                 ROOT + "dev",
                 ROOT + "doctor",
-                ROOT + "host",
+                ROOT + "admin",
                 ROOT + "setup",
                 ROOT + "server"));
   }

@@ -15,6 +15,8 @@ import dev.assetmanagerd.api.v1.GetAssetRequest;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.RegisterAssetRequest;
 import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.host.files.AssetFiles;
+import dev.assetmanagerd.host.files.LocalCopies;
 import dev.assetmanagerd.server.ServiceFixture;
 import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.BlobCacheOptions;

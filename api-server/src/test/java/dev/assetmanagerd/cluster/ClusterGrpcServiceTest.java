@@ -6,7 +6,6 @@ import static org.awaitility.Awaitility.await;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.call.LocalRegistry;
-import dev.assetmanagerd.cluster.blob.CachedBlobStreams;
 import dev.assetmanagerd.cluster.member.ClusterTrail;
 import dev.assetmanagerd.cluster.member.FormatUpgrade;
 import dev.assetmanagerd.cluster.member.LeadershipTransfer;
@@ -20,6 +19,7 @@ import dev.assetmanagerd.cluster.v1.TransferLeadershipRequest;
 import dev.assetmanagerd.cluster.v1.TransferLeadershipResponse;
 import dev.assetmanagerd.cluster.v1.UpgradeClusterRequest;
 import dev.assetmanagerd.cluster.v1.UpgradeClusterResponse;
+import dev.assetmanagerd.host.blob.CachedBlobStreams;
 import dev.assetmanagerd.log.v1.FormatLevelRaised;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection;

@@ -1,8 +1,8 @@
 package dev.assetmanagerd.cluster;
 
-import dev.assetmanagerd.cluster.blob.CachedBlobStreams;
 import dev.assetmanagerd.cluster.peer.LocalNode;
 import dev.assetmanagerd.cluster.replica.ReplicaCheck;
+import dev.assetmanagerd.host.blob.CachedBlobStreams;
 import dev.assetmanagerd.node.v1.GetReplicaHashRequest;
 import dev.assetmanagerd.node.v1.LeaveIfDeviatingRequest;
 import dev.assetmanagerd.node.v1.LeaveIfDeviatingResponse;

@@ -9,9 +9,9 @@ import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.AssetSettings;
 import dev.assetmanagerd.build.BuildSettings;
 import dev.assetmanagerd.garbage.GarbageOptions;
+import dev.assetmanagerd.host.prefetch.PrefetchOptions;
 import dev.assetmanagerd.image.ImageCheck;
 import dev.assetmanagerd.lease.LeaseLimits;
-import dev.assetmanagerd.prefetch.PrefetchOptions;
 import dev.assetmanagerd.pull.PullSettings;
 import dev.assetmanagerd.registry.audit.AuditPolicy;
 import dev.assetmanagerd.storage.cache.BlobCacheOptions;
@@ -178,6 +178,7 @@ class NodeConfigTest {
     all.put("BUILDER", "builtin");
     all.put("BUILDER_OVERLAY", "overlays/init");
     all.put("BUILDER_INIT", "true");
+    all.put("CONFINE_HOSTS", "true");
     all.put("BUILDER_BUSYBOX", "busybox/arm64");
     all.put("BUILDER_REFRESH", "1h");
     all.put("BUILDER_MAX_FILES", "1000");
@@ -272,7 +273,7 @@ class NodeConfigTest {
                     Optional.of("kernels/vmlinux"),
                     new NodeConfig.OldDaemon(Path.of("/d/assets.db"), Path.of("/d/local"))),
                 List.of(Path.of("/d/j1"), Path.of("/d/j2")),
-                new dev.assetmanagerd.prepare.PrepareOptions(
+                new dev.assetmanagerd.host.prepare.PrepareOptions(
                     PlacementMode.COPY,
                     PlacementMode.COPY,
                     PlacementMode.LINK,

@@ -1,6 +1,6 @@
 package dev.assetmanagerd.server;
 
-import dev.assetmanagerd.asset.LocalCopies;
+import dev.assetmanagerd.host.files.LocalCopies;
 import dev.assetmanagerd.s3server.S3Server;
 import dev.assetmanagerd.storage.blob.DirectUploads;
 import dev.assetmanagerd.storage.cache.BlobCache;

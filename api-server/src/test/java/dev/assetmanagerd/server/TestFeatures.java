@@ -3,7 +3,7 @@ package dev.assetmanagerd.server;
 import dev.assetmanagerd.asset.AccessTracker;
 import dev.assetmanagerd.cluster.peer.NodeLinks;
 import dev.assetmanagerd.feature.TestContext;
-import dev.assetmanagerd.prepare.PrepareCounters;
+import dev.assetmanagerd.host.prepare.PrepareCounters;
 import dev.assetmanagerd.raft.LeadershipListener;
 import dev.assetmanagerd.tls.ChannelSecurity;
 import io.grpc.ServerServiceDefinition;

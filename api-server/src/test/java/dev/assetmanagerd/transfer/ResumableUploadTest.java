@@ -11,9 +11,9 @@ import static org.awaitility.Awaitility.await;
 
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.asset.LocalCopies;
 import dev.assetmanagerd.garbage.v1.GarbageServiceGrpc;
 import dev.assetmanagerd.garbage.v1.SweepOrphansRequest;
+import dev.assetmanagerd.host.files.LocalCopies;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.server.ServiceFixture;
 import dev.assetmanagerd.storage.blob.SharedDirectoryBlobStore;

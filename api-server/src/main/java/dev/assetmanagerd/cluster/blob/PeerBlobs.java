@@ -3,6 +3,7 @@ package dev.assetmanagerd.cluster.blob;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.cluster.peer.NodeLinks;
 import dev.assetmanagerd.cluster.peer.SentTracer;
+import dev.assetmanagerd.host.blob.PeerBlobStream;
 import dev.assetmanagerd.node.v1.NodeServiceGrpc;
 import dev.assetmanagerd.node.v1.ReadCachedBlobChunk;
 import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;

@@ -1,4 +1,4 @@
-/** Sends cached blobs from one node to another. */
+/** Reads blobs from the caches of other nodes. */
 @NullMarked
 package dev.assetmanagerd.cluster.blob;
 

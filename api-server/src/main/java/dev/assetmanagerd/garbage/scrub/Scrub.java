@@ -2,11 +2,11 @@ package dev.assetmanagerd.garbage.scrub;
 
 import com.google.common.collect.Comparators;
 import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.asset.AssetFiles;
 import dev.assetmanagerd.asset.AssetSettings;
-import dev.assetmanagerd.asset.LocalCopies;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.host.files.AssetFiles;
+import dev.assetmanagerd.host.files.LocalCopies;
 import dev.assetmanagerd.leader.Schedule;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.Sha256;

@@ -6,11 +6,11 @@ import static org.assertj.core.api.InstanceOfAssertFactories.throwable;
 
 import dev.assetmanagerd.cluster.FakeNode;
 import dev.assetmanagerd.cluster.NodeGrpcService;
-import dev.assetmanagerd.cluster.blob.CachedBlobStreams;
 import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc;
 import dev.assetmanagerd.cluster.v1.ListMembersRequest;
 import dev.assetmanagerd.cluster.v1.ListMembersResponse;
 import dev.assetmanagerd.cluster.v1.Member;
+import dev.assetmanagerd.host.blob.CachedBlobStreams;
 import dev.assetmanagerd.node.v1.ProposeRequest;
 import dev.assetmanagerd.node.v1.ProposeResponse;
 import dev.assetmanagerd.raft.ClusterName;

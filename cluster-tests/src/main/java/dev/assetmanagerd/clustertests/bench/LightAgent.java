@@ -2,10 +2,10 @@ package dev.assetmanagerd.clustertests.bench;
 
 import com.google.common.util.concurrent.AtomicLongMap;
 import dev.assetmanagerd.agent.HostAgent;
-import dev.assetmanagerd.asset.SignatureCheck;
 import dev.assetmanagerd.config.AgentConfig;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.HostPort;
+import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.node.v1.ReadCachedBlobChunk;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.setup.Closing;

@@ -52,7 +52,7 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
   private final CacheFiles files;
   private final CacheCounters counters = new CacheCounters();
   private final CacheContents contents;
-  private final Room room;
+  private final CacheSpace room;
   private final Verifier verifier;
   private final Flights flights;
   private final ThreadPoolExecutor ranges;
@@ -69,7 +69,7 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     this.files = files;
     Quarantine quarantine = new Quarantine(files);
     this.contents = new CacheContents(files, options.maxBytes(), quarantine, clock, counters);
-    this.room = new Room(contents, quarantine, pinned);
+    this.room = new CacheSpace(contents, quarantine, pinned);
     this.verifier = new Verifier(files, contents);
     int streams = options.concurrency() * options.rangesAtATime();
     // Some threads may still wait for sources that were given up. They end when the source answers

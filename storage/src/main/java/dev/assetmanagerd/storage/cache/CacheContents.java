@@ -22,7 +22,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The files in a cache, their users, and the space that is left. {@link Room} makes more space.
+ * The files in a cache, their users, and the space that is left. {@link CacheSpace} makes more
+ * space.
  *
  * <p>Space is reserved before the first byte of a blob arrives. Files, reservations and quarantined
  * files never exceed the limit together. Names are added and removed under this object's lock, so

@@ -31,7 +31,7 @@ final class Download {
   private final Flight flight;
   private final FetchHints hints;
   private final CacheFiles files;
-  private final Room room;
+  private final CacheSpace room;
   private final BlobCacheOptions options;
   private final CacheCounters counters;
   private final ExecutorService ranges;
@@ -52,7 +52,7 @@ final class Download {
       Flight flight,
       FetchHints hints,
       CacheFiles files,
-      Room room,
+      CacheSpace room,
       BlobCacheOptions options,
       CacheCounters counters,
       ExecutorService ranges,

@@ -16,7 +16,7 @@ import java.util.function.LongSupplier;
 final class Fetcher {
   private final CacheFiles files;
   private final CacheContents contents;
-  private final Room room;
+  private final CacheSpace room;
   private final Verifier verifier;
   private final BlobCacheOptions options;
   private final CacheCounters counters;
@@ -29,7 +29,7 @@ final class Fetcher {
   Fetcher(
       CacheFiles files,
       CacheContents contents,
-      Room room,
+      CacheSpace room,
       Verifier verifier,
       BlobCacheOptions options,
       CacheCounters counters,

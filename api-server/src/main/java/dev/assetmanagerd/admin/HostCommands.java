@@ -1,0 +1,25 @@
+package dev.assetmanagerd.admin;
+
+import dev.assetmanagerd.cli.CliCommands;
+import dev.assetmanagerd.doctor.DoctorCommand;
+import dev.assetmanagerd.setup.Backups;
+import picocli.CommandLine;
+
+/** The commands that work on this host. */
+public final class HostCommands {
+  private HostCommands() {}
+
+  /** Adds the commands that show, examine and repair the node of this host. */
+  public static void addTo(CommandLine root) {
+    root.addSubcommand("config", new ConfigCommand())
+        .addSubcommand("doctor", new DoctorCommand())
+        .addSubcommand("node", new NodeCommand())
+        .addSubcommand("token", new TokenCommand());
+  }
+
+  /** Adds the commands for backups. Some of them need no running node. */
+  public static void addBackupsTo(CommandLine root) {
+    CliCommands.addBackupsTo(root, Backups::readFile)
+        .addSubcommand("restore", new BackupRestoreCommand());
+  }
+}

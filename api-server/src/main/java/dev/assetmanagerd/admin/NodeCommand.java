@@ -1,0 +1,117 @@
+package dev.assetmanagerd.admin;
+
+import dev.assetmanagerd.cli.base.ExitCodes;
+import dev.assetmanagerd.config.ConfigurationException;
+import dev.assetmanagerd.config.HostPort;
+import dev.assetmanagerd.config.JoinAs;
+import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.ProcessEnvironment;
+import dev.assetmanagerd.setup.DataDirectoryLock;
+import dev.assetmanagerd.setup.NodeRebuild;
+import dev.assetmanagerd.setup.NodeSecurity;
+import dev.assetmanagerd.setup.StartException;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.time.Clock;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.ITypeConverter;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Spec;
+import picocli.CommandLine.TypeConversionException;
+
+/** Repairs the node of this host while it does not run. */
+@Command(
+    name = "node",
+    mixinStandardHelpOptions = true,
+    description = "Repairs the node of this host, configured like \"serve\".",
+    synopsisSubcommandLabel = "COMMAND")
+final class NodeCommand implements Runnable {
+  @Spec private CommandSpec spec = CommandSpec.create();
+
+  /** Without a sub-command there is nothing to do. */
+  @Override
+  public void run() {
+    throw new ParameterException(spec.commandLine(), "node needs a command");
+  }
+
+  /** The roles in which a node can rejoin. */
+  enum Role {
+    voter(JoinAs.VOTER),
+    listener(JoinAs.LISTENER);
+
+    private final JoinAs as;
+
+    Role(JoinAs as) {
+      this.as = as;
+    }
+  }
+
+  static final class Address implements ITypeConverter<HostPort> {
+    @Override
+    public HostPort convert(String value) {
+      try {
+        return HostPort.parse(value);
+      } catch (IllegalArgumentException e) {
+        throw new TypeConversionException("'" + value + "' is not host:port");
+      }
+    }
+  }
+
+  @Command(
+      name = "rebuild",
+      mixinStandardHelpOptions = true,
+      description = {
+        "Rebuilds this node from the others if its data are damaged or lost.",
+        "Stop the node first. It leaves the cluster, its data are set aside, and at its next start it"
+            + " joins the cluster again. Needs a majority of the other members."
+      })
+  int rebuild(
+      @Option(
+              names = "--member",
+              paramLabel = "HOST:PORT",
+              converter = Address.class,
+              description =
+                  "API of a member to ask, besides those in CLUSTER_JOIN and CLUSTER_PEERS; may be"
+                      + " repeated.")
+          @Nullable List<HostPort> members,
+      @Option(
+              names = "--as",
+              paramLabel = "ROLE",
+              description =
+                  "The node's new role: ${COMPLETION-CANDIDATES}. Default: its former role.")
+          @Nullable Role role) {
+    NodeConfig config;
+    try {
+      config = NodeConfig.read(ProcessEnvironment.variables());
+    } catch (ConfigurationException e) {
+      e.problems().forEach(problem -> err().println("assetmanagerd: " + problem));
+      return ExitCodes.USAGE;
+    }
+    try (DataDirectoryLock lock = DataDirectoryLock.take(config);
+        NodeSecurity security = NodeSecurity.open(config)) {
+      lock.requireHeld();
+      new NodeRebuild(config, security.toNodes(), Clock.systemUTC(), out()::println)
+          .run(
+              members == null ? List.of() : members,
+              Optional.ofNullable(role).map(chosen -> chosen.as));
+      out().flush();
+      return 0;
+    } catch (StartException | IOException e) {
+      err().println("assetmanagerd: not rebuilt: " + e.getMessage());
+      return ExitCodes.INTERNAL;
+    }
+  }
+
+  private PrintWriter out() {
+    return spec.commandLine().getOut();
+  }
+
+  private PrintWriter err() {
+    return spec.commandLine().getErr();
+  }
+}

@@ -1,0 +1,74 @@
+package dev.assetmanagerd.admin;
+
+import dev.assetmanagerd.access.AccessTokens;
+import java.io.PrintWriter;
+import java.security.SecureRandom;
+import java.time.Clock;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** Makes tokens for people and scripts that have no certificate. */
+@Command(
+    name = "token",
+    mixinStandardHelpOptions = true,
+    description = "Makes tokens for callers without a certificate.",
+    synopsisSubcommandLabel = "COMMAND")
+final class TokenCommand implements Runnable {
+  @Spec private CommandSpec spec = CommandSpec.create();
+
+  /** Without a sub-command there is nothing to do. */
+  @Override
+  public void run() {
+    throw new ParameterException(spec.commandLine(), "token needs a command");
+  }
+
+  @Command(
+      name = "create",
+      mixinStandardHelpOptions = true,
+      description = {
+        "Prints a new token and, on a second line, its entry for ACCESS_TOKENS_FILE. The token is not"
+            + " stored, and cannot be printed again."
+      })
+  int create(
+      @Parameters(paramLabel = "NAME", description = "Its owner, for errors and the audit trail.")
+          String name,
+      @Option(
+              names = "--role",
+              paramLabel = "ROLE",
+              required = true,
+              description = "reader, consumer, producer or operator; may be given several times.")
+          List<String> roles,
+      @Option(
+              names = "--days",
+              paramLabel = "DAYS",
+              description = "How long it is valid. Default: until its entry is removed.")
+          @Nullable Integer days) {
+    if (days != null && days < 1) {
+      throw new ParameterException(spec.commandLine(), "--days: at least 1");
+    }
+    String token = AccessTokens.generate(new SecureRandom());
+    Instant now = Clock.systemUTC().instant().truncatedTo(ChronoUnit.SECONDS);
+    Optional<Instant> expiry = Optional.ofNullable(days).map(Duration::ofDays).map(now::plus);
+    String line;
+    try {
+      line = AccessTokens.line(name, token, String.join("+", roles), expiry);
+    } catch (IllegalArgumentException e) {
+      throw new ParameterException(spec.commandLine(), String.valueOf(e.getMessage()), e);
+    }
+    PrintWriter out = spec.commandLine().getOut();
+    out.println(token);
+    out.println(line);
+    out.flush();
+    return 0;
+  }
+}

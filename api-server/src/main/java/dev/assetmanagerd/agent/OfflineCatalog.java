@@ -1,0 +1,266 @@
+package dev.assetmanagerd.agent;
+
+import com.google.common.collect.Maps;
+import dev.assetmanagerd.agent.v1.AgentState;
+import dev.assetmanagerd.agent.v1.DescribeAssetsRequest;
+import dev.assetmanagerd.agent.v1.DescribeAssetsResponse;
+import dev.assetmanagerd.agent.v1.KnownAsset;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.channel.v1.Channel;
+import dev.assetmanagerd.registry.model.AssetQuery;
+import dev.assetmanagerd.registry.table.ChannelRows;
+import dev.assetmanagerd.watch.v1.Change;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.Predicate;
+
+/**
+ * What an agent knows of the cluster: all channels, and the assets whose bytes it has or fetches.
+ *
+ * <p>An asset that may have changed is <i>stale</i> until the cluster has described it again. A
+ * stale asset is neither used offline nor saved, so an outage right after a deletion cannot bring
+ * it back. Thread-safe.
+ */
+final class OfflineCatalog {
+  private final Map<String, KnownAsset> assets = new TreeMap<>();
+  private final Map<String, Long> usedNanos = new HashMap<>();
+  private final Set<String> stale = new HashSet<>();
+  private final Map<String, Channel> channels = new TreeMap<>();
+  private List<String> members;
+  private boolean channelsStale;
+  private long changesSeen;
+  private long version;
+  private OptionalLong contactNanos;
+  private volatile Runnable learned = () -> {};
+
+  /**
+   * @param age how long ago the state was up to date; empty if that is unknown
+   */
+  OfflineCatalog(AgentState state, Optional<Duration> age) {
+    state.getAssetsList().forEach(this::put);
+    state.getChannelsList().forEach(channel -> channels.put(channel.getName(), channel));
+    this.members = state.getMembersList();
+    this.contactNanos =
+        age.map(time -> OptionalLong.of(System.nanoTime() - time.toNanos()))
+            .orElse(OptionalLong.empty());
+  }
+
+  private void put(KnownAsset known) {
+    assets.put(known.getAsset().getId(), known);
+    usedNanos.putIfAbsent(known.getAsset().getId(), System.nanoTime());
+  }
+
+  /** The listener runs when a call has brought something new. It must not block. */
+  void onLearned(Runnable listener) {
+    learned = listener;
+  }
+
+  /** Read this before a call whose answer goes to {@link #learn}. */
+  synchronized long changesSeen() {
+    return changesSeen;
+  }
+
+  /** Takes over the assets that the cluster has returned for ids and channels. */
+  void learn(List<String> references, List<KnownAsset> found, long changesBefore) {
+    boolean news = false;
+    synchronized (this) {
+      for (int i = 0; i < found.size(); i++) {
+        news |= learn(references.get(i), withoutCounters(found.get(i)), changesBefore);
+      }
+      version += news ? 1 : 0;
+    }
+    if (news) {
+      learned.run();
+    }
+  }
+
+  private boolean learn(String reference, KnownAsset known, long changesBefore) {
+    String id = known.getAsset().getId();
+    usedNanos.put(id, System.nanoTime());
+    boolean news = !known.equals(assets.get(id));
+    if (news) {
+      put(known);
+      // A change that arrived during the call may be later than its answer.
+      if (changesSeen != changesBefore) {
+        stale.add(id);
+      }
+    }
+    if (ChannelRows.isName(reference) && !target(reference).equals(id)) {
+      channels.remove(reference);
+      channelsStale = true;
+      return true;
+    }
+    return news;
+  }
+
+  /** These change with every VM, and would have the file written each time. */
+  private static KnownAsset withoutCounters(KnownAsset known) {
+    return known.toBuilder()
+        .setAsset(known.getAsset().toBuilder().clearReferenceCount().clearLastAccessedAt())
+        .build();
+  }
+
+  /** Takes over a change from the watch stream. */
+  synchronized void apply(Change change) {
+    if (change.getKind() == Change.Kind.KIND_CHANNEL) {
+      channels.compute(
+          change.getId(),
+          (name, old) ->
+              change.getAction() == Change.Action.ACTION_REMOVED ? null : change.getChannel());
+      version++;
+    } else {
+      changesSeen++;
+      if (assets.containsKey(change.getId()) && stale.add(change.getId())) {
+        version++;
+      }
+    }
+  }
+
+  /** Call this when a watch begins: what was learned before may have missed changes. */
+  synchronized List<String> beginWatch() {
+    changesSeen++;
+    channelsStale = true;
+    return List.copyOf(assets.keySet());
+  }
+
+  synchronized List<String> staleIds() {
+    return List.copyOf(stale);
+  }
+
+  synchronized boolean hasStaleChannels() {
+    return channelsStale;
+  }
+
+  /** Takes over a description of assets. Returns the checksums that no known asset has any more. */
+  synchronized List<String> described(
+      DescribeAssetsRequest request, DescribeAssetsResponse response) {
+    AgentState before = state();
+    Map<String, KnownAsset> found =
+        Maps.uniqueIndex(response.getAssetsList(), known -> known.getAsset().getId());
+    List<String> deleted = new ArrayList<>();
+    for (String id : request.getAssetIdsList()) {
+      stale.remove(id);
+      KnownAsset old = assets.remove(id);
+      KnownAsset now = found.get(id);
+      if (old != null && now != null && isSameBlob(old.getAsset(), now.getAsset())) {
+        put(
+            withoutCounters(
+                old.toBuilder()
+                    .setAsset(now.getAsset())
+                    .clearSignatures()
+                    .addAllSignatures(now.getSignaturesList())
+                    .build()));
+      } else {
+        usedNanos.remove(id);
+        if (old != null && now == null) {
+          deleted.add(old.getAsset().getChecksum());
+        }
+      }
+    }
+    if (request.getWithChannels()) {
+      channels.clear();
+      response.getChannelsList().forEach(channel -> channels.put(channel.getName(), channel));
+      channelsStale = false;
+    }
+    version += state().equals(before) ? 0 : 1;
+    deleted.removeIf(this::hasContent);
+    return deleted;
+  }
+
+  /** Otherwise the bytes and the metadata that this host has belong to an earlier asset. */
+  private static boolean isSameBlob(Asset old, Asset now) {
+    return old.getChecksum().equals(now.getChecksum())
+        && old.getLocation().equals(now.getLocation());
+  }
+
+  /** Forgets the assets that were not used for a time, and whose bytes are not here. */
+  synchronized void forgetAbsent(Duration unused, Predicate<Asset> isHere) {
+    long now = System.nanoTime();
+    for (Asset asset : all()) {
+      if (!isHere.test(asset)
+          && now - usedNanos.getOrDefault(asset.getId(), now) > unused.toNanos()) {
+        assets.remove(asset.getId());
+        usedNanos.remove(asset.getId());
+        version++;
+      }
+    }
+  }
+
+  /** Records that all changes up to now have arrived. */
+  synchronized void upToDate() {
+    contactNanos = OptionalLong.of(System.nanoTime());
+  }
+
+  /** How long ago this was up to date; empty if it never was. */
+  synchronized Optional<Duration> age() {
+    return contactNanos.stream()
+        .mapToObj(then -> Duration.ofNanos(System.nanoTime() - then))
+        .findAny();
+  }
+
+  /** The asset of an id or a channel, unless it is stale. */
+  synchronized Optional<KnownAsset> find(String reference) {
+    String id = ChannelRows.isName(reference) ? target(reference) : reference;
+    return stale.contains(id) ? Optional.empty() : Optional.ofNullable(assets.get(id));
+  }
+
+  private String target(String channel) {
+    return channels.getOrDefault(channel, Channel.getDefaultInstance()).getCurrent().getAssetId();
+  }
+
+  /** The available assets that match and are not stale, the newest first, as the cluster sorts. */
+  synchronized List<Asset> list(AssetQuery query) {
+    return all().stream()
+        .filter(
+            asset ->
+                !stale.contains(asset.getId())
+                    && asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE)
+        .filter(query::matches)
+        .sorted(
+            Comparator.comparingLong(Asset::getCreatedAt).thenComparing(Asset::getId).reversed())
+        .toList();
+  }
+
+  /** All assets, stale ones too. */
+  synchronized List<Asset> all() {
+    return assets.values().stream().map(KnownAsset::getAsset).toList();
+  }
+
+  synchronized boolean hasContent(String checksum) {
+    return assets.values().stream()
+        .anyMatch(known -> known.getAsset().getChecksum().equals(checksum));
+  }
+
+  synchronized List<Channel> channels() {
+    return List.copyOf(channels.values());
+  }
+
+  synchronized void members(List<String> addresses) {
+    version += addresses.equals(members) ? 0 : 1;
+    members = List.copyOf(addresses);
+  }
+
+  /** Changes whenever {@link #state} does. */
+  synchronized long version() {
+    return version;
+  }
+
+  /** What is worth saving. */
+  synchronized AgentState state() {
+    return AgentState.newBuilder()
+        .addAllMembers(members)
+        .addAllAssets(Maps.filterKeys(assets, id -> !stale.contains(id)).values())
+        .addAllChannels(channels.values())
+        .build();
+  }
+}

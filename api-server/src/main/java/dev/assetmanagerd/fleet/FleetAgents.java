@@ -1,0 +1,77 @@
+package dev.assetmanagerd.fleet;
+
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.call.Deadlines;
+import dev.assetmanagerd.cluster.peer.NodeLinks;
+import dev.assetmanagerd.host.prefetch.HostSelector;
+import dev.assetmanagerd.node.v1.HostServiceGrpc;
+import dev.assetmanagerd.node.v1.ListAgentsRequest;
+import dev.assetmanagerd.node.v1.ListAgentsResponse;
+import dev.assetmanagerd.node.v1.ListAgentsResponse.Entry;
+import dev.assetmanagerd.prefetch.v1.ListHostsResponse;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BinaryOperator;
+
+/** Asks all nodes about their agents. Futures never fail because of a node. Thread-safe. */
+record FleetAgents(String nodeId, AgentDirectory own, NodeLinks links) {
+  private static final Duration TIMEOUT = Duration.ofSeconds(3);
+
+  private record Answers(List<Entry> entries, List<String> unreachable) {}
+
+  CompletableFuture<ListHostsResponse> list(HostSelector selector) {
+    return ask(ListAgentsRequest.newBuilder().setHosts(selector.text()).build())
+        .thenApply(
+            answers ->
+                ListHostsResponse.newBuilder()
+                    .addAllAgents(answers.entries().stream().map(Entry::getAgent).toList())
+                    .addAllUnreachableNodeIds(answers.unreachable())
+                    .build());
+  }
+
+  /** What the chosen agents have of an asset, after ordering them to fetch it if that is wanted. */
+  CompletableFuture<List<Entry>> holdings(Asset asset, HostSelector selector, boolean prefetch) {
+    return ask(ListAgentsRequest.newBuilder()
+            .setHosts(selector.text())
+            .setAsset(asset)
+            .setPrefetch(prefetch)
+            .build())
+        .thenApply(Answers::entries);
+  }
+
+  private CompletableFuture<Answers> ask(ListAgentsRequest request) {
+    Map<String, CompletableFuture<ListAgentsResponse>> calls = new TreeMap<>();
+    for (String id : links.otherIds()) {
+      calls.put(
+          id,
+          links.call(id, HostServiceGrpc.getListAgentsMethod(), request, Deadlines.after(TIMEOUT)));
+    }
+    calls.put(nodeId, CompletableFuture.completedFuture(own.list(request)));
+    return CompletableFuture.allOf(calls.values().toArray(CompletableFuture[]::new))
+        .handle((done, failure) -> merged(calls));
+  }
+
+  /** An agent that has changed its node is known to both. The later report counts. */
+  private static Answers merged(Map<String, CompletableFuture<ListAgentsResponse>> calls) {
+    BinaryOperator<Entry> later =
+        BinaryOperator.minBy(Comparator.comparingLong(entry -> entry.getAgent().getSilentMillis()));
+    Map<String, Entry> entries = new TreeMap<>();
+    List<String> unreachable = new ArrayList<>();
+    calls.forEach(
+        (id, call) -> {
+          if (call.isCompletedExceptionally()) {
+            unreachable.add(id);
+          } else {
+            call.join()
+                .getEntriesList()
+                .forEach(entry -> entries.merge(entry.getAgent().getId(), entry, later));
+          }
+        });
+    return new Answers(List.copyOf(entries.values()), unreachable);
+  }
+}

@@ -1,0 +1,57 @@
+package dev.assetmanagerd.fleet;
+
+import dev.assetmanagerd.asset.AccessTracker;
+import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.cluster.blob.PeerBlobs;
+import dev.assetmanagerd.cluster.peer.NodeLinks;
+import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.host.files.AssetFiles;
+import dev.assetmanagerd.host.prefetch.PrefetchOptions;
+import dev.assetmanagerd.host.prefetch.Prefetcher;
+import dev.assetmanagerd.host.prepare.CopiesAhead;
+import dev.assetmanagerd.node.v1.HostServiceGrpc;
+import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
+import java.util.concurrent.ExecutorService;
+
+/**
+ * Prefetching: the service for clients, and the one for other nodes.
+ *
+ * @param prefetcher fetches to this host
+ * @param fleet asks all hosts
+ */
+public record PrefetchFeature(Prefetcher prefetcher, Fleet fleet, AgentDirectory agents) {
+  private static final int CLIENT_CALLS = 64;
+
+  /** Enough for the clients' calls of several nodes. */
+  private static final int HOST_CALLS = 256;
+
+  /** Starts the feature. */
+  public static PrefetchFeature start(
+      NodeContext node,
+      PrefetchOptions options,
+      AssetFiles files,
+      CopiesAhead ahead,
+      AccessTracker access,
+      NodeLinks links) {
+    ExecutorService clients = Threads.unqueued("asset-locate-%d", CLIENT_CALLS);
+    ExecutorService disk = Threads.unqueued("asset-holding-%d", HOST_CALLS);
+    node.closeAtStop(disk::shutdownNow);
+    node.closeAtStop(clients::shutdownNow);
+    PeerBlobs peers = new PeerBlobs(links, System::nanoTime);
+    Prefetcher prefetcher =
+        node.closeAtStop(
+            new Prefetcher(node.nodeId(), files, ahead, peers::arrivingAt, options, node.meters()));
+    AgentDirectory agents = node.closeAtStop(new AgentDirectory(node.nodeId(), System::nanoTime));
+    node.meters()
+        .gauge(
+            "assetmanager_agents_connected",
+            "Agents that report to this node",
+            agents::countConnected);
+    Fleet fleet = new Fleet(prefetcher, agents, links, disk);
+    var service =
+        new PrefetchService(node.registry(), fleet, prefetcher, agents, access, clients, disk);
+    node.serve(PrefetchServiceGrpc.bindService(service));
+    node.servePlain(HostServiceGrpc.bindService(service));
+    return new PrefetchFeature(prefetcher, fleet, agents);
+  }
+}

@@ -1,0 +1,155 @@
+package dev.assetmanagerd.fleet;
+
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.asset.AccessTracker;
+import dev.assetmanagerd.asset.AssetReads;
+import dev.assetmanagerd.call.Answers;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.host.prefetch.HostSelector;
+import dev.assetmanagerd.host.prefetch.Prefetcher;
+import dev.assetmanagerd.node.v1.BeginPrefetchRequest;
+import dev.assetmanagerd.node.v1.GetHoldingRequest;
+import dev.assetmanagerd.node.v1.HostServiceGrpc;
+import dev.assetmanagerd.node.v1.ListAgentsRequest;
+import dev.assetmanagerd.node.v1.ListAgentsResponse;
+import dev.assetmanagerd.prefetch.v1.Host;
+import dev.assetmanagerd.prefetch.v1.ListHostsRequest;
+import dev.assetmanagerd.prefetch.v1.ListHostsResponse;
+import dev.assetmanagerd.prefetch.v1.LocateAssetRequest;
+import dev.assetmanagerd.prefetch.v1.LocateAssetResponse;
+import dev.assetmanagerd.prefetch.v1.PrefetchAssetRequest;
+import dev.assetmanagerd.prefetch.v1.PrefetchAssetResponse;
+import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
+import io.grpc.Deadline;
+import io.grpc.stub.StreamObserver;
+import java.util.List;
+import java.util.concurrent.Executor;
+
+/**
+ * Answers clients' calls about the hosts of an asset, and the calls that other nodes make for them.
+ */
+public final class PrefetchService
+    implements PrefetchServiceGrpc.AsyncService, HostServiceGrpc.AsyncService {
+  private final RegistryAccess registry;
+  private final Fleet fleet;
+  private final Prefetcher self;
+  private final AgentDirectory agents;
+  private final AccessTracker access;
+  private final Executor clients;
+  private final Executor disk;
+
+  /**
+   * @param clients runs the calls of clients, which wait for hosts; may refuse them
+   * @param disk runs the calls of other nodes, which wait for this host's disk; may refuse them
+   */
+  public PrefetchService(
+      RegistryAccess registry,
+      Fleet fleet,
+      Prefetcher self,
+      AgentDirectory agents,
+      AccessTracker access,
+      Executor clients,
+      Executor disk) {
+    this.clients = clients;
+    this.disk = disk;
+    this.registry = registry;
+    this.fleet = fleet;
+    this.self = self;
+    this.agents = agents;
+    this.access = access;
+  }
+
+  @Override
+  public void prefetchAsset(
+      PrefetchAssetRequest request, StreamObserver<PrefetchAssetResponse> response) {
+    Answers.answerOn(clients, "asset_id", response, () -> prefetch(request));
+  }
+
+  private PrefetchAssetResponse prefetch(PrefetchAssetRequest request) {
+    HostSelector selector = fleet.selector("hosts", request.getHosts());
+    Asset asset = asset(request.getAssetId());
+    if (asset.getStatus() != AssetStatus.ASSET_STATUS_AVAILABLE) {
+      throw ApiErrors.failedPrecondition(
+          "asset_id: asset "
+              + ApiErrors.quoted(asset.getId())
+              + " is "
+              + asset.getStatus()
+              + ", not AVAILABLE");
+    }
+    access.touched(asset.getId());
+    List<Host> hosts = fleet.prefetch(asset, selector);
+    if (hosts.isEmpty()) {
+      throw ApiErrors.failedPrecondition(
+          "hosts: no host matches " + ApiErrors.quoted(request.getHosts()) + "; see NODE_LABELS");
+    }
+    return PrefetchAssetResponse.newBuilder().setAsset(asset).addAllHosts(hosts).build();
+  }
+
+  @Override
+  public void locateAsset(
+      LocateAssetRequest request, StreamObserver<LocateAssetResponse> response) {
+    Answers.answerOn(clients, "asset_id", response, () -> locate(request));
+  }
+
+  private LocateAssetResponse locate(LocateAssetRequest request) {
+    HostSelector selector = fleet.selector("hosts", request.getHosts());
+    Asset asset = asset(request.getAssetId());
+    return LocateAssetResponse.newBuilder()
+        .setAsset(asset)
+        .addAllHosts(fleet.locate(asset, selector))
+        .build();
+  }
+
+  @Override
+  public void listHosts(ListHostsRequest request, StreamObserver<ListHostsResponse> response) {
+    Answers.answerOn(
+        clients,
+        "hosts",
+        response,
+        () -> fleet.listAgents(fleet.selector("hosts", request.getHosts())));
+  }
+
+  @Override
+  public void listAgents(ListAgentsRequest request, StreamObserver<ListAgentsResponse> response) {
+    Answers.answerBlocking(response, () -> agents.list(request));
+  }
+
+  private Asset asset(String given) {
+    String reference = Fields.idOrChannel("asset_id", given);
+    Deadline deadline = registry.deadline();
+    return RegistryAccess.await(
+        registry.read(
+            CallScope.current(), deadline, view -> AssetReads.found(view, "asset_id", reference)),
+        deadline);
+  }
+
+  @Override
+  public void getHolding(GetHoldingRequest request, StreamObserver<Host> response) {
+    Answers.answerOn(disk, "asset", response, () -> self.holding(checked(request.getAsset())));
+  }
+
+  @Override
+  public void beginPrefetch(BeginPrefetchRequest request, StreamObserver<Host> response) {
+    Answers.answerOn(
+        disk,
+        "asset",
+        response,
+        () ->
+            self.begin(
+                checked(request.getAsset()),
+                request.getUpstreamIdsList(),
+                request.getQueuedIdsList()));
+  }
+
+  private static Asset checked(Asset asset) {
+    Fields.requiredText("asset.location", asset.getLocation(), Fields.MAX_LOCATION_CHARS);
+    Fields.size("asset.size_bytes", asset.getSizeBytes(), Long.MAX_VALUE);
+    return asset.toBuilder()
+        .setChecksum(Fields.optionalChecksum("asset.checksum", asset.getChecksum()))
+        .build();
+  }
+}

@@ -1,0 +1,269 @@
+package dev.assetmanagerd.host.blob;
+
+import static dev.assetmanagerd.storage.file.SparseFiles.BLOCK_BYTES;
+
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.node.v1.ReadCachedBlobChunk;
+import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
+import dev.assetmanagerd.packing.Packer;
+import dev.assetmanagerd.packing.v1.PackedChunk;
+import dev.assetmanagerd.packing.v1.Packing;
+import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.cache.BlobCache;
+import dev.assetmanagerd.storage.cache.CachedBlob;
+import dev.assetmanagerd.storage.index.ByteCounts;
+import io.grpc.Context;
+import io.grpc.Deadline;
+import io.grpc.Status;
+import io.grpc.stub.ServerCallStreamObserver;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.BitSet;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Sends files of this node's cache to other nodes. Limits the number of streams and their time,
+ * sends no faster than the reader reads, and disconnects idle readers. Thread-safe.
+ */
+public final class CachedBlobStreams {
+  private static final Logger log = LoggerFactory.getLogger(CachedBlobStreams.class);
+
+  private static final long MAX_LENGTH = 64L << 20;
+  private static final int MAX_STREAMS = 32;
+  private static final long MAX_SECONDS = 300;
+
+  /** Time after which a reader counts as dead: a live one always waits for the next bytes. */
+  private static final Duration IDLE = Duration.ofSeconds(30);
+
+  private final Optional<BlobCache> cache;
+  private final Predicate<Sha256> expected;
+  private final Duration idle;
+  private final AtomicInteger streams = new AtomicInteger();
+
+  /**
+   * @param cache of this node; empty if it has none, or does not share it
+   * @param expected whether this node is about to fetch a blob
+   */
+  public CachedBlobStreams(Optional<BlobCache> cache, Predicate<Sha256> expected) {
+    this(cache, expected, IDLE);
+  }
+
+  /**
+   * @param idle a stream ends if its reader reads nothing for this long
+   */
+  CachedBlobStreams(Optional<BlobCache> cache, Predicate<Sha256> expected, Duration idle) {
+    this.expected = expected;
+    this.cache = cache;
+    this.idle = idle;
+  }
+
+  /** Number of open streams. */
+  int running() {
+    return streams.get();
+  }
+
+  /** Gets a blob that the cache lacks. */
+  public interface Fetch {
+    /** Returns the blob at the requested offset; empty while its bytes have not arrived. */
+    Optional<CachedBlob> open() throws IOException;
+  }
+
+  public void serve(
+      ReadCachedBlobRequest request, ServerCallStreamObserver<ReadCachedBlobChunk> response) {
+    serve(request, response, null);
+  }
+
+  /** Answers NOT_FOUND for a blob that the cache lacks, unless there is a way to fetch it. */
+  public void serve(
+      ReadCachedBlobRequest request,
+      ServerCallStreamObserver<ReadCachedBlobChunk> response,
+      @Nullable Fetch fetch) {
+    Optional<Status> refusal = refusal(request);
+    if (refusal.isPresent()) {
+      response.onError(refusal.get().asRuntimeException());
+      return;
+    }
+    if (streams.incrementAndGet() > MAX_STREAMS) {
+      streams.decrementAndGet();
+      response.onError(
+          Status.RESOURCE_EXHAUSTED
+              .withDescription(MAX_STREAMS + " files of the cache are being read already")
+              .asRuntimeException());
+      return;
+    }
+    Optional<CachedBlob> blob = Optional.empty();
+    Status status = Status.NOT_FOUND.withDescription("not in the cache of this node");
+    try {
+      Sha256 digest = new Sha256(request.getChecksum());
+      // Asked first, so that a fetch that ends just now is found in the cache.
+      if (request.getArriving() && isArriving(digest)) {
+        status = Status.OK;
+      }
+      if (cache.isPresent() && request.getIndex()) {
+        status = cache.get().has(digest) ? Status.OK : status;
+        blob = cache.get().openIndex(digest).map(index -> new CachedBlob(0, index, () -> {}));
+      } else if (cache.isPresent()) {
+        if (status.isOk()) {
+          blob = cache.get().openArriving(digest, request.getOffset(), request.getLength());
+        }
+        if (blob.isEmpty()) {
+          blob = cache.get().openCached(digest, request.getOffset());
+        }
+      }
+      if (blob.isEmpty() && fetch != null) {
+        status = Status.OK;
+        blob = fetch.open();
+      }
+    } catch (RuntimeException e) {
+      status = ApiErrors.of(e).getStatus();
+    } catch (IOException e) {
+      log.warn("cannot read {} from the cache: {}", request.getChecksum(), e.toString());
+      status = Status.UNAVAILABLE.withDescription("the cache of this node failed");
+    }
+    if (blob.isEmpty()) {
+      streams.decrementAndGet();
+      if (status.isOk()) {
+        response.onCompleted();
+      } else {
+        response.onError(status.asRuntimeException());
+      }
+      return;
+    }
+    new Stream(blob.get(), request, response).begin();
+  }
+
+  private boolean isArriving(Sha256 digest) {
+    return cache.isPresent()
+        && (expected.test(digest) || cache.get().arrivedBytes(digest).isPresent());
+  }
+
+  private static Optional<Status> refusal(ReadCachedBlobRequest request) {
+    Deadline deadline = Context.current().getDeadline();
+    if (deadline == null || deadline.timeRemaining(TimeUnit.SECONDS) > MAX_SECONDS) {
+      return invalid("a deadline of at most " + MAX_SECONDS + " s is needed");
+    }
+    if (!request.getChecksum().matches("[0-9a-f]{64}")) {
+      return invalid("checksum: must be 64 lower-case hexadecimal digits");
+    }
+    return request.getOffset() < 0 || request.getLength() < 1 || request.getLength() > MAX_LENGTH
+        ? invalid("offset must be at least 0, and length from 1 to " + MAX_LENGTH)
+        : Optional.empty();
+  }
+
+  private static Optional<Status> invalid(String message) {
+    return Optional.of(Status.INVALID_ARGUMENT.withDescription(message));
+  }
+
+  /** Sends one file. Called by the call's callbacks and by a timer. Thread-safe. */
+  private final class Stream {
+    private final CachedBlob blob;
+    private final ServerCallStreamObserver<ReadCachedBlobChunk> response;
+    private final boolean isIndex;
+    private final Packer packer;
+    private long left;
+    private boolean ended;
+    private long takenNanos = System.nanoTime();
+
+    Stream(
+        CachedBlob blob,
+        ReadCachedBlobRequest request,
+        ServerCallStreamObserver<ReadCachedBlobChunk> response) {
+      this.blob = blob;
+      this.isIndex = request.getIndex();
+      this.left = isIndex ? Long.MAX_VALUE : request.getLength();
+      BitSet wanted = BitSet.valueOf(request.getWantedBlocks().asReadOnlyByteBuffer());
+      long first = request.getOffset() / BLOCK_BYTES;
+      this.packer =
+          new Packer(
+              isIndex ? Packing.PACKING_UNSPECIFIED : request.getAccept(),
+              request.getOffset(),
+              Packer.CHUNK_BYTES,
+              (position, block) ->
+                  wanted.isEmpty() || wanted.get((int) (position / BLOCK_BYTES - first))
+                      ? Packer.Sources.DATA
+                      : Packer.Sources.ZEROS,
+              new ByteCounts());
+      this.response = response;
+    }
+
+    void begin() {
+      response.setMessageCompression(false);
+      response.setOnCancelHandler(this::end);
+      response.setOnReadyHandler(this::send);
+      response.setOnCloseHandler(this::end);
+      lookLater(idle.toNanos());
+    }
+
+    private void lookLater(long nanos) {
+      CompletableFuture.delayedExecutor(nanos, TimeUnit.NANOSECONDS).execute(this::look);
+    }
+
+    private synchronized void look() {
+      if (ended) {
+        return;
+      }
+      long remaining = takenNanos + idle.toNanos() - System.nanoTime();
+      if (remaining > 0) {
+        lookLater(remaining);
+        return;
+      }
+      end();
+      response.onError(
+          Status.ABORTED
+              .withDescription("the reader read nothing for " + idle.toMillis() + " ms")
+              .asRuntimeException());
+    }
+
+    private synchronized void send() {
+      try {
+        while (!ended && response.isReady()) {
+          takenNanos = System.nanoTime();
+          int n = packer.read(blob.channel(), left).remaining();
+          left = n == 0 ? 0 : left - n;
+          PackedChunk chunk = packer.pack(left == 0);
+          if (chunk != null) {
+            response.onNext(message(chunk).build());
+          }
+          if (left == 0) {
+            end();
+            response.onCompleted();
+          }
+        }
+      } catch (IOException e) {
+        end();
+        log.warn("cannot read from the cache: {}", e.toString());
+        response.onError(Status.UNAVAILABLE.withDescription("reading failed").asRuntimeException());
+      }
+    }
+
+    private ReadCachedBlobChunk.Builder message(PackedChunk chunk) {
+      ReadCachedBlobChunk.Builder message = ReadCachedBlobChunk.newBuilder();
+      if (isIndex) {
+        return message.setIndex(chunk.getData());
+      }
+      return chunk.getRunsCount() == 0
+          ? message.setBytes(chunk.getData())
+          : message.setPacked(chunk);
+    }
+
+    private synchronized void end() {
+      if (ended) {
+        return;
+      }
+      ended = true;
+      streams.decrementAndGet();
+      try {
+        blob.close();
+      } catch (IOException e) {
+        log.debug("closing a file of the cache", e);
+      }
+    }
+  }
+}

@@ -1,0 +1,226 @@
+package dev.assetmanagerd.host.blob;
+
+import com.google.protobuf.ByteString;
+import dev.assetmanagerd.node.v1.ReadCachedBlobChunk;
+import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
+import dev.assetmanagerd.packing.Packer;
+import dev.assetmanagerd.packing.Unpacker;
+import dev.assetmanagerd.storage.cache.BlobPart;
+import io.grpc.ClientCall;
+import io.grpc.Metadata;
+import io.grpc.Status;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.ClosedByInterruptException;
+import java.nio.channels.ClosedChannelException;
+import java.nio.channels.ReadableByteChannel;
+import java.nio.file.NoSuchFileException;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A blob that another node sends. Read by one thread; any thread may close it. Buffers a few
+ * messages at most.
+ */
+public final class PeerBlobStream implements ReadableByteChannel {
+  private static final Duration NEXT_ANSWER = Duration.ofSeconds(20);
+  private static final int AHEAD = 4;
+  private static final long LENGTH_MAX = 64L << 20;
+
+  private final String nodeId;
+  private final Duration nextAnswer;
+  private final ClientCall<ReadCachedBlobRequest, ReadCachedBlobChunk> call;
+
+  /** Bounded by the number of requested messages, plus one for the end. */
+  private final BlockingQueue<Event> events = new LinkedBlockingQueue<>();
+
+  private BlobPart part = BlobPart.whole(0, 0);
+  private boolean isIndex;
+  private long leftBytes;
+  private Unpacker chunk = new Unpacker(ByteString.EMPTY);
+  private ByteBuffer current = ByteBuffer.allocate(0);
+  private boolean ended;
+  private volatile boolean closed;
+
+  /** The node already sends the maximum number of files. */
+  public static final class BusyException extends IOException {
+    private static final long serialVersionUID = 1L;
+
+    private BusyException(String message) {
+      super(message);
+    }
+  }
+
+  /** A received message: bytes, or the end of the stream. */
+  private sealed interface Event {
+    record Bytes(ReadCachedBlobChunk chunk) implements Event {}
+
+    record End(Status status) implements Event {}
+  }
+
+  public PeerBlobStream(
+      String nodeId, ClientCall<ReadCachedBlobRequest, ReadCachedBlobChunk> call) {
+    this(nodeId, call, NEXT_ANSWER);
+  }
+
+  /**
+   * @param nextAnswer how long to wait for each further message
+   */
+  public PeerBlobStream(
+      String nodeId,
+      ClientCall<ReadCachedBlobRequest, ReadCachedBlobChunk> call,
+      Duration nextAnswer) {
+    this.nextAnswer = nextAnswer;
+    this.nodeId = nodeId;
+    this.call = call;
+  }
+
+  /**
+   * Sends the request and waits for the first bytes.
+   *
+   * @param request names the blob
+   * @param wanted null to read the index
+   * @throws NoSuchFileException if the node does not have the blob
+   * @throws BusyException if the node sends too many files already
+   * @throws ClosedByInterruptException if the waiting thread is interrupted
+   */
+  public void begin(
+      ReadCachedBlobRequest.Builder request, @Nullable BlobPart wanted, Duration timeout)
+      throws IOException {
+    if (wanted == null) {
+      isIndex = true;
+      request.setIndex(true).setLength(1); // older nodes send that byte of the blob
+    } else {
+      part = wanted;
+      leftBytes = Math.min(wanted.length(), LENGTH_MAX);
+      request.setOffset(wanted.offset()).setLength(leftBytes).setAccept(Packer.accepted());
+      if (wanted.wanted() != null) {
+        request.setWantedBlocks(ByteString.copyFrom(wanted.wanted().toByteArray()));
+      }
+    }
+    boolean begun = false;
+    try {
+      call.start(new Answers(), new Metadata());
+      call.sendMessage(request.build());
+      call.halfClose();
+      call.request(AHEAD);
+      next(timeout);
+      begun = true;
+    } finally {
+      if (!begun) {
+        close();
+      }
+    }
+  }
+
+  /** Whether the stream has ended without bytes. Ask this before the first read. */
+  public boolean isEmpty() {
+    return ended;
+  }
+
+  @Override
+  public int read(ByteBuffer target) throws IOException {
+    while (!current.hasRemaining()) {
+      if (closed) {
+        throw new ClosedChannelException();
+      }
+      if (chunk.hasNext()) {
+        current = chunk.next();
+      } else if (ended) {
+        return -1;
+      } else {
+        next(nextAnswer);
+      }
+    }
+    int n = Math.min(current.remaining(), target.remaining());
+    target.put(current.slice().limit(n));
+    current.position(current.position() + n);
+    return n;
+  }
+
+  private void next(Duration timeout) throws IOException {
+    Event event;
+    try {
+      event = events.poll(timeout.toNanos(), TimeUnit.NANOSECONDS);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new ClosedByInterruptException();
+    }
+    if (event == null) {
+      throw new InterruptedIOException(nodeId + " sent nothing for " + timeout.toMillis() + " ms");
+    }
+    if (event instanceof Event.Bytes bytes) {
+      take(bytes.chunk());
+      call.request(1);
+    } else if (event instanceof Event.End end) {
+      ended = true;
+      if (end.status().getCode() == Status.Code.NOT_FOUND) {
+        throw new NoSuchFileException(nodeId + " does not have the blob in its cache");
+      }
+      if (end.status().getCode() == Status.Code.RESOURCE_EXHAUSTED) {
+        throw new BusyException(nodeId + ": " + end.status().getDescription());
+      }
+      if (!end.status().isOk()) {
+        throw new IOException(nodeId + ": " + end.status(), end.status().asRuntimeException());
+      }
+    }
+  }
+
+  private void take(ReadCachedBlobChunk message) throws IOException {
+    if (isIndex) {
+      chunk = new Unpacker(message.getIndex());
+      ended = !chunk.hasNext();
+      return;
+    }
+    chunk =
+        message.hasPacked()
+            ? new Unpacker(message.getPacked(), null)
+            : new Unpacker(message.getBytes());
+    if (!chunk.hasNext() || chunk.length() > leftBytes) {
+      throw new IOException(
+          "%s sent a chunk of %d bytes when %d were left"
+              .formatted(nodeId, chunk.length(), leftBytes));
+    }
+    leftBytes -= chunk.length();
+    part.skipped().accept(chunk.zeroBytes());
+    part.moved().accept(chunk.movedBytes());
+  }
+
+  /** Returns the stream, or closes it if it is empty. Call this before the first read. */
+  public Optional<ReadableByteChannel> unlessEmpty() {
+    if (ended) {
+      close();
+    }
+    return ended ? Optional.empty() : Optional.of(this);
+  }
+
+  @Override
+  public boolean isOpen() {
+    return !closed;
+  }
+
+  @Override
+  public void close() {
+    if (!closed) {
+      closed = true;
+      call.cancel("the reader has closed the stream", null);
+    }
+  }
+
+  private final class Answers extends ClientCall.Listener<ReadCachedBlobChunk> {
+    @Override
+    public void onMessage(ReadCachedBlobChunk chunk) {
+      events.add(new Event.Bytes(chunk));
+    }
+
+    @Override
+    public void onClose(Status status, Metadata trailers) {
+      events.add(new Event.End(status));
+    }
+  }
+}

@@ -1,0 +1,401 @@
+package dev.assetmanagerd.host.files;
+
+import com.google.common.collect.ConcurrentHashMultiset;
+import com.google.common.collect.Multiset;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.storage.blob.BlobReader;
+import dev.assetmanagerd.storage.blob.BlobStat;
+import dev.assetmanagerd.storage.blob.InvalidLocationException;
+import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.cache.BlobSource;
+import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.storage.cache.LocalBlobs;
+import dev.assetmanagerd.storage.cache.WantedBlob;
+import dev.assetmanagerd.storage.cache.WrongBytesException;
+import dev.assetmanagerd.storage.http.HttpSourceException;
+import dev.assetmanagerd.storage.index.ByteCounts;
+import io.grpc.Context;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.nio.channels.ReadableByteChannel;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Provides the bytes of assets as files on this host: directly from a local store, through the
+ * cache from all others. Thread-safe; blocks for I/O.
+ */
+public final class AssetFiles {
+  private static final String BACKEND_PREFIX = "STORAGE_BACKEND_";
+
+  private final Map<StorageBackend, BlobReader> readers;
+  private final LocalCopies copies;
+
+  /** The sources of an agent, which has no store. Null on a node. */
+  private final @Nullable Function<Asset, List<BlobSource>> remote;
+
+  /** Names the checksums of an asset's other versions, the closest first. */
+  private final Function<Asset, List<String>> versions;
+
+  private final VerifiedFiles verified = new VerifiedFiles();
+
+  /** The checksums of the blobs that calls are waiting for. */
+  private final Multiset<String> awaited = ConcurrentHashMultiset.create();
+
+  /**
+   * @param configured the backend that assets in the configured store are recorded with
+   * @param store the configured store
+   */
+  public AssetFiles(StorageBackend configured, BlobReader store, LocalCopies copies) {
+    this(configured, store, copies, asset -> List.of());
+  }
+
+  /** For files whose fetches prefer the blocks of an asset's other versions. */
+  public AssetFiles(
+      StorageBackend configured,
+      BlobReader store,
+      LocalCopies copies,
+      Function<Asset, List<String>> versions) {
+    this.versions = versions;
+    this.readers = copies.readers(configured, store);
+    this.copies = copies;
+    this.remote = null;
+  }
+
+  /** For an agent, which keeps the bytes of all backends in its cache. */
+  public AssetFiles(
+      LocalBlobs cache,
+      Function<Asset, List<BlobSource>> remote,
+      Function<Asset, List<String>> versions) {
+    this.versions = versions;
+    this.readers = Map.of();
+    this.copies = new LocalCopies(Optional.of(cache), Map.of(), digest -> List.of());
+    this.remote = remote;
+  }
+
+  /**
+   * Returns the file with an asset's bytes. It stays until the result is closed. The caller ensures
+   * that the asset is not deleted meanwhile. If the current call ends, waiting for bytes ends too.
+   *
+   * @param timeout how long to wait for bytes that must be fetched
+   */
+  public LocalBlob hold(Asset asset, Duration timeout) throws IOException {
+    awaited.add(asset.getChecksum());
+    try {
+      return hold(asset, timeout, UnaryOperator.identity());
+    } finally {
+      awaited.remove(asset.getChecksum());
+    }
+  }
+
+  /**
+   * Like {@link #hold(Asset, Duration)}, for bytes that no call needs yet.
+   *
+   * @param sources changes the list of places to fetch from
+   */
+  public LocalBlob hold(Asset asset, Duration timeout, UnaryOperator<List<BlobSource>> sources)
+      throws IOException {
+    Optional<LocalBlobs> cache = cacheFor(asset);
+    return cache.isPresent()
+        ? fromCache(cache.get(), asset, timeout, sources.apply(sourcesOf(asset)))
+        : fromStore(reader(asset), asset);
+  }
+
+  private List<BlobSource> sourcesOf(Asset asset) {
+    if (remote != null) {
+      return remote.apply(asset);
+    }
+    List<BlobSource> sources =
+        new ArrayList<>(copies.peers().apply(new Sha256(asset.getChecksum())));
+    sources.add(
+        new StoreSource(
+            backendName(asset),
+            reader(asset),
+            asset.getLocation(),
+            new Sha256(asset.getChecksum())));
+    return sources;
+  }
+
+  /** Whether a call is waiting for the asset's bytes. */
+  public boolean isAwaited(Asset asset) {
+    return awaited.contains(asset.getChecksum());
+  }
+
+  /**
+   * Like {@link #hold(Asset, Duration)}, but also checks a file of a local store against the
+   * checksum.
+   */
+  public LocalBlob holdVerified(Asset asset, Duration timeout) throws IOException {
+    LocalBlob file = hold(asset, timeout);
+    boolean right = false;
+    try {
+      right =
+          isCached(asset)
+              || verified.isRight(file.path(), new Sha256(asset.getChecksum()), timeout);
+      if (!right) {
+        throw wrong(asset);
+      }
+      return file;
+    } finally {
+      if (!right) {
+        file.close();
+      }
+    }
+  }
+
+  /**
+   * Reads an asset's file again, because a copy of it was wrong. If it is damaged, the cache sets
+   * it aside; a file of a local store is refused until it changes.
+   *
+   * @return whether it is right
+   */
+  public boolean recheck(Asset asset, LocalBlob file, Duration timeout) throws IOException {
+    Sha256 digest = new Sha256(asset.getChecksum());
+    Optional<LocalBlobs> cache = cacheFor(asset);
+    if (cache.isPresent()) {
+      return cache.get().verify(digest);
+    }
+    verified.forget(digest);
+    return verified.isRight(file.path(), digest, timeout);
+  }
+
+  /** Whether a file of a local store with this checksum has failed a check, and is not repaired. */
+  public boolean isDamaged(String checksum) throws IOException {
+    return verified.isDamaged(checksum);
+  }
+
+  private boolean isDamaged(Asset asset, Path file) throws IOException {
+    return !asset.getChecksum().isEmpty()
+        && verified.isDamaged(file, new Sha256(asset.getChecksum()));
+  }
+
+  /** Whether this host has the asset's bytes. Fetches nothing. */
+  public boolean isHere(Asset asset) throws IOException {
+    return peek(asset).isPresent();
+  }
+
+  /** Returns the asset's file if this host has it. It is not held, and nothing is fetched. */
+  public Optional<Path> peek(Asset asset) throws IOException {
+    Optional<LocalBlobs> cache = cacheFor(asset);
+    if (cache.isPresent()) {
+      return cache.get().peek(new Sha256(asset.getChecksum()));
+    }
+    if (asset.getBackend() != StorageBackend.STORAGE_BACKEND_LOCAL
+        || reader(asset).stat(asset.getLocation()).isEmpty()) {
+      return Optional.empty();
+    }
+    try {
+      Optional<Path> file = reader(asset).localFile(asset.getLocation());
+      return file.isPresent() && isDamaged(asset, file.get()) ? Optional.empty() : file;
+    } catch (NoSuchFileException e) {
+      return Optional.empty();
+    }
+  }
+
+  /** Whether {@link #hold} takes the asset's file from this host. Makes no I/O. */
+  public boolean needsNoFetch(Asset asset) {
+    return cacheFor(asset).map(cache -> cache.has(new Sha256(asset.getChecksum()))).orElse(true);
+  }
+
+  /**
+   * Returns an estimate of how long the fetches of these assets will still take, from the bytes
+   * that arrive from now on. It is zero if none have arrived.
+   */
+  public Supplier<Duration> timeLeft(List<Asset> assets) {
+    long begin = System.nanoTime();
+    long missingAtBegin = missingBytes(assets);
+    return () -> {
+      long missing = missingBytes(assets);
+      return missing >= missingAtBegin
+          ? Duration.ZERO
+          : Duration.ofNanos(
+              (long) ((double) (System.nanoTime() - begin) * missing / (missingAtBegin - missing)));
+    };
+  }
+
+  private long missingBytes(List<Asset> assets) {
+    return assets.stream()
+        .filter(asset -> !needsNoFetch(asset))
+        .mapToLong(asset -> asset.getSizeBytes() - arrivedBytes(asset).orElse(0))
+        .sum();
+  }
+
+  /** How many of the asset's bytes have arrived; empty if they are not being fetched. */
+  public OptionalLong arrivedBytes(Asset asset) {
+    return cacheFor(asset)
+        .map(cache -> cache.arrivedBytes(new Sha256(asset.getChecksum())))
+        .orElse(OptionalLong.empty());
+  }
+
+  /** How the asset's bytes have come so far; empty if they are not being fetched. */
+  public Optional<ByteCounts> fetchCounts(Asset asset) {
+    return cacheFor(asset).flatMap(cache -> cache.fetchCounts(new Sha256(asset.getChecksum())));
+  }
+
+  public Optional<ReadableByteChannel> cachedIndex(Sha256 digest) throws IOException {
+    return copies.cache().isEmpty() ? Optional.empty() : copies.cache().get().openIndex(digest);
+  }
+
+  /** Returns the file if it is in the cache. Fetches nothing. */
+  public Optional<LocalBlob> cached(Asset asset) throws IOException {
+    Optional<LocalBlobs> cache = cacheFor(asset);
+    return cache.isEmpty() || asset.getChecksum().isEmpty()
+        ? Optional.empty()
+        : cache.get().holdCached(new Sha256(asset.getChecksum()), asset.getSizeBytes());
+  }
+
+  /** Whether the asset's file comes through the cache, which checks it against the checksum. */
+  public boolean isCached(Asset asset) {
+    return cacheFor(asset).isPresent();
+  }
+
+  /** Returns the store that has the asset's bytes. */
+  public BlobReader reader(Asset asset) {
+    BlobReader store = readers.get(asset.getBackend());
+    if (store == null) {
+      throw ApiErrors.failedPrecondition(
+          "asset "
+              + asset.getId()
+              + ": this node is not configured to read from backend "
+              + backendName(asset));
+    }
+    return store;
+  }
+
+  private Optional<LocalBlobs> cacheFor(Asset asset) {
+    return asset.getBackend() == StorageBackend.STORAGE_BACKEND_LOCAL && remote == null
+        ? Optional.empty()
+        : copies.cache();
+  }
+
+  private LocalBlob fromCache(
+      LocalBlobs cache, Asset asset, Duration timeout, List<BlobSource> sources)
+      throws IOException {
+    Sha256 digest = new Sha256(asset.getChecksum());
+
+    try {
+      return cache.hold(
+          new WantedBlob(
+              digest,
+              asset.getSizeBytes(),
+              sources,
+              () ->
+                  versions.apply(asset).stream()
+                      .filter(Sha256::isDigest)
+                      .map(Sha256::new)
+                      .toList()),
+          timeout,
+          Context.current()::isCancelled);
+    } catch (NoSuchFileException e) {
+      throw missing(asset);
+    } catch (WrongBytesException e) {
+      throw ApiErrors.dataLoss("asset " + asset.getId() + ": " + e.getMessage());
+    } catch (IOException e) {
+      throw explained(asset, e);
+    }
+  }
+
+  /** Failures of web sources need more explanation than failures of our own store. */
+  private IOException explained(Asset asset, IOException failure) {
+    String about = "asset " + asset.getId() + ": ";
+    for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
+      if (cause instanceof HttpSourceException source) {
+        throw source.kind() == HttpSourceException.Kind.CHANGED
+            ? ApiErrors.dataLoss(about + source.getMessage())
+            : ApiErrors.ofSource(about, source);
+      }
+      if (cause instanceof StatusRuntimeException ofNode && remote != null) {
+        throw ofNode;
+      }
+      if (cause instanceof InvalidLocationException refused) {
+        throw ApiErrors.failedPrecondition(
+            about + "this node may not read it any more: " + refused.getMessage());
+      }
+    }
+    return failure;
+  }
+
+  private static String backendName(Asset asset) {
+    String name = asset.getBackend().name();
+    return name.startsWith(BACKEND_PREFIX)
+        ? name.substring(BACKEND_PREFIX.length()).toLowerCase(Locale.ROOT)
+        : name;
+  }
+
+  /** Returns the error for an asset whose bytes are not in storage. */
+  public static RuntimeException missing(Asset asset) {
+    return ApiErrors.dataLoss("asset " + asset.getId() + ": its bytes are not in storage");
+  }
+
+  /** Returns the error for an asset whose stored bytes are wrong. */
+  public static RuntimeException wrong(Asset asset) {
+    return ApiErrors.dataLoss(
+        "asset "
+            + asset.getId()
+            + ": the bytes in storage do not have its checksum; upload it again or restore its blob");
+  }
+
+  /** Asks the store about the asset's bytes. Throws if they are missing or have another size. */
+  public static BlobStat stat(BlobReader store, Asset asset) throws IOException {
+    Optional<BlobStat> stat = store.stat(asset.getLocation());
+    if (stat.isEmpty()) {
+      throw missing(asset);
+    }
+    checkSize(asset, stat.get().sizeBytes());
+    return stat.get();
+  }
+
+  private static void checkSize(Asset asset, long storedBytes) {
+    if (storedBytes != asset.getSizeBytes()) {
+      throw ApiErrors.dataLoss(
+          "asset "
+              + asset.getId()
+              + ": "
+              + storedBytes
+              + " bytes are in storage, but "
+              + asset.getSizeBytes()
+              + " were registered");
+    }
+  }
+
+  private LocalBlob fromStore(BlobReader store, Asset asset) throws IOException {
+    try {
+      Path file =
+          store
+              .localFile(asset.getLocation())
+              .orElseThrow(
+                  () ->
+                      ApiErrors.failedPrecondition(
+                          "asset "
+                              + asset.getId()
+                              + ": its store has no files on this host, and this node has no cache"));
+      checkSize(asset, Files.size(file));
+      if (isDamaged(asset, file)) {
+        throw wrong(asset);
+      }
+      return new FileOfStore(file);
+    } catch (NoSuchFileException e) {
+      throw missing(asset);
+    }
+  }
+
+  /** A file in the store itself. No cache can evict it. */
+  private record FileOfStore(Path path) implements LocalBlob {
+    @Override
+    public void close() {}
+  }
+}

@@ -1,0 +1,38 @@
+package dev.assetmanagerd.host.files;
+
+import dev.assetmanagerd.storage.blob.BlobReader;
+import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.cache.BlobSource;
+import java.io.IOException;
+import java.nio.channels.ReadableByteChannel;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.Optional;
+
+/** A blob in a store, from which the cache can fetch it. */
+record StoreSource(String name, BlobReader store, String location, Sha256 digest)
+    implements BlobSource {
+  @Override
+  public ReadableByteChannel open(long offset, long length) throws IOException {
+    return store.open(location, offset, length);
+  }
+
+  @Override
+  public boolean hasRanges() throws IOException {
+    return store.hasRanges(location);
+  }
+
+  @Override
+  public Optional<ReadableByteChannel> openIndex() throws IOException {
+    try {
+      return Optional.of(store.indexes().open(digest));
+    } catch (NoSuchFileException e) {
+      return Optional.empty();
+    }
+  }
+
+  @Override
+  public void keepIndex(Path index) throws IOException {
+    store.indexes().put(digest, index);
+  }
+}

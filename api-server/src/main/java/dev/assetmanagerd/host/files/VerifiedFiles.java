@@ -1,0 +1,202 @@
+package dev.assetmanagerd.host.files;
+
+import dev.assetmanagerd.call.CallReads;
+import dev.assetmanagerd.storage.blob.Hashing;
+import dev.assetmanagerd.storage.blob.Sha256;
+import io.grpc.Deadline;
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.channels.ReadableByteChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.nio.file.attribute.FileTime;
+import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentMap;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Remembers which files of a store have been verified, so that they need not be read for each range
+ * or each VM. Files that have changed since are read again. Thread-safe; blocks for I/O.
+ */
+final class VerifiedFiles {
+  /** Takes a few MB. Forgotten files are read again. */
+  private static final int MAX_REMEMBERED = 10_000;
+
+  /** The request field that errors name: the asset's id. */
+  private static final String FIELD = "id";
+
+  /**
+   * Shows whether a file has changed. Its ctime is no help, because new hard links change that,
+   * too.
+   */
+  private record Version(@Nullable Object fileKey, long sizeBytes, FileTime modified) {
+    static Version of(Path file) throws IOException {
+      BasicFileAttributes attributes = Files.readAttributes(file, BasicFileAttributes.class);
+      return new Version(attributes.fileKey(), attributes.size(), attributes.lastModifiedTime());
+    }
+  }
+
+  private final Map<Sha256, Version> verified =
+      new LinkedHashMap<>(16, 0.75f, true) {
+        private static final long serialVersionUID = 1L;
+
+        @Override
+        protected boolean removeEldestEntry(Map.Entry<Sha256, Version> eldest) {
+          return size() > MAX_REMEMBERED;
+        }
+      };
+
+  /** The files that are being read now. The first caller reads, the others wait for its result. */
+  private final ConcurrentMap<Reading, CompletableFuture<Boolean>> running =
+      new ConcurrentHashMap<>();
+
+  /** Inode and change time of the files that had wrong bytes. Any repair changes one of them. */
+  private final Map<Stored, Object> damaged = new ConcurrentHashMap<>();
+
+  private record Stored(Path file, Sha256 digest) {}
+
+  private final Opener opener;
+
+  VerifiedFiles() {
+    this(file -> FileChannel.open(file, StandardOpenOption.READ));
+  }
+
+  /**
+   * @param opener opens the files
+   */
+  VerifiedFiles(Opener opener) {
+    this.opener = opener;
+  }
+
+  /** Opens a file for reading from its beginning. */
+  interface Opener {
+    ReadableByteChannel open(Path file) throws IOException;
+  }
+
+  private record Reading(Path file, Sha256 digest, Version version) {}
+
+  /**
+   * Whether the bytes of the file have this digest. If several callers ask at once, one of them
+   * reads the file and the others wait. If its call ends early, the next one reads.
+   *
+   * @param timeout the longest time that this may take
+   */
+  boolean isRight(Path file, Sha256 digest, Duration timeout) throws IOException {
+    Deadline deadline = Deadline.after(timeout.toNanos(), TimeUnit.NANOSECONDS);
+    while (true) {
+      Reading reading = new Reading(file, digest, Version.of(file));
+      if (isRemembered(reading)) {
+        return true;
+      }
+      CompletableFuture<Boolean> mine = new CompletableFuture<>();
+      CompletableFuture<Boolean> first = running.putIfAbsent(reading, mine);
+      if (first == null) {
+        return readFor(mine, reading, deadline);
+      }
+      Optional<Boolean> found = await(first, reading, deadline);
+      if (found.isPresent()) {
+        return found.get();
+      }
+    }
+  }
+
+  /** Makes the next {@link #isRight} read the file again. */
+  void forget(Sha256 digest) {
+    synchronized (verified) {
+      verified.remove(digest);
+    }
+  }
+
+  /** Whether a file had wrong bytes when it was last read, and has not changed since. */
+  boolean isDamaged(Path file, Sha256 digest) throws IOException {
+    Stored stored = new Stored(file, digest);
+    Object then = damaged.get(stored);
+    if (then == null) {
+      return false;
+    }
+    boolean unchanged = Files.exists(file) && then.equals(changeOf(file));
+    if (!unchanged) {
+      damaged.remove(stored, then);
+    }
+    return unchanged;
+  }
+
+  /**
+   * Whether a file that should have this digest {@linkplain #isDamaged(Path, Sha256) is damaged}.
+   */
+  boolean isDamaged(String checksum) throws IOException {
+    for (Stored stored : damaged.keySet()) {
+      if (stored.digest().hex().equals(checksum) && isDamaged(stored.file(), stored.digest())) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private static Object changeOf(Path file) throws IOException {
+    return Files.readAttributes(file, "unix:ino,ctime");
+  }
+
+  private boolean isRemembered(Reading reading) {
+    synchronized (verified) {
+      return reading.version().equals(verified.get(reading.digest()));
+    }
+  }
+
+  private boolean readFor(CompletableFuture<Boolean> all, Reading reading, Deadline deadline)
+      throws IOException {
+    try {
+      // Another reader may have finished since this one checked.
+      boolean right = isRemembered(reading) || isRightNow(reading, deadline);
+      all.complete(right);
+      return right;
+    } catch (IOException e) {
+      all.completeExceptionally(e);
+      throw e;
+    } finally {
+      running.remove(reading, all);
+      all.cancel(false); // no effect if it has a result
+    }
+  }
+
+  private boolean isRightNow(Reading reading, Deadline deadline) throws IOException {
+    long size = reading.version().sizeBytes();
+    Object change = changeOf(reading.file());
+    Hashing.Digester digest = Hashing.newDigester();
+    long bytes;
+    try (ReadableByteChannel channel = opener.open(reading.file())) {
+      bytes = CallReads.readUncut(FIELD, channel, size, deadline, digest::update);
+    }
+    if (bytes != size || !digest.finish().equals(reading.digest())) {
+      if (damaged.size() < MAX_REMEMBERED) {
+        damaged.put(new Stored(reading.file(), reading.digest()), change);
+      }
+      return false;
+    }
+    if (reading.version().equals(Version.of(reading.file()))) {
+      synchronized (verified) {
+        verified.put(reading.digest(), reading.version());
+      }
+    }
+    return true;
+  }
+
+  /** Waits for the caller that reads. Returns empty if its call has ended early. */
+  private static Optional<Boolean> await(
+      CompletableFuture<Boolean> first, Reading reading, Deadline deadline) throws IOException {
+    try {
+      return Optional.of(CallReads.await(first, FIELD, reading.version().sizeBytes(), deadline));
+    } catch (CancellationException e) {
+      return Optional.empty();
+    }
+  }
+}

@@ -1,5 +1,0 @@
-/** The commands that work on this host and need no running node. */
-@NullMarked
-package dev.assetmanagerd.host;
-
-import org.jspecify.annotations.NullMarked;

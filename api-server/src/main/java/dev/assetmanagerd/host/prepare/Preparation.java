@@ -1,0 +1,193 @@
+package dev.assetmanagerd.host.prepare;
+
+import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
+import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
+import dev.assetmanagerd.call.Answers;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.host.files.AssetFiles;
+import dev.assetmanagerd.host.files.SignatureCheck;
+import dev.assetmanagerd.host.prepare.AssetPlacer.Call;
+import dev.assetmanagerd.host.prepare.AssetSource.Found;
+import dev.assetmanagerd.process.FailPoint;
+import dev.assetmanagerd.process.FailPoints;
+import dev.assetmanagerd.storage.place.Placement;
+import dev.assetmanagerd.telemetry.Meters;
+import io.grpc.Context;
+import io.grpc.Deadline;
+import io.grpc.StatusRuntimeException;
+import io.grpc.stub.StreamObserver;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Executor;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
+
+/**
+ * Places assets into a VM's directory on this host.
+ *
+ * <p>A VM should not wait for the log. So a call first tries without leases: it reads the assets,
+ * and places the bytes that this host has. A deletion meanwhile counts as later. If bytes are
+ * missing or take long to copy, the call starts again under leases.
+ */
+public final class Preparation {
+
+  /** How long a call waits for a copy without leases. The copying goes on while it takes them. */
+  private static final Duration WAIT_WITHOUT_LEASES = Duration.ofSeconds(1);
+
+  private final AssetSource cluster;
+
+  private final AssetFiles files;
+
+  private final Placement placement;
+  private final CopiesAhead ahead;
+  private final AssetPlacer placer;
+  private final PrepareOptions options;
+  private final FailPoints failPoints;
+  private final PrepareCounters counters = new PrepareCounters();
+
+  /**
+   * @param ahead has copies made for further VMs
+   * @param fetchers fetch the assets of one call in parallel; may run a task on the submitting
+   *     thread
+   */
+  public Preparation(
+      AssetSource cluster,
+      AssetFiles files,
+      Executor fetchers,
+      Placement placement,
+      CopiesAhead ahead,
+      SignatureCheck signatures,
+      PrepareOptions options,
+      FailPoints failPoints) {
+    this.cluster = cluster;
+
+    this.files = files;
+
+    this.placement = placement;
+    this.ahead = ahead;
+    this.options = options;
+    this.failPoints = failPoints;
+    this.placer =
+        new AssetPlacer(
+            cluster, files, fetchers, placement, ahead, signatures, options, failPoints, counters);
+  }
+
+  /** Registers the metrics. */
+  public void registerMetrics(Meters meters) {
+    counters.registerMetrics(meters);
+    ahead.registerMetrics(meters);
+  }
+
+  /** Returns the counters of this node. */
+  public PrepareCounters counters() {
+    return counters;
+  }
+
+  /**
+   * Answers a call of PrepareAssets before its caller gives up.
+   *
+   * @param threads may refuse the call
+   */
+  public void serve(
+      PrepareAssetsRequest request,
+      StreamObserver<PrepareAssetsResponse> response,
+      Executor threads,
+      ScheduledExecutorService timer) {
+    CallScope scope = CallScope.current();
+    boolean earlyHeaders = !scope.wantsLeases(); // their ids are in a header
+    Answers.answerInTime(
+        threads, timer, "asset_ids", earlyHeaders, response, () -> prepare(scope, request));
+  }
+
+  /**
+   * Places all files or none, and blocks until that is done. If the current call ends before the
+   * files are placed, none is: the VM may no longer exist, or another call may have prepared it. If
+   * the call ends later, its files replace no existing ones.
+   */
+  public PrepareAssetsResponse prepare(CallScope scope, PrepareAssetsRequest request)
+      throws IOException {
+    long begin = System.nanoTime();
+    boolean done = false;
+    try {
+      PrepareAssetsResponse response = prepared(scope, request);
+      done = true;
+      return response;
+    } finally {
+      if (done) {
+        counters.prepared(System.nanoTime() - begin);
+      } else {
+        counters.failures.increment();
+      }
+    }
+  }
+
+  private PrepareAssetsResponse prepared(CallScope scope, PrepareAssetsRequest request)
+      throws IOException {
+    List<String> references = PrepareRequests.ids(request);
+    VmDirectory directory = new VmDirectory(placement, options, scope, request.getTargetPath());
+    PrepareRequests.checkNamed(scope.prepare(), references);
+    Call call = new Call(scope, references, directory, fetchDeadline());
+    Optional<PrepareAssetsResponse> quick =
+        scope.wantsLeases() ? Optional.empty() : withoutLeases(call);
+    return quick.isPresent() ? quick.get() : underLeases(call, request);
+  }
+
+  /** Returns empty if nothing was placed, and the call needs leases. */
+  private Optional<PrepareAssetsResponse> withoutLeases(Call call) throws IOException {
+    List<Found> found = cluster.resolve(call.scope(), call.references());
+    if (!found.stream().map(Found::asset).allMatch(files::needsNoFetch)) {
+      return Optional.empty();
+    }
+    failPoints.hit(FailPoint.PREPARE_AFTER_READ);
+    Deadline limit = Deadline.after(WAIT_WITHOUT_LEASES.toNanos(), TimeUnit.NANOSECONDS);
+    AtomicBoolean tookLong = new AtomicBoolean();
+    BooleanSupplier awaited =
+        () -> {
+          tookLong.set(limit.isExpired());
+          return Answers.isAwaited() && !tookLong.get();
+        };
+    try {
+      return Optional.of(placer.place(call, found, false, awaited));
+    } catch (StatusRuntimeException e) {
+      // Only leases can tell bytes that were deleted meanwhile from bytes that are lost.
+      if (Answers.isAwaited() && (tookLong.get() || ApiErrors.isDataLoss(e))) {
+        return Optional.empty();
+      }
+      throw e;
+    }
+  }
+
+  private PrepareAssetsResponse underLeases(Call call, PrepareAssetsRequest request)
+      throws IOException {
+    String holder = request.getPreparedFor();
+    String purpose = holder.isBlank() ? request.getTargetPath() : holder;
+    try (AssetSource.Leases leases =
+        cluster.lease(call.scope(), call.references(), holder, purpose)) {
+      failPoints.hit(FailPoint.PREPARE_AFTER_LEASES);
+      PrepareAssetsResponse response;
+      try {
+        response = placer.place(call, leases.assets(), true, Answers::isAwaited);
+      } catch (IOException | RuntimeException e) {
+        if (ApiErrors.isDataLoss(e)) {
+          leases.checkHeld();
+        }
+        throw e;
+      }
+      leases.keep();
+      return response;
+    }
+  }
+
+  /** Must be called on the call's thread. */
+  private Deadline fetchDeadline() {
+    Deadline caller = Context.current().getDeadline();
+    return caller == null
+        ? Deadline.after(options.fetchTimeout().toNanos(), TimeUnit.NANOSECONDS)
+        : caller;
+  }
+}

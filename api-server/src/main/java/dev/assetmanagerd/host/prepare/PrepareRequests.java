@@ -1,0 +1,63 @@
+package dev.assetmanagerd.host.prepare;
+
+import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.PrepareHeaders;
+import dev.assetmanagerd.lease.LeaseLimits;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+
+/**
+ * Checks requests to prepare assets, as far as that is possible without the registry and the store.
+ */
+public final class PrepareRequests {
+  private PrepareRequests() {}
+
+  /** Returns the ids and channels of a valid request; throws otherwise. */
+  static List<String> ids(PrepareAssetsRequest request) {
+    List<String> ids = references(request.getAssetIdsList());
+    String target =
+        Fields.requiredText("target_path", request.getTargetPath(), Fields.MAX_LOCATION_CHARS);
+    if (!target.startsWith("/")) {
+      throw ApiErrors.invalid("target_path", target, "must be an absolute path");
+    }
+    for (String name : target.split("/", -1)) {
+      if (name.equals(".") || name.equals("..")) {
+        throw ApiErrors.invalid("target_path", target, "must not have . or .. in it");
+      }
+    }
+    Fields.text("prepared_for", request.getPreparedFor(), Fields.MAX_NAME_CHARS);
+    return ids;
+  }
+
+  /**
+   * Refuses names for assets that are not in this call, because a typing error would go unnoticed.
+   */
+  static void checkNamed(PrepareHeaders headers, List<String> ids) {
+    for (String id : headers.targetNames().keySet()) {
+      if (!ids.contains(id)) {
+        throw ApiErrors.invalid(
+            PrepareHeaders.TARGET_NAMES_NAME, id, "is not in the asset_ids of the call");
+      }
+    }
+  }
+
+  /** Returns a valid list of ids and channels; throws otherwise. */
+  public static List<String> references(List<String> ids) {
+    if (ids.isEmpty() || ids.size() > LeaseLimits.MAX_ACQUIRED) {
+      throw ApiErrors.invalid(
+          "asset_ids",
+          "has " + ids.size() + " entries; 1 to " + LeaseLimits.MAX_ACQUIRED + " are allowed");
+    }
+    Set<String> seen = new HashSet<>();
+    for (String id : ids) {
+      Fields.idOrChannel("asset_ids", id);
+      if (!seen.add(id)) {
+        throw ApiErrors.invalid("asset_ids", id, "is named twice");
+      }
+    }
+    return ids;
+  }
+}

@@ -1,0 +1,113 @@
+package dev.assetmanagerd.host.prepare;
+
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.PrepareHeaders;
+import dev.assetmanagerd.storage.place.FileAccess;
+import dev.assetmanagerd.storage.place.FileOwner;
+import dev.assetmanagerd.storage.place.PlacedFile;
+import dev.assetmanagerd.storage.place.Placement;
+import dev.assetmanagerd.storage.place.PlacementException;
+import dev.assetmanagerd.storage.place.PlacementItem;
+import io.grpc.StatusRuntimeException;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermission;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.BooleanSupplier;
+
+/** The directory of one call's VM, and who gets the writable files in it. */
+final class VmDirectory {
+  private final Placement placement;
+  private final Path path;
+  private final FileAccess access;
+
+  /** Checks that the caller may have files placed there, without accessing the file system. */
+  VmDirectory(Placement placement, PrepareOptions options, CallScope scope, String target) {
+    this.placement = placement;
+    this.path = targetPath(target);
+    checkTarget(placement, path);
+    if (!options.remoteCallers() && !OwnHost.contains(scope.caller())) {
+      throw ApiErrors.permissionDenied(
+          "target_path: is a directory of this node's host, and the caller is on another; ask the"
+              + " node on the caller's own host. If a proxy sent the call here, that node may be down:"
+              + " check \"systemctl status assetmanagerd\" there, and repeat the call when it is ready");
+    }
+    this.access = access(options, scope.prepare());
+  }
+
+  Path path() {
+    return path;
+  }
+
+  /** Whether the writable files stay this node's, so that a jailed VM cannot open them. */
+  boolean locksOutGuest() {
+    return access.owner().isEmpty()
+        && !access.permissions().contains(PosixFilePermission.OTHERS_WRITE);
+  }
+
+  /** See {@link Placement#place(Path, List, FileAccess, BooleanSupplier)}. */
+  List<PlacedFile> place(List<PlacementItem> items, BooleanSupplier awaited) {
+    try {
+      return placement.place(path, items, access, awaited);
+    } catch (PlacementException e) {
+      throw refused(e);
+    }
+  }
+
+  private static Path targetPath(String text) {
+    try {
+      return Path.of(text);
+    } catch (InvalidPathException e) {
+      throw ApiErrors.invalid("target_path", text, "is not a valid path");
+    }
+  }
+
+  private static void checkTarget(Placement placement, Path target) {
+    if (placement.isRoot(target)) {
+      throw ApiErrors.invalid(
+          "target_path",
+          target.toString(),
+          "is a PREPARE_ROOTS directory; use a subdirectory for each VM");
+    }
+    try {
+      placement.checkTarget(target);
+    } catch (PlacementException e) {
+      throw refused(e);
+    }
+  }
+
+  /** Callers may choose root as the owner only if the operator has configured root. */
+  private static FileAccess access(PrepareOptions options, PrepareHeaders headers) {
+    if (headers.owner().isEmpty()) {
+      return options.access();
+    }
+    FileOwner owner = headers.owner().get();
+    Optional<FileOwner> configured = options.access().owner();
+    boolean rootUser = configured.isPresent() && configured.get().uid() == 0;
+    boolean rootGroup = configured.isPresent() && configured.get().gid() == 0;
+    if ((owner.uid() == 0 && !rootUser) || (owner.gid() == 0 && !rootGroup)) {
+      throw ApiErrors.invalid(
+          PrepareHeaders.OWNER_NAME,
+          owner.toString(),
+          "must not name user or group 0, unless PREPARE_OWNER of this node does");
+    }
+    return new FileAccess(Optional.of(owner), options.access().permissions());
+  }
+
+  private static StatusRuntimeException refused(PlacementException failure) {
+    String message = "target_path: " + failure.getMessage();
+    return switch (failure.reason()) {
+      case INVALID_NAME -> ApiErrors.invalid("target_path", String.valueOf(failure.getMessage()));
+      case OUTSIDE_ROOTS, PERMISSION -> ApiErrors.permissionDenied(message);
+      case OWNER_REFUSED ->
+          ApiErrors.failedPrecondition(
+              PrepareHeaders.OWNER_NAME + ", PREPARE_OWNER: " + failure.getMessage());
+      case IN_THE_WAY, READ_ONLY -> ApiErrors.failedPrecondition(message);
+      case SOURCE_MISSING, SOURCE_CHANGED -> ApiErrors.dataLoss(message);
+      case NO_SPACE -> ApiErrors.resourceExhausted(message);
+      case IO -> ApiErrors.unavailable(message);
+    };
+  }
+}
