@@ -501,3 +501,22 @@ groups:
           summary: The agent at {{ $labels.instance }} cannot use its state file
           description: After a restart of the agent, no VM would start on this host without the cluster.
           runbook_url: docs/runbooks/AgentStateFileFailing.md
+
+      - alert: AgentLacksImages
+        expr: assetmanager_agent_assets_missing > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: The agent at {{ $labels.instance }} lacks images that it should hold
+          description: VMs on this host wait for these images, and cannot get them without the cluster.
+          runbook_url: docs/runbooks/AgentLacksImages.md
+
+      - alert: AgentLeasesLost
+        expr: increase(assetmanager_agent_leases_lost_total[1h]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: The agent at {{ $labels.instance }} could not take leases that it had granted offline
+          description: VMs on this host run without a lease, so their images are not protected.
+          runbook_url: docs/runbooks/AgentLeasesLost.md

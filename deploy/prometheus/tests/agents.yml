@@ -171,3 +171,39 @@ tests:
               summary: The agent at h1 cannot use its state file
               description: After a restart of the agent, no VM would start on this host without the cluster.
               runbook_url: docs/runbooks/AgentStateFileFailing.md
+
+  - name: AgentLeasesLost
+    interval: 1m
+    input_series:
+      - series: 'assetmanager_agent_leases_lost_total{cluster="a", job="assetmanagerd-agent", instance="h1"}'
+        values: '0 0 1x90'
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: AgentLeasesLost
+        exp_alerts: []
+      - eval_time: 35m
+        alertname: AgentLeasesLost
+        exp_alerts:
+          - exp_labels: {cluster: a, job: assetmanagerd-agent, instance: h1, severity: warning}
+            exp_annotations:
+              summary: The agent at h1 could not take leases that it had granted offline
+              description: VMs on this host run without a lease, so their images are not protected.
+              runbook_url: docs/runbooks/AgentLeasesLost.md
+
+  - name: AgentLacksImages
+    interval: 1m
+    input_series:
+      - series: 'assetmanager_agent_assets_missing{cluster="a", job="assetmanagerd-agent", instance="h1"}'
+        values: '1x90'
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: AgentLacksImages
+        exp_alerts: []
+      - eval_time: 35m
+        alertname: AgentLacksImages
+        exp_alerts:
+          - exp_labels: {cluster: a, job: assetmanagerd-agent, instance: h1, severity: warning}
+            exp_annotations:
+              summary: The agent at h1 lacks images that it should hold
+              description: VMs on this host wait for these images, and cannot get them without the cluster.
+              runbook_url: docs/runbooks/AgentLacksImages.md

@@ -3,6 +3,7 @@ package dev.assetmanagerd.access;
 import com.google.common.base.Ascii;
 import io.grpc.Context;
 import io.grpc.Metadata;
+import java.util.Optional;
 import java.util.Set;
 
 /**
@@ -64,6 +65,16 @@ public record Caller(String name, Set<Role> roles) {
   /** Whether this is an agent, or a caller that an agent has named. */
   boolean isOnHost() {
     return roles.contains(Role.HOST) || name.contains(VIA);
+  }
+
+  /** The proved name of the agent that makes the call or passes it on; empty if none does. */
+  public Optional<String> agentName() {
+    if (name.contains(VIA)) {
+      return Optional.of(name.substring(name.lastIndexOf(VIA) + VIA.length()));
+    }
+    return roles.contains(Role.HOST) && !roles.contains(Role.OPERATOR)
+        ? Optional.of(name)
+        : Optional.empty();
   }
 
   /** Returns a context with this caller. */

@@ -2,12 +2,15 @@ package dev.assetmanagerd.agent;
 
 import dev.assetmanagerd.access.MethodRule;
 import dev.assetmanagerd.access.Role;
+import dev.assetmanagerd.api.v1.AcquireAssetRequest;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.GetAssetRequest;
 import dev.assetmanagerd.api.v1.GetAssetResponse;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
 import dev.assetmanagerd.api.v1.QueryAssetsRequest;
+import dev.assetmanagerd.api.v1.QueryAssetsResponse;
+import dev.assetmanagerd.api.v1.ReleaseAssetRequest;
 import dev.assetmanagerd.asset.AssetRequests;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
@@ -17,6 +20,8 @@ import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.host.prepare.Preparation;
+import dev.assetmanagerd.lease.v1.AcquireLeasesRequest;
+import dev.assetmanagerd.lease.v1.ReleaseHolderRequest;
 import dev.assetmanagerd.registry.model.AssetQuery;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import io.grpc.Context;
@@ -48,6 +53,8 @@ final class AgentApi {
   private final ClusterAssets assets;
   private final Cluster cluster;
   private final OfflineAnswers offline;
+  private final NewestAssets newest;
+  private final HostLeases leases;
   private final Preparation preparation;
   private final AssetFiles files;
   private final Duration fetchTimeout;
@@ -58,6 +65,8 @@ final class AgentApi {
    */
   AgentApi(
       ClusterAssets assets,
+      NewestAssets newest,
+      HostLeases leases,
       Preparation preparation,
       AssetFiles files,
       Duration fetchTimeout,
@@ -67,6 +76,8 @@ final class AgentApi {
     this.offline = assets.offline();
     this.preparation = preparation;
     this.files = files;
+    this.newest = newest;
+    this.leases = leases;
     this.fetchTimeout = fetchTimeout;
     this.waiting = waiting;
   }
@@ -123,7 +134,13 @@ final class AgentApi {
         () -> cluster.call(method, request, Cluster.passedOn(method, received));
     if (request instanceof QueryAssetsRequest asked) {
       AssetQuery query = AssetRequests.query(asked);
-      return offline.either(scope, online, () -> cast(offline.query(asked.getChannel(), query)));
+      return offline.either(
+          scope,
+          online,
+          () -> cast(offline.query(asked.getChannel(), query)),
+          answer ->
+              asked.getChannel().isEmpty()
+                  && newest.hasNewerMatch(query, ((QueryAssetsResponse) answer).getAssets(0)));
     }
     if (request instanceof GetAssetRequest asked) {
       String id = Fields.idOrChannel("id", asked.getId());
@@ -137,6 +154,24 @@ final class AgentApi {
                       GetAssetResponse.newBuilder()
                           .setAsset(offline.asset(id).getAsset())
                           .build()));
+    }
+    if (request instanceof AcquireAssetRequest asked) {
+      return cast(leases.acquire(scope, asked, received));
+    }
+    if (request instanceof ReleaseAssetRequest asked) {
+      return cast(leases.release(scope, asked, received));
+    }
+    if (request instanceof ReleaseHolderRequest asked) {
+      leases.releasePending(asked.getAcquiredBy());
+    }
+    if (request instanceof AcquireLeasesRequest asked) {
+      assets
+          .catalog()
+          .addLeased(
+              asked.getAssetIdsList().stream()
+                  .flatMap(id -> assets.catalog().find(id).stream())
+                  .map(known -> known.getAsset().getId())
+                  .toList());
     }
     return online.get();
   }

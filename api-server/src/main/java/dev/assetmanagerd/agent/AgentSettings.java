@@ -22,6 +22,7 @@ public record AgentSettings(
     String peerAddress,
     Path directory,
     Duration offlineStarts,
+    boolean offlineLeases,
     BlobCacheOptions cache,
     PrepareOptions prepare,
     PrefetchOptions prefetch) {}

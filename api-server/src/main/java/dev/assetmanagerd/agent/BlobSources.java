@@ -20,10 +20,13 @@ import dev.assetmanagerd.node.v1.ReadCachedBlobChunk;
 import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
 import dev.assetmanagerd.storage.cache.BlobPart;
 import dev.assetmanagerd.storage.cache.BlobSource;
+import dev.assetmanagerd.storage.cache.CacheCounters;
+import dev.assetmanagerd.telemetry.Meters;
 import dev.assetmanagerd.tls.ChannelSecurity;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
 import io.grpc.Metadata;
+import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.channels.ClosedByInterruptException;
@@ -31,6 +34,7 @@ import java.nio.file.NoSuchFileException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -44,12 +48,21 @@ final class BlobSources implements AutoCloseable {
 
   private static final Duration CHANNEL_IDLE = Duration.ofMinutes(5);
 
+  final PeerProbes probes;
+  final CacheCounters counters;
   private final Cluster cluster;
   private final String hostId;
   private final boolean askPeers;
   private final LoadingCache<String, PeerChannel> peers;
 
-  BlobSources(Cluster cluster, String hostId, boolean askPeers, ChannelSecurity toPeers) {
+  BlobSources(
+      Cluster cluster,
+      String hostId,
+      boolean askPeers,
+      ChannelSecurity toPeers,
+      CacheCounters counters,
+      Meters meters) {
+    this.counters = counters;
     this.cluster = cluster;
     this.hostId = hostId;
     this.askPeers = askPeers;
@@ -59,6 +72,31 @@ final class BlobSources implements AutoCloseable {
             .<String, PeerChannel>removalListener(
                 removed -> Objects.requireNonNull(removed.getValue()).retire())
             .build(CacheLoader.from(address -> new PeerChannel(address, toPeers)));
+    this.probes = new PeerProbes(this::probe, meters);
+  }
+
+  /** Any agent refuses an empty request at once, whatever its version. */
+  private CompletableFuture<Boolean> probe(String address) {
+    CompletableFuture<Boolean> answered = new CompletableFuture<>();
+    var call =
+        peers
+            .getUnchecked(address)
+            .reconnected()
+            .newCall(
+                BlobServiceGrpc.getReadBlobMethod(),
+                CallOptions.DEFAULT.withDeadline(Deadlines.after(PeerProbes.TIMEOUT)));
+    call.start(
+        new ClientCall.Listener<>() {
+          @Override
+          public void onClose(Status status, Metadata trailers) {
+            answered.complete(!Nodes.isNodeFailure(status.asException()));
+          }
+        },
+        new Metadata());
+    call.sendMessage(ReadCachedBlobRequest.getDefaultInstance());
+    call.halfClose();
+    call.request(1);
+    return answered;
   }
 
   /**

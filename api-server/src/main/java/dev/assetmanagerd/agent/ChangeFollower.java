@@ -22,6 +22,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -35,6 +36,7 @@ final class ChangeFollower implements AutoCloseable {
   /** The limit of DescribeAssets. */
   private static final int DESCRIBED_MAX = 100;
 
+  private static final Duration PURGE_CHECK = Duration.ofSeconds(8);
   private static final Backoff RETRIES = Backoff.ofMillis(50, 1000);
   private static final WatchAssetsRequest WATCH =
       WatchAssetsRequest.newBuilder()
@@ -44,14 +46,15 @@ final class ChangeFollower implements AutoCloseable {
 
   /** Told of what the stream has brought. Must not block for long. */
   interface Listener {
-    void channelsChanged();
+    void changed();
 
     /** No known asset has these bytes any more. */
-    void deleted(String checksum);
+    void purged(String checksum);
   }
 
   private final Cluster cluster;
-  private final OfflineCatalog knowledge;
+  private final OfflineCatalog catalog;
+  private final NewestAssets newest;
   private final StateFile file;
   private final Listener listener;
   private final CountDownLatch stopping = new CountDownLatch(1);
@@ -59,11 +62,19 @@ final class ChangeFollower implements AutoCloseable {
   /** Responses, the status at the end, and anything else to end a wait. */
   private volatile BlockingQueue<Object> events = new LinkedBlockingQueue<>();
 
+  private final AtomicBoolean describeAll = new AtomicBoolean();
+  private Deadline nextPurgeCheck = Deadlines.after(PURGE_CHECK);
   private int failures;
 
-  ChangeFollower(Cluster cluster, OfflineCatalog knowledge, StateFile file, Listener listener) {
+  ChangeFollower(
+      Cluster cluster,
+      OfflineCatalog catalog,
+      NewestAssets newest,
+      StateFile file,
+      Listener listener) {
+    this.newest = newest;
     this.cluster = cluster;
-    this.knowledge = knowledge;
+    this.catalog = catalog;
     this.file = file;
     this.listener = listener;
   }
@@ -72,9 +83,15 @@ final class ChangeFollower implements AutoCloseable {
     Threads.start("agent-watch", this::run);
   }
 
-  /** Has the knowledge checked and saved now. */
+  /** Has the catalog checked and saved now. */
   void wake() {
     events.add(this);
+  }
+
+  /** Has all assets described again, because the verdicts on their signatures may have changed. */
+  void describeAll() {
+    describeAll.set(true);
+    wake();
   }
 
   private void run() {
@@ -84,7 +101,7 @@ final class ChangeFollower implements AutoCloseable {
       } catch (RuntimeException | InterruptedException e) {
         log.debug("the watch has ended: {}", e.toString()); // Nodes and Reporter log what lasts
       }
-      file.save(knowledge);
+      file.save(catalog);
     } while (!Await.opens(stopping, RETRIES.pause(failures++)));
   }
 
@@ -134,38 +151,48 @@ final class ChangeFollower implements AutoCloseable {
       if (event instanceof WatchAssetsResponse response) {
         call.request(1);
         cluster.nodes().answered();
-        response.getChangesList().forEach(knowledge::apply);
+        response.getChangesList().forEach(catalog::apply);
         // Only now, so that no change falls between the description and the stream.
-        refresh(begun ? knowledge.staleIds() : knowledge.beginWatch());
-        if (!begun || response.getChangesList().stream().anyMatch(Change::hasChannel)) {
-          listener.channelsChanged();
+        refresh(begun ? catalog.staleIds() : catalog.beginWatch());
+        if (begun) {
+          newest.apply(response.getChangesList(), cluster);
+        } else {
+          newest.reload(cluster);
         }
-        knowledge.upToDate();
+        if (nextPurgeCheck.isExpired()) {
+          nextPurgeCheck = Deadlines.after(PURGE_CHECK);
+          refresh(catalog.deletedIds());
+        }
+        listener.changed();
+        catalog.upToDate();
         begun = true;
         failures = 0;
         silent = Deadlines.after(SILENCE_MAX);
       } else if (begun) {
-        refresh(knowledge.staleIds());
+        refresh(catalog.staleIds());
       }
-      file.save(knowledge);
+      if (begun && describeAll.getAndSet(false)) {
+        refresh(catalog.beginWatch());
+      }
+      file.save(catalog);
     }
   }
 
   /** Has these assets described again, and the channels if they are stale. */
   private void refresh(List<String> ids) {
-    if (ids.isEmpty() && !knowledge.hasStaleChannels()) {
+    if (ids.isEmpty() && !catalog.hasStaleChannels()) {
       return;
     }
-    file.save(knowledge); // without what is stale, in case the cluster never answers
+    file.save(catalog); // without what is stale, in case the cluster never answers
     for (List<String> some : ids.isEmpty() ? List.of(ids) : Lists.partition(ids, DESCRIBED_MAX)) {
       DescribeAssetsRequest request =
           DescribeAssetsRequest.newBuilder()
               .addAllAssetIds(some)
-              .setWithChannels(knowledge.hasStaleChannels())
+              .setWithChannels(catalog.hasStaleChannels())
               .build();
-      knowledge
+      catalog
           .described(request, cluster.ask(AgentServiceGrpc.getDescribeAssetsMethod(), request))
-          .forEach(listener::deleted);
+          .forEach(listener::purged);
     }
   }
 
@@ -173,6 +200,6 @@ final class ChangeFollower implements AutoCloseable {
   public void close() {
     stopping.countDown();
     wake();
-    file.save(knowledge);
+    file.save(catalog);
   }
 }

@@ -51,6 +51,7 @@ record Cluster(Nodes nodes, ScheduledExecutorService timer) {
     Metadata headers = ForwardedCall.ours(received);
     headers.put(RequestId.HEADER, RequestId.of(received));
     Caller.passOn(headers);
+    headers.discardAll(CallHeaders.LEASE_ID);
     // Keeping a session twice does no harm, and the cluster would store each key for an hour.
     if (MethodRule.of(method).changes()
         && !method.equals(LeaseServiceGrpc.getKeepSessionMethod())

@@ -32,7 +32,7 @@ import java.util.concurrent.CompletableFuture;
  * Resolving counts as use, so the garbage collection leaves the assets alone. If somebody deletes
  * one while its bytes are fetched, the call fails as if the deletion had come first.
  */
-record ClusterAssets(Cluster cluster, OfflineCatalog knowledge, OfflineAnswers offline)
+record ClusterAssets(Cluster cluster, OfflineCatalog catalog, OfflineAnswers offline)
     implements AssetSource {
   /** The request headers of the current call. */
   static final Context.Key<Metadata> HEADERS = Context.key("assetmanagerd-agent-headers");
@@ -60,17 +60,20 @@ record ClusterAssets(Cluster cluster, OfflineCatalog knowledge, OfflineAnswers o
 
   /** Asks the cluster, and remembers its answer. */
   CompletableFuture<Nodes.Reply<ResolveAssetsResponse>> online(List<String> references) {
-    long changes = knowledge.changesSeen();
+    long changes = catalog.changesSeen();
     var call =
         cluster.call(
             AgentServiceGrpc.getResolveAssetsMethod(),
-            ResolveAssetsRequest.newBuilder().addAllAssetIds(references).build(),
+            ResolveAssetsRequest.newBuilder()
+                .addAllAssetIds(references)
+                .setObeysRefusals(true)
+                .build(),
             new Metadata());
     var learned =
         call.thenApply(
             reply -> {
               reply.message().getAssetsList().forEach(known -> requireChecksum(known.getAsset()));
-              knowledge.learn(references, reply.message().getAssetsList(), changes);
+              catalog.learn(references, reply.message().getAssetsList(), changes);
               return reply;
             });
     var unused = learned.whenComplete((reply, failure) -> call.cancel(false));
@@ -93,7 +96,8 @@ record ClusterAssets(Cluster cluster, OfflineCatalog knowledge, OfflineAnswers o
         known.hasMetadata()
             ? Optional.of(
                 new PlacementSource.OfBytes("metadata.json", known.getMetadata().toByteArray()))
-            : Optional.empty());
+            : Optional.empty(),
+        known.getRefusal());
   }
 
   private static void noteIndex(CallScope scope, Nodes.Reply<?> reply) {
@@ -157,6 +161,7 @@ record ClusterAssets(Cluster cluster, OfflineCatalog knowledge, OfflineAnswers o
     }
     Map<String, String> leases = new LinkedHashMap<>();
     reply.message().getLeasesList().forEach(lease -> leases.put(lease.getAssetId(), lease.getId()));
+    catalog.addLeased(leases.keySet());
     scope.keeps(leases);
   }
 }

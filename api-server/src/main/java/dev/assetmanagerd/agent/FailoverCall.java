@@ -41,7 +41,7 @@ final class FailoverCall<Q, S> {
   private static final Backoff RETRIES = Backoff.ofMillis(10, 500);
 
   /** The Go clients wait 30 s, and a last search for a node may take 3.4 s. */
-  private static final Duration LONGEST_TIMEOUT = Duration.ofSeconds(25);
+  static final Duration LONGEST_TIMEOUT = Duration.ofSeconds(25);
 
   private final Nodes nodes;
   private final ScheduledExecutorService timer;
@@ -76,8 +76,14 @@ final class FailoverCall<Q, S> {
     this.request = request;
     this.headers = headers;
     this.rule = MethodRule.of(method);
-    boolean waitsLong = context.getDeadline() != null || Answers.earlyHeadersForGo().isPresent();
-    this.giveUp = Deadlines.after(waitsLong ? LONGEST_TIMEOUT : Answers.DEFAULT_TIMEOUT);
+    this.giveUp = Deadlines.after(timeout());
+  }
+
+  /** How long the call of the current caller is repeated. */
+  static Duration timeout() {
+    return Context.current().getDeadline() != null || Answers.earlyHeadersForGo().isPresent()
+        ? LONGEST_TIMEOUT
+        : Answers.DEFAULT_TIMEOUT;
   }
 
   /** Cancelling the future ends all attempts. */

@@ -1,7 +1,9 @@
 package dev.assetmanagerd.agent;
 
+import com.google.common.base.Ascii;
 import com.google.common.collect.Sets;
 import dev.assetmanagerd.agent.v1.BlobServiceGrpc;
+import dev.assetmanagerd.agent.v1.ReportResponse;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.host.blob.CachedBlobStreams;
@@ -15,6 +17,7 @@ import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.process.ProgramVersion;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.cache.BlobCache;
+import dev.assetmanagerd.storage.cache.PinnedBlobs;
 import dev.assetmanagerd.storage.place.Placement;
 import dev.assetmanagerd.telemetry.CacheMetrics;
 import dev.assetmanagerd.telemetry.Meters;
@@ -24,6 +27,8 @@ import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
 import java.time.Clock;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -31,9 +36,12 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** The parts of an agent, without its servers. */
 public final class HostAgent {
+  private static final Logger log = LoggerFactory.getLogger(HostAgent.class);
   private static final int FETCH_THREADS = 64;
   private static final int WAITING_THREADS = 256;
 
@@ -49,6 +57,12 @@ public final class HostAgent {
   private final Reporter reporter;
   private final AgentApi api;
   private final AssetFiles files;
+  private final OfflineCatalog catalog;
+  private final LeaseQueue leaseQueue;
+
+  // For the thread that reports.
+  private int policyVersion;
+  private List<String> loggedWarnings = List.of();
 
   /**
    * What an agent gets from its process.
@@ -81,50 +95,64 @@ public final class HostAgent {
    */
   public HostAgent(AgentSettings settings, Resources with) throws BlobStoreUnavailableException {
     StateFile file = new StateFile(settings.directory(), settings.clusterId(), Clock.systemUTC());
-    OfflineCatalog knowledge = file.load();
-    this.cache =
-        with.closed(
-            BlobCache.open(
-                settings.cache(), HostImages.pinned(knowledge, settings), Clock.systemUTC()));
+    this.catalog = file.load();
+    NewestAssets newest = new NewestAssets();
+    this.cache = with.closed(BlobCache.open(settings.cache(), PinnedBlobs.NONE, Clock.systemUTC()));
     this.nodes =
         with.closed(
             new Nodes(
                 settings.clusterId(),
+                settings.hostId(),
                 settings.nodes(),
                 with.toNodes(),
-                knowledge.age().orElse(Duration.ZERO)));
-    nodes.members(knowledge.state().getMembersList());
+                catalog.age().orElse(Duration.ZERO)));
+    nodes.members(catalog.state().getMembersList());
     Cluster cluster = new Cluster(nodes, with.threads(Threads.timer("agent-timer")));
     BlobSources sources =
         with.closed(
             new BlobSources(
-                cluster, settings.hostId(), settings.prefetch().fromPeers(), with.toPeers()));
+                cluster,
+                settings.hostId(),
+                settings.prefetch().fromPeers(),
+                with.toPeers(),
+                cache.counters(),
+                with.meters()));
     this.files =
         new AssetFiles(
             cache,
             asset -> sources.of(asset, () -> isAwaited(asset)),
-            asset -> sources.versionsOf(asset, knowledge.channels()));
-    this.offline = new OfflineAnswers(cluster, knowledge, file, files, settings.offlineStarts());
-    ClusterAssets assets = new ClusterAssets(cluster, knowledge, offline);
+            asset -> sources.versionsOf(asset, catalog.channels()));
+    this.offline = new OfflineAnswers(cluster, catalog, file, files, settings.offlineStarts());
+    ClusterAssets assets = new ClusterAssets(cluster, catalog, offline);
     this.images =
         with.closed(
             new HostImages(
                 settings,
                 assets,
+                newest,
                 cache,
                 files,
                 with.placement().copies().orElseThrow(),
                 with.meters()));
-    this.follower = with.closed(new ChangeFollower(cluster, knowledge, file, images));
-    this.reporter = with.closed(new Reporter(nodes, knowledge, images, () -> status(settings)));
+    this.follower = with.closed(new ChangeFollower(cluster, catalog, newest, file, images));
+    this.leaseQueue =
+        with.closed(new LeaseQueue(settings.directory().resolve("leases"), cluster, with.meters()));
+    this.reporter =
+        with.closed(new Reporter(nodes, catalog, images, () -> status(settings), this::take));
     Runnable wake =
         () -> {
           follower.wake();
           reporter.wake();
         };
-    knowledge.onLearned(wake);
+    catalog.onLearned(wake);
     nodes.onMove(wake);
-    images.prefetcher().onEnd(reporter::wake);
+    images
+        .prefetcher()
+        .onEnd(
+            () -> {
+              reporter.wake();
+              images.changed();
+            });
 
     ThreadPoolExecutor fetchers = with.threads(Threads.unqueued("asset-fetch-%d", FETCH_THREADS));
     fetchers.setRejectedExecutionHandler(new ThreadPoolExecutor.CallerRunsPolicy());
@@ -139,19 +167,30 @@ public final class HostAgent {
             settings.prepare(),
             with.failPoints());
     Executor waiting = with.threads(Threads.unqueued("asset-prepare-%d", WAITING_THREADS));
-    this.api = new AgentApi(assets, preparation, files, settings.prepare().fetchTimeout(), waiting);
+    HostLeases leases =
+        new HostLeases(
+            assets,
+            leaseQueue,
+            settings.offlineLeases(),
+            with.threads(Threads.pool("agent-lease-files", 1)));
+    this.api =
+        new AgentApi(
+            assets, newest, leases, preparation, files, settings.prepare().fetchTimeout(), waiting);
 
     preparation.registerMetrics(with.meters());
     CacheMetrics.bind(cache, List.of("swarm", "node"), with.meters());
-    registerMetrics(with.meters(), settings, knowledge, file);
+    registerMetrics(with.meters(), settings, file);
   }
 
   private boolean isAwaited(Asset asset) {
-    return files.isAwaited(asset);
+    return files.isAwaited(asset.getChecksum());
   }
 
-  private void registerMetrics(
-      Meters meters, AgentSettings settings, OfflineCatalog knowledge, StateFile file) {
+  private void registerMetrics(Meters meters, AgentSettings settings, StateFile file) {
+    meters.gauge(
+        "assetmanager_agent_assets_unknown",
+        "Cached assets that the cluster lacks since it was restored or founded anew",
+        catalog::countOfOtherLineage);
     meters.counter(
         "assetmanager_agent_offline_answers",
         "Calls that this agent has answered without the cluster",
@@ -164,7 +203,7 @@ public final class HostAgent {
         "assetmanager_agent_offline_remaining_seconds",
         "How much longer this agent would answer without the cluster",
         () ->
-            knowledge
+            catalog
                 .age()
                 .map(age -> Math.max(0, settings.offlineStarts().minus(age).toSeconds()))
                 .orElse(0L));
@@ -178,7 +217,34 @@ public final class HostAgent {
         () -> file.problem().isPresent() ? 1 : 0);
   }
 
-  private Agent status(AgentSettings settings) {
+  private void take(ReportResponse response) {
+    Set<String> leased = new HashSet<>(response.getLeasedAssetIdsList());
+    leaseQueue.granted().forEach(lease -> leased.add(lease.getAcquire().getAssetId()));
+    catalog.setLeased(leased);
+    if (policyVersion != response.getPolicyVersion()) {
+      policyVersion = response.getPolicyVersion();
+      follower.describeAll();
+    }
+  }
+
+  /** Returns what `host list` warns of, and logs what is new. */
+  private List<String> warnings() {
+    List<String> warnings = new ArrayList<>();
+    if (catalog.countOfOtherLineage() > 0) {
+      warnings.add(
+          "the cluster has another lineage, and lacks assets that this host has: it was restored, or a lone node has started on an empty disk");
+    }
+    if (!images.withoutRoom().isEmpty()) {
+      warnings.add(
+          "MAX_CACHE_SIZE leaves no room for "
+              + Ascii.truncate(String.join(", ", images.withoutRoom()), 256, "…"));
+    }
+    warnings.stream().filter(text -> !loggedWarnings.contains(text)).forEach(log::warn);
+    loggedWarnings = warnings;
+    return warnings;
+  }
+
+  private Agent.Builder status(AgentSettings settings) {
     return Agent.newBuilder()
         .setId(settings.hostId())
         .putAllLabels(settings.prefetch().hostLabels())
@@ -188,13 +254,15 @@ public final class HostAgent {
         .setCacheMaxBytes(cache.maxBytes())
         .setCacheFiles(cache.filesHeld())
         .setOfflineAnswers(offline.count())
-        .build();
+        .addAllWarnings(warnings());
   }
 
   /** Connects to the cluster, in the background. */
   public void start() {
     follower.start();
     reporter.start();
+    images.start();
+    leaseQueue.start();
   }
 
   /** The services for callers on this host. Each call must pass a {@link CallInterceptor} first. */

@@ -1,57 +1,97 @@
 package dev.assetmanagerd.agent;
 
+import com.google.common.collect.Maps;
+import dev.assetmanagerd.agent.HostPlan.Blob;
+import dev.assetmanagerd.agent.HostPlan.Want;
+import dev.assetmanagerd.agent.v1.KnownAsset;
 import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.api.v1.AssetStatus;
-import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.base.Backoff;
 import dev.assetmanagerd.base.Threads;
-import dev.assetmanagerd.channel.v1.Channel;
+import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.host.files.AssetFiles;
-import dev.assetmanagerd.host.prefetch.HostSelector;
 import dev.assetmanagerd.host.prefetch.Prefetcher;
 import dev.assetmanagerd.host.prepare.CopiesAhead;
-import dev.assetmanagerd.registry.model.AssetQuery;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.BlobCache;
-import dev.assetmanagerd.storage.cache.PinnedBlobs;
 import dev.assetmanagerd.storage.cache.SpareFiles;
+import dev.assetmanagerd.storage.cache.Worth;
 import dev.assetmanagerd.storage.place.ReadyCopies;
 import dev.assetmanagerd.telemetry.Meters;
+import io.grpc.Deadline;
+import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.ExecutorService;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Decides which images this host fetches ahead and keeps. Thread-safe. */
+/**
+ * Makes the cache hold what {@link HostPlan} says. One loop compares the two after each change and
+ * every few seconds, and fetches the most important asset that is missing. The cache evicts by the
+ * same order. Thread-safe.
+ */
 final class HostImages
     implements ChangeFollower.Listener, CopiesAhead.Assets, SpareFiles, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(HostImages.class);
+  private static final Duration INTERVAL = Duration.ofSeconds(2);
+
+  /** Each attempt may read the whole asset. */
+  private static final Backoff RETRIES = new Backoff(Duration.ofSeconds(1), Duration.ofMinutes(2));
+
+  /** An asset without bytes is kept this long, because its fetch may be about to begin. */
+  private static final Duration ABSENT_KEPT = Duration.ofMinutes(10);
+
+  /** The plan for one version of the catalog and of the labelled assets. */
+  private record Plan(
+      long version, List<Asset> labelled, List<Want> wants, Map<String, Worth> worthByChecksum) {}
+
+  private record Retry(int attempts, Deadline notBefore) {}
 
   private final AgentSettings settings;
-  private final OfflineCatalog knowledge;
+  private final OfflineCatalog catalog;
+  private final NewestAssets newest;
   private final ClusterAssets assets;
   private final BlobCache cache;
+  private final AssetFiles files;
   private final ReadyCopies ready;
   private final CopiesAhead copies;
   private final Prefetcher prefetcher;
-  private final ExecutorService thread = Threads.pool("agent-warm", 1);
+  private final ScheduledExecutorService thread = Threads.timer("agent-images");
   private final AtomicBoolean queued = new AtomicBoolean();
+  private final Set<String> purged = ConcurrentHashMap.newKeySet();
+
+  // For the loop's thread alone.
+  private final Map<String, Retry> retries = new HashMap<>();
+  private final Map<String, Long> dataBytes = new HashMap<>();
+
+  private volatile Plan plan = new Plan(-1, List.of(), List.of(), Map.of());
+  private volatile List<String> withoutRoom = List.of();
+  private volatile long missing;
 
   HostImages(
       AgentSettings settings,
       ClusterAssets assets,
+      NewestAssets newest,
       BlobCache cache,
       AssetFiles files,
       ReadyCopies ready,
       Meters meters) {
     this.settings = settings;
-    this.knowledge = assets.knowledge();
+    this.catalog = assets.catalog();
+    this.newest = newest;
     this.assets = assets;
     this.cache = cache;
+    this.files = files;
     this.ready = ready;
     this.copies = new CopiesAhead(Optional.of(ready), files, this, settings.prepare());
     Prefetcher.Upstream none =
@@ -61,6 +101,14 @@ final class HostImages
     this.prefetcher =
         new Prefetcher(settings.hostId(), files, copies, none, settings.prefetch(), meters);
     cache.useSpares(this);
+    meters.gauge(
+        "assetmanager_agent_assets_missing",
+        "Assets that this host should hold, and lacks",
+        () -> missing);
+  }
+
+  void start() {
+    Threads.repeat(thread, INTERVAL, INTERVAL, this::changed);
   }
 
   CopiesAhead copies() {
@@ -71,59 +119,159 @@ final class HostImages
     return prefetcher;
   }
 
-  /** Begins to fetch an asset. Blocks until the cluster has described it. */
-  void prefetch(String assetId) {
-    try {
-      Asset asset =
-          Cluster.await(assets.online(List.of(assetId))).message().getAssets(0).getAsset();
-      var unused = prefetcher.begin(asset, List.of(), List.of());
-    } catch (IOException | RuntimeException e) {
-      log.warn("asset {} is not prefetched: {}", assetId, e.getMessage());
+  /** The ids of the assets that this host should hold, and has no room for. */
+  List<String> withoutRoom() {
+    return withoutRoom;
+  }
+
+  private Plan plan() {
+    Plan last = plan;
+    long version = catalog.version();
+    List<Asset> labelled = newest.labelled();
+    if (last.version() == version && last.labelled().equals(labelled)) {
+      return last;
     }
-  }
-
-  /** The targets of the channels that want this host to be warm. */
-  static List<String> wanted(OfflineCatalog knowledge, AgentSettings settings) {
-    return knowledge.channels().stream()
-        .filter(Channel::hasWarmHosts)
-        .filter(
-            channel ->
-                HostSelector.parse(channel.getWarmHosts())
-                    .chooses(settings.hostId(), settings.prefetch().hostLabels()))
-        .map(channel -> channel.getCurrent().getAssetId())
-        .distinct()
-        .toList();
-  }
-
-  /** The cache evicts the bytes of those targets last. */
-  static PinnedBlobs pinned(OfflineCatalog knowledge, AgentSettings settings) {
-    return digests ->
-        wanted(knowledge, settings).stream()
-            .flatMap(id -> knowledge.find(id).stream())
-            .map(known -> new Sha256(known.getAsset().getChecksum()))
-            .filter(digests::contains)
-            .collect(Collectors.toSet());
+    Map<String, Asset> known = Maps.uniqueIndex(catalog.all(), Asset::getId);
+    // A lease on an asset that was never prepared here is not that of a VM on this host.
+    List<Want> wants =
+        HostPlan.wants(
+            settings.hostId(),
+            settings.prefetch().hostLabels(),
+            catalog.leasedIds().stream().filter(known::containsKey).toList(),
+            catalog.channels(),
+            labelled.stream().filter(copies::areMadeOf).map(Asset::getId).toList());
+    Map<String, Worth> worths = new HashMap<>();
+    wants.forEach(
+        want ->
+            Optional.ofNullable(known.get(want.assetId()))
+                .ifPresent(asset -> worths.putIfAbsent(asset.getChecksum(), want.worth())));
+    last = new Plan(version, labelled, wants, worths);
+    plan = last;
+    return last;
   }
 
   @Override
-  public void channelsChanged() {
-    if (!queued.getAndSet(true)) {
+  public Worth worthOf(Sha256 digest) {
+    return files.isAwaited(digest.hex())
+        ? Worth.AWAITED
+        : plan().worthByChecksum().getOrDefault(digest.hex(), Worth.ORDINARY);
+  }
+
+  @Override
+  public void changed() {
+    if (!thread.isShutdown() && !queued.getAndSet(true)) {
       thread.execute(
           () -> {
             queued.set(false);
-            wanted(knowledge, settings).stream()
-                .filter(
-                    id ->
-                        knowledge
-                            .find(id)
-                            .filter(known -> isHereOrComing(known.getAsset()))
-                            .isEmpty())
-                .forEach(this::prefetch);
+            try {
+              reconcile();
+            } catch (IOException | RuntimeException e) {
+              log.warn("cannot check which images this host lacks: {}", e.toString());
+            }
           });
     }
   }
 
-  boolean isHereOrComing(Asset asset) {
+  private void reconcile() throws IOException {
+    Plan now = plan();
+    tidy(now);
+    Map<String, Blob> blobs = new HashMap<>();
+    now.wants().forEach(want -> blobOf(want).ifPresent(blob -> blobs.put(want.assetId(), blob)));
+    List<Want> fitting = HostPlan.fit(now.wants(), blobs, cache.maxBytes());
+    Predicate<Want> lacks =
+        want ->
+            !want.ordered()
+                && !(blobs.containsKey(want.assetId()) && blobs.get(want.assetId()).present());
+    List<Want> lacking = now.wants().stream().filter(lacks).toList();
+    missing = lacking.size();
+    withoutRoom =
+        lacking.stream()
+            .filter(want -> blobs.containsKey(want.assetId()) && !fitting.contains(want))
+            .map(Want::assetId)
+            .toList();
+    retries.keySet().retainAll(lacking.stream().map(Want::assetId).toList());
+    for (Want want : fitting) {
+      Optional<Asset> asset = catalog.find(want.assetId()).map(KnownAsset::getAsset);
+      if (lacks.test(want)
+          && prefetcher.isIdle()
+          && asset.isPresent()
+          && !isHereOrComing(asset.get())
+          && isDue(want)) {
+        backOff(want);
+        if (want.worth() == Worth.LEASED) {
+          prefetcher.restore(asset.get());
+        } else {
+          var unused = prefetcher.begin(asset.get(), List.of(), List.of());
+        }
+      }
+    }
+  }
+
+  private void tidy(Plan now) {
+    catalog.forgetAbsent(
+        ABSENT_KEPT,
+        asset -> now.worthByChecksum().containsKey(asset.getChecksum()) || isHereOrComing(asset));
+    dataBytes.keySet().retainAll(now.worthByChecksum().keySet());
+    // A file that is held now goes in a later round.
+    purged.removeIf(checksum -> exist(checksum) || !cache.has(new Sha256(checksum)));
+    purged.forEach(checksum -> cache.evict(new Sha256(checksum)));
+  }
+
+  /** Asks the cluster for what this host does not know of a wanted asset. */
+  private Optional<Blob> blobOf(Want want) {
+    boolean mayAsk = !want.ordered() && isDue(want);
+    Optional<Blob> blob =
+        catalog
+            .find(want.assetId())
+            .map(KnownAsset::getAsset)
+            .or(() -> mayAsk ? resolve(want.assetId()) : Optional.empty())
+            .flatMap(asset -> blobOf(asset, mayAsk));
+    if (blob.isEmpty() && mayAsk) {
+      backOff(want);
+    }
+    return blob;
+  }
+
+  private Optional<Blob> blobOf(Asset asset, boolean mayAsk) {
+    Sha256 digest = new Sha256(asset.getChecksum());
+    Optional<Long> here = cache.peek(digest).flatMap(file -> cache.dataBytes(digest));
+    Optional<Long> bytes =
+        here.or(() -> Optional.ofNullable(dataBytes.get(digest.hex())))
+            .or(() -> mayAsk ? files.dataBytes(asset) : Optional.empty());
+    bytes.ifPresent(known -> dataBytes.put(digest.hex(), known));
+    return bytes.map(known -> new Blob(digest.hex(), known, here.isPresent()));
+  }
+
+  private boolean isDue(Want want) {
+    Retry retry = retries.get(want.assetId());
+    return assets.cluster().nodes().outage().isEmpty()
+        && (retry == null || retry.notBefore().isExpired());
+  }
+
+  private void backOff(Want want) {
+    int attempts = Optional.ofNullable(retries.get(want.assetId())).map(Retry::attempts).orElse(0);
+    retries.put(want.assetId(), new Retry(attempts + 1, Deadlines.after(RETRIES.pause(attempts))));
+  }
+
+  private Optional<Asset> resolve(String assetId) {
+    try {
+      return Optional.of(
+          Cluster.await(assets.online(List.of(assetId))).message().getAssets(0).getAsset());
+    } catch (StatusRuntimeException e) {
+      log.warn("asset {} is not prefetched: {}", assetId, e.getMessage());
+      return Optional.empty();
+    }
+  }
+
+  /** Begins to fetch an asset on a node's order. Blocks until the cluster has described it. */
+  void prefetch(String assetId) throws IOException {
+    Optional<Asset> asset = resolve(assetId);
+    if (asset.isPresent()) {
+      var unused = prefetcher.begin(asset.get(), List.of(), List.of());
+    }
+  }
+
+  private boolean isHereOrComing(Asset asset) {
     Sha256 digest = new Sha256(asset.getChecksum());
     return cache.has(digest)
         || prefetcher.expects(digest)
@@ -131,33 +279,26 @@ final class HostImages
   }
 
   @Override
-  public void deleted(String checksum) {
-    thread.execute(() -> cache.evict(new Sha256(checksum)));
+  public void purged(String checksum) {
+    purged.add(checksum);
   }
 
   @Override
   public boolean exist(String checksum) {
-    return knowledge.hasContent(checksum);
+    return catalog.hasContent(checksum);
   }
 
   @Override
   public List<Asset> labelled() {
-    AssetQuery query =
-        new AssetQuery(
-            AssetType.ASSET_TYPE_UNSPECIFIED,
-            AssetStatus.ASSET_STATUS_AVAILABLE,
-            CopiesAhead.LABEL,
-            null,
-            CopiesAhead.MAX_LABELLED);
-    return knowledge.list(query).stream()
-        .filter(this::isHereOrComing)
-        .limit(query.limit())
+    return newest.labelled().stream()
+        .filter(asset -> exist(asset.getChecksum()) && files.needsNoFetch(asset))
         .toList();
   }
 
   @Override
   public List<Sha256> unused(List<Sha256> digests) {
-    return digests.stream().filter(digest -> !exist(digest.hex())).toList();
+    Set<String> known = catalog.all().stream().map(Asset::getChecksum).collect(Collectors.toSet());
+    return digests.stream().filter(digest -> !known.contains(digest.hex())).toList();
   }
 
   @Override

@@ -60,6 +60,7 @@ final class Nodes implements AutoCloseable {
       EnumSet.of(Status.Code.UNAVAILABLE, Status.Code.DEADLINE_EXCEEDED, Status.Code.CANCELLED);
 
   private final String clusterId;
+  private final String hostId;
   private final List<String> seeds;
   private final NodeLinks links;
   private final Random random = new Random();
@@ -78,8 +79,14 @@ final class Nodes implements AutoCloseable {
    * @param seeds the configured addresses
    * @param silence how long ago an earlier run of this agent last heard from the cluster
    */
-  Nodes(String clusterId, List<String> seeds, ChannelSecurity security, Duration silence) {
+  Nodes(
+      String clusterId,
+      String hostId,
+      List<String> seeds,
+      ChannelSecurity security,
+      Duration silence) {
     this.clusterId = clusterId;
+    this.hostId = hostId;
     this.seeds = List.copyOf(seeds);
     this.links = new NodeLinks(List.of(), security);
     this.home = new AtomicReference<>(seeds.get(random.nextInt(seeds.size())));
@@ -322,6 +329,8 @@ final class Nodes implements AutoCloseable {
         public void start(Listener<S> listener, Metadata headers) {
           headers.discardAll(CallHeaders.CLUSTER);
           headers.put(CallHeaders.CLUSTER, clusterId);
+          headers.discardAll(CallHeaders.HOST);
+          headers.put(CallHeaders.HOST, hostId);
           super.start(listener, headers);
         }
       };

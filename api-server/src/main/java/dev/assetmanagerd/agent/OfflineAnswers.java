@@ -1,15 +1,19 @@
 package dev.assetmanagerd.agent;
 
+import com.google.common.collect.Comparators;
 import dev.assetmanagerd.agent.v1.KnownAsset;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.QueryAssetsResponse;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.cluster.peer.ForwardedCall;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.registry.model.AssetQuery;
 import dev.assetmanagerd.text.DurationText;
+import io.grpc.Context;
+import io.grpc.Deadline;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import java.time.Duration;
@@ -20,16 +24,20 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Answers from the {@link OfflineCatalog} when the cluster does not answer. Thread-safe. */
 final class OfflineAnswers {
   /** How long the cluster may take, unless it is known to be away. */
-  private static final Duration WAIT = Duration.ofMillis(1500);
+  static final Duration WAIT = Duration.ofMillis(1500);
+
+  /** Leaves time for the answer to reach a caller before its deadline. */
+  private static final Duration MARGIN = Duration.ofMillis(300);
 
   private final Cluster cluster;
-  private final OfflineCatalog knowledge;
+  private final OfflineCatalog catalog;
   private final StateFile file;
   private final AssetFiles files;
   private final Duration limit;
@@ -48,9 +56,9 @@ final class OfflineAnswers {
    * @param limit OFFLINE_STARTS
    */
   OfflineAnswers(
-      Cluster cluster, OfflineCatalog knowledge, StateFile file, AssetFiles files, Duration limit) {
+      Cluster cluster, OfflineCatalog catalog, StateFile file, AssetFiles files, Duration limit) {
     this.cluster = cluster;
-    this.knowledge = knowledge;
+    this.catalog = catalog;
     this.file = file;
     this.files = files;
     this.limit = limit;
@@ -62,7 +70,7 @@ final class OfflineAnswers {
 
   /** Why this agent would not answer offline now; empty if it would. */
   Optional<String> refusal() {
-    Optional<Duration> age = knowledge.age();
+    Optional<Duration> age = catalog.age();
     if (limit.isZero()) {
       return Optional.of("OFFLINE_STARTS is 0");
     }
@@ -72,8 +80,31 @@ final class OfflineAnswers {
     return age.filter(time -> time.compareTo(limit) > 0)
         .map(
             time ->
-                "this agent last heard from the cluster %d s ago, and OFFLINE_STARTS is %s"
+                (file.isClockSetBack()
+                        ? "the clock was set back, so this agent takes its last contact to be %d s ago, and OFFLINE_STARTS is %s"
+                        : "this agent last heard from the cluster %d s ago, and OFFLINE_STARTS is %s")
                     .formatted(time.toSeconds(), DurationText.format(limit)));
+  }
+
+  /** The same for one call. */
+  Optional<String> refusal(CallScope scope) {
+    return refusal()
+        .or(
+            () ->
+                catalog
+                    .age()
+                    .filter(age -> age.compareTo(scope.maxOfflineAge()) >= 0)
+                    .map(
+                        age ->
+                            "the header Assetmanager-Consistency or Assetmanager-Index forbids it"));
+  }
+
+  /** Marks and counts an answer of this host's own. */
+  <S> Nodes.Reply<S> reply(CallScope scope, S message) {
+    if (scope.answersOffline(catalog.age().orElse(Duration.ZERO))) {
+      count.increment();
+    }
+    return new Nodes.Reply<>(message, new Metadata(), "");
   }
 
   /**
@@ -83,15 +114,41 @@ final class OfflineAnswers {
    */
   <S> CompletableFuture<Nodes.Reply<S>> either(
       CallScope scope, Supplier<CompletableFuture<Nodes.Reply<S>>> online, Supplier<S> local) {
+    return either(scope, online, local, answer -> false);
+  }
+
+  /**
+   * Like the method above, but an answer that is known to be outdated comes only when the caller's
+   * time is up.
+   */
+  <S> CompletableFuture<Nodes.Reply<S>> either(
+      CallScope scope,
+      Supplier<CompletableFuture<Nodes.Reply<S>>> online,
+      Supplier<S> local,
+      Predicate<S> outdated) {
     CompletableFuture<Nodes.Reply<S>> result = new CompletableFuture<>();
-    if (cluster.nodes().outage().isPresent() && answer(scope, local, result).isEmpty()) {
+    Supplier<S> unlessOutdated =
+        () -> {
+          S answer = local.get();
+          if (cluster.nodes().silence().compareTo(FailoverCall.LONGEST_TIMEOUT) < 0
+              && outdated.test(answer)) {
+            throw new Unknown("the cluster has a newer match");
+          }
+          return answer;
+        };
+    if (cluster.nodes().outage().isPresent() && answer(scope, unlessOutdated, result).isEmpty()) {
       return result;
     }
     CompletableFuture<Nodes.Reply<S>> call = online.get();
+    Deadline last = Deadlines.after(within(FailoverCall.timeout()));
     Future<?> waiting =
-        cluster
-            .timer()
-            .schedule(() -> answer(scope, local, result), WAIT.toNanos(), TimeUnit.NANOSECONDS);
+        after(
+            within(WAIT),
+            () -> {
+              if (answer(scope, unlessOutdated, result).isPresent()) {
+                var unused = after(Deadlines.left(last), () -> answer(scope, local, result));
+              }
+            });
     var unused = call.whenComplete((reply, failure) -> ended(scope, local, result, reply, failure));
     var unusedToo =
         result.whenComplete(
@@ -100,6 +157,21 @@ final class OfflineAnswers {
               call.cancel(false);
             });
     return result;
+  }
+
+  private Future<?> after(Duration time, Runnable task) {
+    return cluster.timer().schedule(task, time.toNanos(), TimeUnit.NANOSECONDS);
+  }
+
+  /** Shortens a wait so that the current caller still gets an answer. */
+  static Duration within(Duration wait) {
+    Deadline deadline = Context.current().getDeadline();
+    if (deadline == null) {
+      return wait;
+    }
+    Duration left = Deadlines.left(deadline);
+    return Comparators.min(
+        wait, Comparators.max(left.minus(MARGIN), left.multipliedBy(3).dividedBy(4)));
   }
 
   private <S> void ended(
@@ -132,20 +204,12 @@ final class OfflineAnswers {
   /** Completes the result if this host can answer. Otherwise returns why it cannot. */
   private <S> Optional<String> answer(
       CallScope scope, Supplier<S> local, CompletableFuture<Nodes.Reply<S>> result) {
-    Optional<String> refusal = refusal();
+    Optional<String> refusal = refusal(scope);
     if (refusal.isPresent() || result.isDone()) {
       return refusal;
     }
-    Duration age = knowledge.age().orElseThrow();
-    if (age.compareTo(scope.maxOfflineAge()) >= 0) {
-      return Optional.of("the header Assetmanager-Consistency or Assetmanager-Index forbids it");
-    }
     try {
-      S message = local.get();
-      if (scope.answersOffline(age)) {
-        count.increment();
-      }
-      result.complete(new Nodes.Reply<>(message, new Metadata(), ""));
+      result.complete(reply(scope, local.get()));
       return Optional.empty();
     } catch (Unknown e) {
       return Optional.of(String.valueOf(e.getMessage()));
@@ -154,7 +218,7 @@ final class OfflineAnswers {
 
   /** The available asset of an id or a channel, if this host has its bytes. */
   KnownAsset asset(String reference) {
-    return knowledge
+    return catalog
         .find(reference)
         .filter(
             known ->
@@ -166,7 +230,7 @@ final class OfflineAnswers {
   /** The matching assets that this host has. Never none, because the cluster may have one. */
   QueryAssetsResponse query(String channel, AssetQuery query) {
     List<Asset> found =
-        (channel.isEmpty() ? knowledge.list(query) : List.of(asset(channel).getAsset()))
+        (channel.isEmpty() ? catalog.list(query) : List.of(asset(channel).getAsset()))
             .stream()
                 .filter(query::matches)
                 .filter(files::needsNoFetch)

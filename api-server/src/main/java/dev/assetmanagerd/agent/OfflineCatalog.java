@@ -13,7 +13,7 @@ import dev.assetmanagerd.registry.table.ChannelRows;
 import dev.assetmanagerd.watch.v1.Change;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Comparator;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -21,8 +21,10 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * What an agent knows of the cluster: all channels, and the assets whose bytes it has or fetches.
@@ -32,10 +34,21 @@ import java.util.function.Predicate;
  * it back. Thread-safe.
  */
 final class OfflineCatalog {
+  /** The answer to a report may be from before the last lease. */
+  private static final Duration LEASE_LAG = Duration.ofSeconds(3);
+
   private final Map<String, KnownAsset> assets = new TreeMap<>();
   private final Map<String, Long> usedNanos = new HashMap<>();
   private final Set<String> stale = new HashSet<>();
   private final Map<String, Channel> channels = new TreeMap<>();
+
+  /** By id and checksum; see {@link AgentState}. */
+  private final SortedMap<String, KnownAsset> missing = new TreeMap<>();
+
+  /** The ids of the assets that this host's VMs lease, with the time of the last new lease. */
+  private final Map<String, Long> leasedNanos = new TreeMap<>();
+
+  private String lineage = "";
   private List<String> members;
   private boolean channelsStale;
   private long changesSeen;
@@ -49,14 +62,24 @@ final class OfflineCatalog {
   OfflineCatalog(AgentState state, Optional<Duration> age) {
     state.getAssetsList().forEach(this::put);
     state.getChannelsList().forEach(channel -> channels.put(channel.getName(), channel));
+    state.getMissingList().forEach(known -> missing.put(key(known), known));
+    state.getLeasedAssetIdsList().forEach(id -> leasedNanos.put(id, System.nanoTime()));
     this.members = state.getMembersList();
     this.contactNanos =
         age.map(time -> OptionalLong.of(System.nanoTime() - time.toNanos()))
             .orElse(OptionalLong.empty());
   }
 
+  private static String key(KnownAsset known) {
+    return known.getAsset().getId() + " " + known.getAsset().getChecksum();
+  }
+
   private void put(KnownAsset known) {
-    assets.put(known.getAsset().getId(), known);
+    KnownAsset replaced = assets.put(known.getAsset().getId(), known);
+    if (replaced != null) {
+      missing.put(key(replaced), replaced);
+    }
+    missing.remove(key(known));
     usedNanos.putIfAbsent(known.getAsset().getId(), System.nanoTime());
   }
 
@@ -120,7 +143,8 @@ final class OfflineCatalog {
       version++;
     } else {
       changesSeen++;
-      if (assets.containsKey(change.getId()) && stale.add(change.getId())) {
+      if ((assets.containsKey(change.getId()) || !missingWith(change.getId()).isEmpty())
+          && stale.add(change.getId())) {
         version++;
       }
     }
@@ -130,7 +154,56 @@ final class OfflineCatalog {
   synchronized List<String> beginWatch() {
     changesSeen++;
     channelsStale = true;
-    return List.copyOf(assets.keySet());
+    return Stream.concat(assets.values().stream(), missing.values().stream())
+        .map(known -> known.getAsset().getId())
+        .distinct()
+        .toList();
+  }
+
+  private List<KnownAsset> missingWith(String id) {
+    return List.copyOf(missing.subMap(id + " ", id + "!").values());
+  }
+
+  /** The ids of the assets that this cluster has deleted. No change tells when they are purged. */
+  synchronized List<String> deletedIds() {
+    return missing.values().stream()
+        .filter(this::isOfThisCluster)
+        .map(known -> known.getAsset().getId())
+        .distinct()
+        .toList();
+  }
+
+  private boolean isOfThisCluster(KnownAsset known) {
+    return !lineage.isEmpty() && lineage.equals(known.getLineage());
+  }
+
+  /** How many assets are from a cluster that the present one has replaced, and unknown to this. */
+  synchronized long countOfOtherLineage() {
+    return missing.values().stream()
+        .filter(
+            known -> !lineage.isEmpty() && !known.getLineage().isEmpty() && !isOfThisCluster(known))
+        .count();
+  }
+
+  /** Notes leases that a caller has just got. */
+  synchronized void addLeased(Collection<String> ids) {
+    ids.forEach(id -> version += leasedNanos.put(id, System.nanoTime()) == null ? 1 : 0);
+  }
+
+  /** Takes over what a node knows of this host's leases. */
+  synchronized void setLeased(Set<String> ids) {
+    long before = System.nanoTime() - LEASE_LAG.toNanos();
+    version +=
+        leasedNanos
+                .entrySet()
+                .removeIf(lease -> !ids.contains(lease.getKey()) && lease.getValue() - before < 0)
+            ? 1
+            : 0;
+    ids.forEach(id -> version += leasedNanos.putIfAbsent(id, before) == null ? 1 : 0);
+  }
+
+  synchronized List<String> leasedIds() {
+    return List.copyOf(leasedNanos.keySet());
   }
 
   synchronized List<String> staleIds() {
@@ -141,40 +214,46 @@ final class OfflineCatalog {
     return channelsStale;
   }
 
-  /** Takes over a description of assets. Returns the checksums that no known asset has any more. */
+  /** Takes over a description of assets. Returns the checksums of the bytes that were purged. */
   synchronized List<String> described(
       DescribeAssetsRequest request, DescribeAssetsResponse response) {
     AgentState before = state();
     Map<String, KnownAsset> found =
         Maps.uniqueIndex(response.getAssetsList(), known -> known.getAsset().getId());
-    List<String> deleted = new ArrayList<>();
+    List<String> purged = new ArrayList<>();
+    lineage = response.getLineage();
     for (String id : request.getAssetIdsList()) {
       stale.remove(id);
-      KnownAsset old = assets.remove(id);
+      Optional.ofNullable(assets.remove(id)).ifPresent(old -> missing.put(key(old), old));
       KnownAsset now = found.get(id);
-      if (old != null && now != null && isSameBlob(old.getAsset(), now.getAsset())) {
-        put(
-            withoutCounters(
-                old.toBuilder()
-                    .setAsset(now.getAsset())
-                    .clearSignatures()
-                    .addAllSignatures(now.getSignaturesList())
-                    .build()));
-      } else {
-        usedNanos.remove(id);
-        if (old != null && now == null) {
-          deleted.add(old.getAsset().getChecksum());
+      for (KnownAsset old : missingWith(id)) {
+        String checksum = old.getAsset().getChecksum();
+        if (now != null && isSameBlob(old.getAsset(), now.getAsset())) {
+          put(
+              withoutCounters(
+                  old.hasMetadata()
+                      ? now.toBuilder().setMetadata(old.getMetadata()).build()
+                      : now));
+        } else if (now != null && key(now).equals(key(old))) {
+          missing.remove(key(old)); // the next prepare finds the bytes, and gets their metadata
+        } else if (isOfThisCluster(old) && !response.getDeletedChecksumsList().contains(checksum)) {
+          missing.remove(key(old));
+          purged.add(checksum);
         }
       }
     }
+    usedNanos.keySet().retainAll(assets.keySet());
     if (request.getWithChannels()) {
       channels.clear();
       response.getChannelsList().forEach(channel -> channels.put(channel.getName(), channel));
       channelsStale = false;
     }
     version += state().equals(before) ? 0 : 1;
-    deleted.removeIf(this::hasContent);
-    return deleted;
+    purged.removeIf(
+        checksum ->
+            hasContent(checksum)
+                || missing.keySet().stream().anyMatch(key -> key.endsWith(checksum)));
+    return purged;
   }
 
   /** Otherwise the bytes and the metadata that this host has belong to an earlier asset. */
@@ -185,6 +264,7 @@ final class OfflineCatalog {
 
   /** Forgets the assets that were not used for a time, and whose bytes are not here. */
   synchronized void forgetAbsent(Duration unused, Predicate<Asset> isHere) {
+    version += missing.values().removeIf(known -> !isHere.test(known.getAsset())) ? 1 : 0;
     long now = System.nanoTime();
     for (Asset asset : all()) {
       if (!isHere.test(asset)
@@ -226,8 +306,7 @@ final class OfflineCatalog {
                 !stale.contains(asset.getId())
                     && asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE)
         .filter(query::matches)
-        .sorted(
-            Comparator.comparingLong(Asset::getCreatedAt).thenComparing(Asset::getId).reversed())
+        .sorted(NewestAssets.ORDER)
         .toList();
   }
 
@@ -261,6 +340,8 @@ final class OfflineCatalog {
         .addAllMembers(members)
         .addAllAssets(Maps.filterKeys(assets, id -> !stale.contains(id)).values())
         .addAllChannels(channels.values())
+        .addAllMissing(missing.values())
+        .addAllLeasedAssetIds(leasedNanos.keySet())
         .build();
   }
 }

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.agent;
 
+import com.google.common.base.Stopwatch;
 import com.google.common.collect.Iterables;
 import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
 import dev.assetmanagerd.agent.v1.ReportRequest;
@@ -21,11 +22,13 @@ import java.time.Duration;
 import java.util.HashSet;
 import java.util.Optional;
 import java.util.Set;
+import java.util.UUID;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -45,9 +48,6 @@ final class Reporter implements AutoCloseable {
   /** Agents change their node this often, so that a node that has returned gets its share. */
   private static final Duration SPREAD_INTERVAL = Duration.ofMinutes(30);
 
-  /** An asset without bytes is kept this long, because its fetch may be about to begin. */
-  private static final Duration ABSENT_KEPT = Duration.ofMinutes(10);
-
   /** Keeps a report below the size that nodes accept. */
   private static final int HOLDINGS_MAX = 5000;
 
@@ -55,9 +55,12 @@ final class Reporter implements AutoCloseable {
       Set.of(Host.State.STATE_QUEUED, Host.State.STATE_FETCHING, Host.State.STATE_COPYING);
 
   private final Nodes nodes;
-  private final OfflineCatalog knowledge;
+  private final OfflineCatalog catalog;
   private final HostImages images;
-  private final Supplier<Agent> status;
+  private final Supplier<Agent.Builder> status;
+  private final Consumer<ReportResponse> answers;
+  private final String instance = UUID.randomUUID().toString();
+  private final Stopwatch uptime = Stopwatch.createUnstarted();
   private final CountDownLatch stopping = new CountDownLatch(1);
   private final Set<String> begun = new HashSet<>();
   private final AtomicLong wakes = new AtomicLong();
@@ -66,14 +69,21 @@ final class Reporter implements AutoCloseable {
   private volatile @Nullable String refusal;
   private Deadline nextSpread = Deadlines.after(Duration.ZERO);
 
-  Reporter(Nodes nodes, OfflineCatalog knowledge, HostImages images, Supplier<Agent> status) {
+  Reporter(
+      Nodes nodes,
+      OfflineCatalog catalog,
+      HostImages images,
+      Supplier<Agent.Builder> status,
+      Consumer<ReportResponse> answers) {
+    this.answers = answers;
     this.nodes = nodes;
-    this.knowledge = knowledge;
+    this.catalog = catalog;
     this.images = images;
     this.status = status;
   }
 
   void start() {
+    uptime.start();
     Threads.start("agent-report", this::run);
   }
 
@@ -121,11 +131,14 @@ final class Reporter implements AutoCloseable {
 
   private void report(String node) throws IOException {
     long wakesBefore = wakes.get();
-    knowledge.forgetAbsent(ABSENT_KEPT, images::isHereOrComing);
+
     ReportRequest.Builder request =
-        ReportRequest.newBuilder().setAgent(status.get()).addAllBegunOrderIds(begun);
+        ReportRequest.newBuilder()
+            .setAgent(
+                status.get().setInstance(instance).setUptimeMillis(uptime.elapsed().toMillis()))
+            .addAllBegunOrderIds(begun);
     boolean busy = !busyUntil.isExpired();
-    for (Asset asset : Iterables.limit(knowledge.all(), HOLDINGS_MAX)) {
+    for (Asset asset : Iterables.limit(catalog.all(), HOLDINGS_MAX)) {
       Host holding = images.prefetcher().holding(asset);
       request.putHoldings(
           asset.getChecksum(), holding.toBuilder().clearNodeId().clearLabels().build());
@@ -147,18 +160,16 @@ final class Reporter implements AutoCloseable {
     take(Cluster.await(call).message());
   }
 
-  private void take(ReportResponse response) {
+  private void take(ReportResponse response) throws IOException {
     refusal = null;
+    answers.accept(response);
     nodes.members(response.getMembersList());
-    knowledge.members(response.getMembersList());
+    catalog.members(response.getMembersList());
     begun.clear();
-    response
-        .getOrdersMap()
-        .forEach(
-            (order, assetId) -> {
-              images.prefetch(assetId);
-              begun.add(order);
-            });
+    for (var order : response.getOrdersMap().entrySet()) {
+      images.prefetch(order.getValue());
+      begun.add(order.getKey());
+    }
     // The leader has enough to do with the writes.
     if (response.getLeads() || nextSpread.isExpired()) {
       nextSpread = Deadlines.after(SPREAD_INTERVAL);

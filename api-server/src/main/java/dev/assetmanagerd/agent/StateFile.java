@@ -9,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.time.Clock;
+import java.time.DateTimeException;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Optional;
@@ -18,20 +19,22 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The file with an agent's {@link OfflineCatalog}: a SHA-256, then an {@link AgentState}. Its time
- * of modification is the moment when the knowledge was last up to date. For one thread at a time.
+ * of modification is the moment when the catalog was last up to date. Wall clocks jump, so the file
+ * "contact" has the same moment by the time since the boot. For one thread at a time.
  */
 public final class StateFile {
   private static final Logger log = LoggerFactory.getLogger(StateFile.class);
   private static final int HASH_BYTES = 32;
 
-  /** A file from further in the future means that the clock was set back by an unknown time. */
-  private static final Duration CLOCK_SLACK = Duration.ofMinutes(1);
+  private static final Path BOOT_ID = Path.of("/proc/sys/kernel/random/boot_id");
+  private static final Path UPTIME = Path.of("/proc/uptime");
 
   private final Path file;
   private final String clusterId;
   private final Clock clock;
   private long savedVersion = -1;
   private volatile @Nullable String problem;
+  private volatile boolean clockSetBack;
 
   public StateFile(Path directory, String clusterId, Clock clock) {
     this.file = directory.resolve("state");
@@ -70,12 +73,11 @@ public final class StateFile {
       Files.deleteIfExists(DurableFiles.temporaryOf(file));
       Optional<AgentState> state = read();
       if (state.isPresent()) {
+        FileTime time = Files.getLastModifiedTime(file);
         Duration age =
-            Duration.between(Files.getLastModifiedTime(file).toInstant(), clock.instant());
-        return new OfflineCatalog(
-            state.get(),
-            Optional.of(age.abs())
-                .filter(any -> age.plus(CLOCK_SLACK).compareTo(Duration.ZERO) >= 0));
+            ageSinceBoot(time).orElse(Duration.between(time.toInstant(), clock.instant()));
+        clockSetBack = age.isNegative();
+        return new OfflineCatalog(state.get(), Optional.of(age.abs()));
       }
     } catch (IOException e) {
       problem = e.getMessage();
@@ -84,16 +86,53 @@ public final class StateFile {
     return new OfflineCatalog(AgentState.getDefaultInstance(), Optional.empty());
   }
 
+  /** Empty after a reboot. */
+  private Optional<Duration> ageSinceBoot(FileTime time) {
+    try {
+      String note = Files.readString(file.resolveSibling("contact"));
+      String prefix = contactPrefix(time);
+      return note.startsWith(prefix)
+          ? Optional.of(sinceBoot().minus(Duration.parse(note.substring(prefix.length()))))
+          : Optional.empty();
+    } catch (IOException | DateTimeException e) {
+      return Optional.empty();
+    }
+  }
+
+  private void noteContact(Duration age) {
+    try {
+      Files.writeString(
+          file.resolveSibling("contact"),
+          contactPrefix(Files.getLastModifiedTime(file)) + sinceBoot().minus(age));
+    } catch (IOException e) {
+      log.debug("a restart would rely on the wall clock: {}", e.toString());
+    }
+  }
+
+  private static String contactPrefix(FileTime time) throws IOException {
+    return Files.readString(BOOT_ID).strip() + " " + time + " ";
+  }
+
+  private static Duration sinceBoot() throws IOException {
+    return Duration.parse("PT" + Files.readString(UPTIME).split(" ", 2)[0] + "S");
+  }
+
+  /** Whether the age of the catalog is a guess, because the file was from the future. */
+  boolean isClockSetBack() {
+    return clockSetBack;
+  }
+
   /** Why the last reading or writing has failed. */
   Optional<String> problem() {
     return Optional.ofNullable(problem);
   }
 
-  /** Writes the knowledge if it has changed, and otherwise only its time. */
-  synchronized void save(OfflineCatalog knowledge) {
+  /** Writes the catalog if it has changed, and otherwise only its time. */
+  synchronized void save(OfflineCatalog catalog) {
     // The age is read first, so that the file never claims to be newer than its content.
-    Optional<FileTime> time = knowledge.age().map(age -> FileTime.from(clock.instant().minus(age)));
-    long version = knowledge.version();
+    Optional<Duration> age = catalog.age();
+    Optional<FileTime> time = age.map(known -> FileTime.from(clock.instant().minus(known)));
+    long version = catalog.version();
     if (time.isEmpty()) {
       return;
     }
@@ -102,11 +141,13 @@ public final class StateFile {
         Files.setLastModifiedTime(file, time.get());
       } else {
         byte[] bytes =
-            withHash(knowledge.state().toBuilder().setClusterId(clusterId).build().toByteArray());
+            withHash(catalog.state().toBuilder().setClusterId(clusterId).build().toByteArray());
         DurableFiles.replace(
             file,
             temporary -> Files.setLastModifiedTime(Files.write(temporary, bytes), time.get()));
       }
+      noteContact(age.orElseThrow());
+      clockSetBack = clockSetBack && age.orElseThrow().toSeconds() > 0;
       savedVersion = version;
       problem = null;
     } catch (IOException e) {

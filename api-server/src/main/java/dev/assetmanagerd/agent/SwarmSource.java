@@ -107,7 +107,10 @@ final class SwarmSource implements BlobSource {
   @Override
   public Optional<ReadableByteChannel> openIndex() throws IOException {
     search(false);
-    Optional<String> parent = peers.stream().findFirst();
+    Optional<String> parent =
+        peers.stream()
+            .filter(peer -> sources.probes.answersWithin(peer, URGENT_PEER_WAIT))
+            .findFirst();
     try {
       return (parent.isPresent()
               ? sources.atPeer(parent.get(), request(), null)
@@ -116,6 +119,16 @@ final class SwarmSource implements BlobSource {
     } catch (NoSuchFileException e) {
       return Optional.empty(); // other peers may have the blob
     }
+  }
+
+  @Override
+  public boolean countsItsBytes() {
+    return true;
+  }
+
+  /** The peers that answer. Waits for each only when it is its turn. */
+  private Iterable<String> answering(Duration wait) {
+    return Iterables.filter(peers, peer -> sources.probes.answersWithin(peer, wait));
   }
 
   private ReadCachedBlobRequest.Builder request() {
@@ -129,6 +142,7 @@ final class SwarmSource implements BlobSource {
   private synchronized void search(boolean again) {
     if (nextSearch == null || (again && nextSearch.isExpired())) {
       setPeers(peers.stream().limit(1), findPeers.get());
+      peers.forEach(sources.probes::probe);
       nextSearch = Deadlines.after(PARENT_WAIT);
     }
   }
@@ -141,11 +155,14 @@ final class SwarmSource implements BlobSource {
             .toList();
   }
 
-  private void leave(String peer, String why) {
-    if (left.add(peer)) {
-      log.debug("asset {} is not read from {} any more: {}", asset.getId(), peer, why);
-    }
+  private void leave(String peer, IOException why) {
+    boolean first = left.add(peer);
     setPeers(Stream.empty(), peers);
+    if (first && !(why instanceof NoSuchFileException)) {
+      log.debug("asset {} is not read from {} any more: {}", asset.getId(), peer, why.toString());
+      sources.probes.countFailure();
+      peers.forEach(sources.probes::probe); // the same fault may have hit them
+    }
   }
 
   private final class Range implements ReadableByteChannel {
@@ -176,13 +193,16 @@ final class SwarmSource implements BlobSource {
         boolean hurry = urgent.getAsBoolean();
         long waited = System.nanoTime() - begin;
         boolean parentIsLate = waited > PARENT_WAIT.toNanos();
-        if (fromPeer(hurry || parentIsLate ? peers : Iterables.limit(peers, 1))) {
+        Iterable<String> usable = answering(hurry ? URGENT_PEER_WAIT : PARENT_WAIT);
+        if (fromPeer(hurry || parentIsLate ? usable : Iterables.limit(usable, 1))) {
           return;
         }
         if (parentIsLate || peers.isEmpty()) {
           search(true);
         }
-        if ((peers.isEmpty() || waited > (hurry ? URGENT_PEER_WAIT : PEER_WAIT).toNanos())
+        if ((peers.isEmpty()
+                || Iterables.isEmpty(usable)
+                || waited > (hurry ? URGENT_PEER_WAIT : PEER_WAIT).toNanos())
             && fromNode()) {
           return;
         }
@@ -196,7 +216,7 @@ final class SwarmSource implements BlobSource {
     private boolean fromPeer(Iterable<String> candidates) throws ClosedByInterruptException {
       for (String address : candidates) {
         try {
-          if (use(sources.atPeer(address, request(), rest()), address)) {
+          if (use(sources.atPeer(address, request(), rest("swarm")), address)) {
             setPeers(Stream.of(address), peers);
             return true;
           }
@@ -205,7 +225,7 @@ final class SwarmSource implements BlobSource {
         } catch (PeerBlobStream.BusyException e) {
           log.trace("{} is busy", address);
         } catch (IOException e) {
-          leave(address, e.toString());
+          leave(address, e);
         }
       }
       return false;
@@ -213,17 +233,24 @@ final class SwarmSource implements BlobSource {
 
     private boolean fromNode() throws IOException {
       try {
-        return use(sources.atNode(request(), rest()), null);
+        return use(sources.atNode(request(), rest("node")), null);
       } catch (PeerBlobStream.BusyException e) {
         return false;
+      } catch (IOException e) {
+        // Now a peer that is late is better than none.
+        if (!fromPeer(answering(PeerProbes.TIMEOUT))) {
+          throw e;
+        }
+        return true;
       }
     }
 
     /** The pauses of a prefetch are not the peer's fault. */
-    private BlobPart rest() {
+    private BlobPart rest(String source) {
       IntConsumer timed =
           bytes -> {
             long begin = System.nanoTime();
+            sources.counters.received(source).add(bytes);
             part.moved().accept(bytes);
             pausedNanos += System.nanoTime() - begin;
           };
@@ -260,7 +287,7 @@ final class SwarmSource implements BlobSource {
           throw e;
         } catch (IOException e) {
           current.close();
-          leave(from, e.toString());
+          leave(from, e);
           connect();
         }
       }

@@ -19,8 +19,11 @@ import org.jspecify.annotations.Nullable;
 
 /** Serves one unary call with an answer that may come later, and passes its headers on. */
 final class UnaryForwarding<Q, S> extends ServerCall.Listener<Q> {
-  /** The calls of a VM's life. A Go client gets their headers early, so that it waits 30 s. */
-  static final Set<String> EXTENDED = Set.of("QueryAssets", "AcquireAsset", "ReleaseAsset");
+  /**
+   * A VM waits for these. A Go client gets their headers early, so that it waits 30 s, but then it
+   * cannot get a typed error.
+   */
+  static final Set<String> EXTENDED = Set.of("QueryAssets");
 
   private final ServerCall<Q, S> call;
   private final Function<Q, CompletableFuture<Nodes.Reply<S>>> answer;

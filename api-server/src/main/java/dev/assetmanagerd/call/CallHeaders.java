@@ -71,6 +71,12 @@ public record CallHeaders(
   /** In requests of an agent: the CLUSTER_ID that the node must have. */
   public static final Metadata.Key<String> CLUSTER = header("assetmanager-cluster");
 
+  /** In requests of an agent: its HOST_ID. */
+  public static final Metadata.Key<String> HOST = header("assetmanager-host");
+
+  /** In an agent's AcquireAsset: the id for the lease, which its caller may have got already. */
+  public static final Metadata.Key<String> LEASE_ID = header("assetmanager-lease-id");
+
   public static final String SESSION_NAME = "header Assetmanager-Session";
   public static final String LEASE_TTL_NAME = "header Assetmanager-Lease-Ttl";
 

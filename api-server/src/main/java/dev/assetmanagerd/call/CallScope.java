@@ -70,7 +70,12 @@ public final class CallScope {
         headers,
         method,
         caller,
-        Origin.newBuilder().setCaller(Caller.current().name()).setMethod(method).build());
+        Origin.newBuilder()
+            .setCaller(Caller.current().name())
+            .setMethod(method)
+            .setHost(CallingHost.current().name())
+            .setConfined(CallingHost.current().confined())
+            .build());
   }
 
   private CallScope(

@@ -138,11 +138,19 @@ public final class ChannelWarming implements LeaderJob {
         hosts.stream().filter(host -> host.getState() != Host.State.STATE_PRESENT).toList();
     int percent = warming.getPercent() == 0 ? 100 : warming.getPercent();
     boolean warm = (hosts.size() - cold.size()) * 100L >= (long) hosts.size() * percent;
+    List<Host> full = cold.stream().filter(Host::getNoRoom).toList();
     Try begun = tries.get(move.channel());
     if (hosts.isEmpty()) {
       end(move, "no host matches \"" + warming.getHosts() + "\"", term);
     } else if (begun != null && warm) {
       end(move, "", term);
+    } else if (begun != null
+        && (hosts.size() - full.size()) * 100L < (long) hosts.size() * percent) {
+      end(
+          move,
+          "the asset does not fit: "
+              + full.stream().map(ChannelWarming::inWords).collect(Collectors.joining("; ")),
+          term);
     } else if (!warm && move.clockMillis() >= warming.getDeadlineMillis()) {
       end(
           move,

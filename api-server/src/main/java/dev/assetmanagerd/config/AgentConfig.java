@@ -75,6 +75,7 @@ public record AgentConfig(
             peerAddress.map(HostPort::toString).orElse(""),
             directory,
             values.get(AgentOptions.OFFLINE_STARTS),
+            values.get(AgentOptions.OFFLINE_LEASES),
             common.storage().cache(),
             common.prepare(),
             common.rollouts().prefetch());

@@ -30,6 +30,7 @@ final class JsonCodec implements MessageCodec {
   private static final int HEAP_BYTES_PER_MARK = 200;
 
   private final JsonFormat.Parser parser;
+  private final JsonFormat.Parser strictParser;
   private final JsonFormat.Printer printer;
   private final JsonInspector inspector;
 
@@ -38,6 +39,7 @@ final class JsonCodec implements MessageCodec {
    */
   JsonCodec(TypeRegistry types) {
     this.parser = JsonFormat.parser().ignoringUnknownFields().usingTypeRegistry(types);
+    this.strictParser = JsonFormat.parser().usingTypeRegistry(types);
     this.printer = JsonFormat.printer().omittingInsignificantWhitespace().usingTypeRegistry(types);
     this.inspector = new JsonInspector(types);
   }
@@ -118,6 +120,16 @@ final class JsonCodec implements MessageCodec {
 
   private static char unitAt(String json, int escape) {
     return (char) Integer.parseInt(json, escape + 2, escape + ESCAPED_UNIT_CHARS, 16);
+  }
+
+  /** For a text that {@link #decode} has accepted. */
+  boolean knowsAllFields(Message prototype, byte[] bytes) {
+    try {
+      strictParser.merge(new String(bytes, StandardCharsets.UTF_8), prototype.newBuilderForType());
+      return true;
+    } catch (InvalidProtocolBufferException unknown) {
+      return false;
+    }
   }
 
   @Override

@@ -4,7 +4,8 @@ import com.google.protobuf.Message;
 import io.grpc.StatusException;
 
 /** Encodes and decodes messages, as protobuf or JSON. Thread-safe. */
-sealed interface MessageCodec permits ProtoCodec, JsonCodec {
+sealed interface MessageCodec
+    permits ForwardedJson.Sender, ForwardedJson.Receiver, ProtoCodec, JsonCodec {
 
   /**
    * Estimates the most memory that decoding needs, in addition to the bytes. Allocates almost

@@ -22,6 +22,7 @@ final class ProtoWeight {
 
   private static final int TYPE_BITS = 3;
   private static final int LENGTH_DELIMITED = 2;
+  private static final int START_GROUP = 3;
 
   private final CodedInputStream in;
   private long bytes;
@@ -56,7 +57,11 @@ final class ProtoWeight {
         count(field.getMessageType(), depth + 1);
         in.popLimit(outer);
       } else {
+        int start = in.getTotalBytesRead();
         boolean unused = in.skipField(tag);
+        if ((tag & ((1 << TYPE_BITS) - 1)) == START_GROUP) {
+          bytes += (long) FIELD_BYTES * (in.getTotalBytesRead() - start); // it may be all fields
+        }
       }
     }
   }

@@ -74,8 +74,12 @@ record RequestForm(WireFormat format, MessageCodec codec, String contentType) {
 
   private static @Nullable MessageCodec codec(RpcMethod method, String name, JsonCodec json) {
     return switch (name) {
-      case "proto" -> method.keepsUnknownFields() ? PROTO_WITH_UNKNOWN : PROTO;
-      case "json", "json; charset=utf-8" -> json;
+      case "proto" ->
+          method.keepsUnknownFields()
+              ? PROTO_WITH_UNKNOWN
+              : new ForwardedJson.Receiver(PROTO, json);
+      case "json", "json; charset=utf-8" ->
+          method.keepsUnknownFields() ? new ForwardedJson.Sender(json) : json;
       default -> null;
     };
   }

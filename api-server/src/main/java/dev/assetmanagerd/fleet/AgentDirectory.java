@@ -28,7 +28,7 @@ import java.util.function.LongSupplier;
  */
 public final class AgentDirectory implements AutoCloseable {
   public static final Duration WAIT_MAX = Duration.ofSeconds(10);
-  private static final Duration CONNECTED = WAIT_MAX.multipliedBy(3);
+  static final Duration CONNECTED = WAIT_MAX.multipliedBy(3);
   private static final Duration REMEMBERED = Duration.ofDays(1);
   private static final Duration SWARM_IDLE = Duration.ofMinutes(10);
   private static final int AGENTS_MAX = 10_000;
@@ -60,9 +60,11 @@ public final class AgentDirectory implements AutoCloseable {
           .expireAfterAccess(SWARM_IDLE)
           .<String, Swarm>build()
           .asMap();
+  final AgentSightings sightings;
   private boolean closed;
 
-  public AgentDirectory(String nodeId, LongSupplier nanoClock) {
+  AgentDirectory(String nodeId, AgentSightings sightings, LongSupplier nanoClock) {
+    this.sightings = sightings;
     this.nodeId = nodeId;
     this.nanoClock = nanoClock;
   }
@@ -73,6 +75,11 @@ public final class AgentDirectory implements AutoCloseable {
     if (closed) {
       throw ApiErrors.unchanged("this node is stopping");
     }
+    if (sightings.hasOlderTwin(agent)) {
+      throw ApiErrors.alreadyExists(
+          "agent.id: %s is the id of another agent that runs; if this host is a clone, set HOST_ID"
+              .formatted(ApiErrors.quoted(agent.getId())));
+    }
     Known known =
         agents.containsKey(agent.getId()) ? agents.get(agent.getId()) : add(agent.getId());
     if (!known.agent.getIdentity().isEmpty()
@@ -82,7 +89,8 @@ public final class AgentDirectory implements AutoCloseable {
           "agent.id: %s is the id of another agent, %s; set HOST_ID"
               .formatted(ApiErrors.quoted(agent.getId()), known.agent.getIdentity()));
     }
-    known.agent = agent.toBuilder().setNodeId(nodeId).build();
+    known.agent = agent.toBuilder().setNodeId(nodeId).clearSilentMillis().build();
+    sightings.add(known.agent);
     known.holdings = report.getHoldingsMap();
     known.reportedNanos = nanoClock.getAsLong();
     report.getBegunOrderIdsList().forEach(known.orders::remove);
@@ -153,7 +161,7 @@ public final class AgentDirectory implements AutoCloseable {
         host.getState() == Host.State.STATE_UNSPECIFIED
             || host.getState() == Host.State.STATE_ABSENT;
     if (isOrdered(known, asset) && host.getState() != Host.State.STATE_FETCHING) {
-      host.setState(Host.State.STATE_QUEUED).clearError();
+      host.setState(Host.State.STATE_QUEUED).clearError().clearNoRoom();
     } else if (lacks) {
       host.setState(Host.State.STATE_ABSENT);
     }

@@ -19,16 +19,19 @@ import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.CallingHost;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.client.Endpoint;
 import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.host.prepare.AssetSource;
 import dev.assetmanagerd.host.prepare.PrepareRequests;
 import dev.assetmanagerd.prefetch.v1.Agent;
 import dev.assetmanagerd.raft.PeerSpec;
 import dev.assetmanagerd.raft.RaftNode;
 import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.storage.place.PlacementSource;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
@@ -44,6 +47,8 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
   /** Keeps a response below the size that agents accept, even with many signatures. */
   private static final int DESCRIBED_MAX = 100;
 
+  private static final int MAX_LEASED = 5000;
+  private static final int MAX_DELETIONS = 100;
   private static final int RESOLVING_MAX = 64;
 
   /** In a rollout, all hosts ask at the same moment. */
@@ -53,14 +58,22 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
   private final AssetSource assets;
   private final AgentDirectory directory;
   private final RaftNode raft;
+  private final SignatureCheck signatures;
   private final Executor threads;
+  private final Executor answering;
 
   public AgentService(
-      NodeContext node, AssetSource assets, AgentDirectory directory, RaftNode raft) {
+      NodeContext node,
+      AssetSource assets,
+      AgentDirectory directory,
+      RaftNode raft,
+      SignatureCheck signatures) {
+    this.signatures = signatures;
     this.registry = node.registry();
     this.assets = assets;
     this.directory = directory;
     this.raft = raft;
+    this.answering = node.threads(Threads.pool("agent-answer-%d", 2));
     // A store that hangs on metadata must not take the threads of all calls.
     this.threads =
         node.threads(
@@ -79,11 +92,14 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
 
   @Override
   public void report(ReportRequest request, StreamObserver<ReportResponse> response) {
+    String host = CallingHost.current().name();
     Answers.answer(
         request,
         response,
         (scope, report) ->
-            directory.report(checked(scope, report.getAgent()), report).thenApply(this::response));
+            directory
+                .report(checked(scope, report.getAgent()), report)
+                .thenApplyAsync(orders -> response(orders, host), answering));
   }
 
   private Agent checked(CallScope scope, Agent agent) {
@@ -93,6 +109,9 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
     }
     Fields.labels("agent.labels", agent.getLabelsMap());
     Fields.text("agent.version", agent.getVersion(), Fields.MAX_NAME_CHARS);
+    Fields.optionalId("agent.instance", agent.getInstance());
+    Fields.text(
+        "agent.warnings", String.join(" ", agent.getWarningsList()), Fields.MAX_LOCATION_CHARS);
     return agent.toBuilder()
         .setIdentity(scope.callerName())
         .setPeerAddress(peerAddress(scope, agent.getPeerAddress()))
@@ -118,9 +137,14 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
         : given.toString();
   }
 
-  private ReportResponse response(Map<String, String> orders) {
+  private ReportResponse response(Map<String, String> orders, String host) {
     ReportResponse.Builder response =
-        ReportResponse.newBuilder().putAllOrders(orders).setLeads(raft.isLeader());
+        ReportResponse.newBuilder()
+            .putAllOrders(orders)
+            .setLeads(raft.isLeader())
+            .addAllLeasedAssetIds(
+                registry.<List<String>>readLocal(view -> view.leasedBy(host, MAX_LEASED)))
+            .setPolicyVersion(System.identityHashCode(signatures.policy()));
     for (PeerSpec member : raft.peers()) {
       response.addMembers(member.apiAddress());
       if (raft.leaderId().equals(Optional.of(member.id()))) {
@@ -142,6 +166,10 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
     for (AssetSource.Found found : assets.resolve(CallScope.current(), references)) {
       KnownAsset.Builder known =
           response.addAssetsBuilder().setAsset(found.asset()).addAllSignatures(found.signatures());
+      judge(known);
+      if (!request.getObeysRefusals()) {
+        signatures.requireNoRefusal("asset_ids", found.asset(), known.getRefusal());
+      }
       if (assets.metadata(found.asset()).or(found::metadata).orElse(null)
           instanceof PlacementSource.OfBytes file) {
         known.setMetadata(ByteString.copyFrom(file.bytes()));
@@ -157,10 +185,30 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
         request,
         response,
         (scope, asked) ->
-            registry.readLinearizable(registry.deadline(), view -> describe(view, asked)));
+            registry
+                .readLinearizable(registry.deadline(), view -> describe(view, asked))
+                .thenApplyAsync(
+                    described -> {
+                      described.getAssetsBuilderList().forEach(this::judge);
+                      return described.setLineage(lineage()).build();
+                    },
+                    answering));
   }
 
-  private static DescribeAssetsResponse describe(RegistryView view, DescribeAssetsRequest request) {
+  private void judge(KnownAsset.Builder known) {
+    known
+        .setLineage(lineage())
+        .setRefusal(
+            signatures.policy().refusal(known.getAsset(), known.getSignaturesList()).orElse(""));
+  }
+
+  /** Never empty, so that agents can tell this node from an older one. */
+  private String lineage() {
+    return "/" + raft.lineage();
+  }
+
+  private static DescribeAssetsResponse.Builder describe(
+      RegistryView view, DescribeAssetsRequest request) {
     if (request.getAssetIdsCount() > DESCRIBED_MAX) {
       throw ApiErrors.invalid(
           "asset_ids",
@@ -169,6 +217,13 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
     }
     DescribeAssetsResponse.Builder response = DescribeAssetsResponse.newBuilder();
     for (String id : request.getAssetIdsList()) {
+      if (view.has(Feature.UNDELETE)) {
+        view.deleted()
+            .ofId(id, MAX_DELETIONS)
+            .forEach(
+                deletion ->
+                    response.addDeletedChecksums(deletion.record().getAsset().getChecksum()));
+      }
       view.asset(id)
           .filter(asset -> asset.getStatus() != AssetStatus.ASSET_STATUS_DELETING)
           .ifPresent(
@@ -178,9 +233,7 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
                       .setAsset(asset)
                       .addAllSignatures(view.signatures(id)));
     }
-    return response
-        .addAllChannels(request.getWithChannels() ? view.channels().all() : List.of())
-        .build();
+    return response.addAllChannels(request.getWithChannels() ? view.channels().all() : List.of());
   }
 
   @Override

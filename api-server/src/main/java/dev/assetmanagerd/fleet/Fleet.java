@@ -130,7 +130,7 @@ public final class Fleet {
     return List.copyOf(hosts.values());
   }
 
-  private static Host unreachable(String id, String why) {
+  static Host unreachable(String id, String why) {
     return Host.newBuilder()
         .setNodeId(id)
         .setState(Host.State.STATE_UNREACHABLE)

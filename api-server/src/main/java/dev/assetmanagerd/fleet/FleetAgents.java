@@ -8,15 +8,18 @@ import dev.assetmanagerd.node.v1.HostServiceGrpc;
 import dev.assetmanagerd.node.v1.ListAgentsRequest;
 import dev.assetmanagerd.node.v1.ListAgentsResponse;
 import dev.assetmanagerd.node.v1.ListAgentsResponse.Entry;
+import dev.assetmanagerd.prefetch.v1.Agent;
 import dev.assetmanagerd.prefetch.v1.ListHostsResponse;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BinaryOperator;
+import java.util.stream.Collectors;
 
 /** Asks all nodes about their agents. Futures never fail because of a node. Thread-safe. */
 record FleetAgents(String nodeId, AgentDirectory own, NodeLinks links) {
@@ -41,7 +44,24 @@ record FleetAgents(String nodeId, AgentDirectory own, NodeLinks links) {
             .setAsset(asset)
             .setPrefetch(prefetch)
             .build())
-        .thenApply(Answers::entries);
+        .thenApply(answers -> withUnreported(answers.entries(), selector));
+  }
+
+  private List<Entry> withUnreported(List<Entry> reported, HostSelector selector) {
+    Set<String> ids =
+        reported.stream().map(entry -> entry.getAgent().getId()).collect(Collectors.toSet());
+    List<Entry> all = new ArrayList<>(reported);
+    for (Agent agent : own.sightings.recent()) {
+      if (!ids.contains(agent.getId()) && selector.chooses(agent.getId(), agent.getLabelsMap())) {
+        all.add(
+            Entry.newBuilder()
+                .setAgent(agent)
+                .setHolding(
+                    Fleet.unreachable(agent.getId(), "its agent has not reported again yet"))
+                .build());
+      }
+    }
+    return all;
   }
 
   private CompletableFuture<Answers> ask(ListAgentsRequest request) {
@@ -57,7 +77,7 @@ record FleetAgents(String nodeId, AgentDirectory own, NodeLinks links) {
   }
 
   /** An agent that has changed its node is known to both. The later report counts. */
-  private static Answers merged(Map<String, CompletableFuture<ListAgentsResponse>> calls) {
+  private Answers merged(Map<String, CompletableFuture<ListAgentsResponse>> calls) {
     BinaryOperator<Entry> later =
         BinaryOperator.minBy(Comparator.comparingLong(entry -> entry.getAgent().getSilentMillis()));
     Map<String, Entry> entries = new TreeMap<>();
@@ -69,7 +89,11 @@ record FleetAgents(String nodeId, AgentDirectory own, NodeLinks links) {
           } else {
             call.join()
                 .getEntriesList()
-                .forEach(entry -> entries.merge(entry.getAgent().getId(), entry, later));
+                .forEach(
+                    entry -> {
+                      own.sightings.add(entry.getAgent());
+                      entries.merge(entry.getAgent().getId(), entry, later);
+                    });
           }
         });
     return new Answers(List.copyOf(entries.values()), unreachable);

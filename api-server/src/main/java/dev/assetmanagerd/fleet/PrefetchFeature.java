@@ -6,12 +6,16 @@ import dev.assetmanagerd.cluster.blob.PeerBlobs;
 import dev.assetmanagerd.cluster.peer.NodeLinks;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.host.files.AssetFiles;
+import dev.assetmanagerd.host.prefetch.HostSelector;
 import dev.assetmanagerd.host.prefetch.PrefetchOptions;
 import dev.assetmanagerd.host.prefetch.Prefetcher;
 import dev.assetmanagerd.host.prepare.CopiesAhead;
 import dev.assetmanagerd.node.v1.HostServiceGrpc;
 import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
+import java.nio.file.Path;
+import java.time.Duration;
 import java.util.concurrent.ExecutorService;
+import java.util.concurrent.ScheduledExecutorService;
 
 /**
  * Prefetching: the service for clients, and the one for other nodes.
@@ -25,6 +29,11 @@ public record PrefetchFeature(Prefetcher prefetcher, Fleet fleet, AgentDirectory
   /** Enough for the clients' calls of several nodes. */
   private static final int HOST_CALLS = 256;
 
+  /** How often a node asks the others about their agents. */
+  private static final Duration SURVEY_INTERVAL = Duration.ofSeconds(5);
+
+  private static final Duration SAVE_INTERVAL = Duration.ofMillis(500);
+
   /** Starts the feature. */
   public static PrefetchFeature start(
       NodeContext node,
@@ -32,7 +41,8 @@ public record PrefetchFeature(Prefetcher prefetcher, Fleet fleet, AgentDirectory
       AssetFiles files,
       CopiesAhead ahead,
       AccessTracker access,
-      NodeLinks links) {
+      NodeLinks links,
+      Path sightingsFile) {
     ExecutorService clients = Threads.unqueued("asset-locate-%d", CLIENT_CALLS);
     ExecutorService disk = Threads.unqueued("asset-holding-%d", HOST_CALLS);
     node.closeAtStop(disk::shutdownNow);
@@ -41,13 +51,26 @@ public record PrefetchFeature(Prefetcher prefetcher, Fleet fleet, AgentDirectory
     Prefetcher prefetcher =
         node.closeAtStop(
             new Prefetcher(node.nodeId(), files, ahead, peers::arrivingAt, options, node.meters()));
-    AgentDirectory agents = node.closeAtStop(new AgentDirectory(node.nodeId(), System::nanoTime));
+    AgentSightings sightings = new AgentSightings(sightingsFile, System::nanoTime);
+    AgentDirectory agents =
+        node.closeAtStop(new AgentDirectory(node.nodeId(), sightings, System::nanoTime));
     node.meters()
         .gauge(
             "assetmanager_agents_connected",
             "Agents that report to this node",
             agents::countConnected);
     Fleet fleet = new Fleet(prefetcher, agents, links, disk);
+    node.closeAtStop(sightings::saveIfChanged);
+    ScheduledExecutorService timer = node.threads(Threads.timer("agent-sightings"));
+    FleetAgents all = new FleetAgents(node.nodeId(), agents, links);
+    Threads.repeat(
+        timer,
+        SURVEY_INTERVAL,
+        SURVEY_INTERVAL,
+        () -> {
+          var unused = all.list(HostSelector.parse(""));
+        });
+    Threads.repeat(timer, SAVE_INTERVAL, SAVE_INTERVAL, sightings::saveIfChanged);
     var service =
         new PrefetchService(node.registry(), fleet, prefetcher, agents, access, clients, disk);
     node.serve(PrefetchServiceGrpc.bindService(service));

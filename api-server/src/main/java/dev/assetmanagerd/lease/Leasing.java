@@ -5,6 +5,7 @@ import dev.assetmanagerd.api.v1.AcquireAssetResponse;
 import dev.assetmanagerd.api.v1.ReleaseAssetRequest;
 import dev.assetmanagerd.api.v1.ReleaseAssetResponse;
 import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.CallingHost;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.log.v1.Command;
@@ -25,7 +26,9 @@ public final class Leasing {
       CallScope scope, AcquireAssetRequest request) {
     Command.Builder command =
         Command.newBuilder()
-            .setAcquireAsset(LeaseRequests.acquire(request, scope.sessionId(), limits));
+            .setAcquireAsset(
+                LeaseRequests.acquire(request, scope.sessionId(), limits).toBuilder()
+                    .setLeaseId(CallingHost.current().leaseId()));
     return registry
         .proposeToAnswer(scope, scope.keyed(command), registry.deadline())
         .thenApply(

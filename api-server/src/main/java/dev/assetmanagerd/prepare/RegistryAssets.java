@@ -211,7 +211,8 @@ public final class RegistryAssets implements AssetSource {
     return new Found(
         asset,
         view.signatures(asset.getId()),
-        json.map(bytes -> new PlacementSource.OfBytes("metadata.json", bytes.toByteArray())));
+        json.map(bytes -> new PlacementSource.OfBytes("metadata.json", bytes.toByteArray())),
+        "");
   }
 
   private final class Taken implements Leases {

@@ -227,6 +227,9 @@ final class AgentServer implements DaemonCommand.Running {
     HostAgent.EARLY_HEADERS.forEach(rpc::earlyHeaders);
     agent
         .services()
+        .forEach(service -> rpc.keepUnknownFields(service.getServiceDescriptor().getName()));
+    agent
+        .services()
         .forEach(service -> rpc.addService(ServerInterceptors.interceptForward(service, path)));
     return rpc.build();
   }

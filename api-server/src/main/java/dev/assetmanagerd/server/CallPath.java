@@ -4,6 +4,7 @@ import dev.assetmanagerd.access.ClientCalls;
 import dev.assetmanagerd.call.CallInterceptor;
 import dev.assetmanagerd.cluster.peer.CallGate;
 import dev.assetmanagerd.cluster.peer.LeaderForwarding;
+import dev.assetmanagerd.config.LeaseOptions;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.connect.RpcServer;
 import dev.assetmanagerd.fleet.ClusterCheck;
@@ -45,7 +46,9 @@ final class CallPath {
             // After the access control, because each line names the caller.
             new CallLog(log.calls(), log.slowCall(), System::nanoTime, new Random()::nextDouble),
             // Before anything is done for the call.
-            new ClusterCheck(resources.config().cluster().clusterId()),
+            new ClusterCheck(
+                resources.config().cluster().clusterId(),
+                resources.config().values().get(LeaseOptions.CONFINE_HOSTS)),
             // Before the limits, so that calls that a stopping node refuses do not count.
             gate,
             // Before the forwarding, because nodes are exempt: the leader would not limit the

@@ -146,7 +146,7 @@ record NodeFeatures(
     AgentDirectory agents = forAssets.prefetch().agents();
     node.serve(
         AgentServiceGrpc.bindService(
-            new AgentService(node, forAssets.assets().source(), agents, raft)));
+            new AgentService(node, forAssets.assets().source(), agents, raft, signatures)));
     node.servePlain(
         BlobServiceGrpc.bindService(
             new NodeBlobs(
@@ -199,7 +199,8 @@ record NodeFeatures(
             assets.files(),
             assets.ahead(),
             assets.access(),
-            links);
+            links,
+            config.storage().cache().directory().resolve("agents"));
     ExecutorService inspecting = Threads.unqueued("asset-inspect-%d", 16);
     node.closeAtStop(inspecting::shutdownNow);
     var contents = new AssetContents(assets.files(), settings.check(), inspecting);

@@ -1,9 +1,13 @@
 package dev.assetmanagerd.connect;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.protobuf.Empty;
+import com.google.protobuf.Message;
 import com.google.protobuf.TypeRegistry;
+import dev.assetmanagerd.api.v1.GetAssetRequest;
 import dev.assetmanagerd.connect.testing.v1.Colour;
 import dev.assetmanagerd.connect.testing.v1.Probe;
 import io.grpc.Status;
@@ -169,5 +173,18 @@ class JsonCodecTest {
 
   private static void isInvalidArgument(Throwable thrown) {
     assertThat(Status.fromThrowable(thrown).getCode()).isEqualTo(Status.Code.INVALID_ARGUMENT);
+  }
+
+  @Test
+  void fieldThatAProxyDoesNotKnowReachesAServerThatDoes() throws Exception {
+    JsonCodec json = new JsonCodec(TypeRegistry.getEmptyTypeRegistry());
+    Message atProxy =
+        new ForwardedJson.Sender(json)
+            .decode(Empty.getDefaultInstance(), "{\"id\": \"a\"}".getBytes(UTF_8));
+
+    assertThat(
+            new ForwardedJson.Receiver(new ProtoCodec(false), json)
+                .decode(GetAssetRequest.getDefaultInstance(), atProxy.toByteArray()))
+        .isEqualTo(GetAssetRequest.newBuilder().setId("a").build());
   }
 }

@@ -14,6 +14,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import org.awaitility.core.ThrowingRunnable;
 import org.junit.jupiter.api.Tag;
@@ -112,6 +113,51 @@ class AgentTlsTest {
       Path offline = agent.lastVm().resolveSibling("offline");
       agent.api.run("asset", "prepare", "k", "--target=" + offline, metald);
       assertThat(offline.resolve("vmlinux")).hasContent("a kernel");
+    }
+  }
+
+  @Test
+  void secondAgentReadsFromTheFirstAndAnUploadThroughOneCountsForItsCaller() throws Exception {
+    TestNode node = new TestNode(directory.resolve("node"));
+    Map<String, String> environment = new HashMap<>(node.environment());
+    tls(NODE).forEach((name, value) -> environment.put("UNKEY_ASSETMANAGERD_" + name, value));
+    environment.put(
+        "UNKEY_ASSETMANAGERD_ACCESS_POLICY", AGENT + "=host+producer," + OPERATOR + "=operator");
+    byte[] bytes = new byte[8 << 20];
+    new Random(1).nextBytes(bytes);
+    String file = Files.write(directory.resolve("kernel"), bytes).toString();
+    try (TestRelay toNode = new TestRelay(2, node.port)) {
+      environment.put(
+          "UNKEY_ASSETMANAGERD_CLUSTER_PEERS",
+          "n1=127.0.0.1:" + node.raftPort + "/" + toNode.address());
+      try (NodeServer server = NodeServer.start(NodeConfig.read(environment));
+          TestAgent first =
+              agent("first", node, AGENT).set("AGENT_NODES", toNode.address()).start();
+          TestAgent second =
+              agent("second", node, AGENT).set("AGENT_NODES", toNode.address()).start()) {
+        server.firstReady().get(60, TimeUnit.SECONDS);
+        soon(
+            () ->
+                run(
+                    node,
+                    OPERATOR,
+                    "quota",
+                    "set",
+                    "--caller=spiffe://example" + OPERATOR,
+                    "--max-assets=1"));
+        run(first.api, OPERATOR, "asset", "upload", file, "--type=kernel", "--id=k");
+        soon(() -> run(node, OPERATOR, "asset", "prefetch", "k", "--hosts=first"));
+        assertThat(toNode.received.size()).isGreaterThan(bytes.length);
+        toNode.received.reset();
+
+        soon(() -> run(node, OPERATOR, "asset", "prefetch", "k", "--hosts=second"));
+        run(second.api, METALD, "asset", "prepare", "k", "--target=" + second.lastVm());
+
+        assertThat(second.lastVm().resolve("vmlinux")).hasBinaryContent(bytes);
+        assertThat(toNode.received.size()).as("bytes from the node").isLessThan(bytes.length / 20);
+        assertThatThrownBy(() -> run(first.api, OPERATOR, "asset", "upload", file, "--type=kernel"))
+            .hasMessageContaining("1 are used");
+      }
     }
   }
 

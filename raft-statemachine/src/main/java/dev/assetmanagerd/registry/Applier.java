@@ -17,6 +17,7 @@ import dev.assetmanagerd.registry.model.Outcomes;
 import dev.assetmanagerd.registry.model.RegistryException;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.ChangeCapture;
+import dev.assetmanagerd.registry.table.LeaseHosts;
 import dev.assetmanagerd.registry.table.Replies;
 import dev.assetmanagerd.registry.table.Tally;
 import java.util.ArrayList;
@@ -37,6 +38,7 @@ final class Applier {
   private final Map<Integer, RegistryFeature.Bound> handlers = new HashMap<>();
   private final Replies replies;
   private final AuditTrail audit;
+  private final LeaseHosts hosts;
   private final Migrations migrations;
   private final ChangeCapture changes;
   private final Tally tally = new Tally();
@@ -46,6 +48,7 @@ final class Applier {
     this.changes = new ChangeCapture(sql);
     this.replies = new Replies(sql);
     this.audit = new AuditTrail(sql);
+    this.hosts = new LeaseHosts(sql);
     this.migrations = new Migrations(sql);
     HandlerContext context = new HandlerContext(sql, tally, changes, audit, this::raise);
     RegistryFeatures.ALL.forEach(feature -> handlers.putAll(feature.bind(context)));
@@ -124,7 +127,8 @@ final class Applier {
               clockMillis,
               entry.getTerm(),
               formatLevel,
-              command.getOrigin().getCaller());
+              command.getOrigin().getCaller(),
+              command.getOrigin().getConfined() ? command.getOrigin().getHost() : "");
       Outcome outcome = apply(command, time);
       if (audit.wants(command, outcome)) {
         audit.add(requireNonNull(RegistryFeatures.typeOf(command)).eventOf(command, outcome));
@@ -165,7 +169,14 @@ final class Applier {
     if (tooHigh.isPresent()) {
       return tooHigh.get();
     }
-    return requireNonNull(handlers.get(command.getKindCase().getNumber())).apply(command, time);
+    Optional<Outcome> foreign = hosts.refusal(command, time);
+    if (foreign.isPresent()) {
+      return foreign.get();
+    }
+    Outcome outcome =
+        requireNonNull(handlers.get(command.getKindCase().getNumber())).apply(command, time);
+    hosts.record(command, outcome);
+    return outcome;
   }
 
   private void raise(EntryTime time, int level) {

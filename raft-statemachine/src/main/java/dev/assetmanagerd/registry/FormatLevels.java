@@ -60,6 +60,9 @@ public final class FormatLevels {
     if (command.getRegisterAsset().getBuilt().hasWarmMove()) {
       kind = Math.max(kind, Feature.PULL_OPTIONS.level());
     }
+    if (!command.getOrigin().getHost().isEmpty() || command.getOrigin().getConfined()) {
+      kind = Math.max(kind, Feature.HOSTS.level());
+    }
     return command.hasRaiseFormatLevel()
         ? Math.max(kind, command.getRaiseFormatLevel().getLevel())
         : kind;
@@ -80,11 +83,14 @@ public final class FormatLevels {
    * with an older program would refuse the whole command because of them.
    */
   public static Command fitted(Command command, int level) {
-    if (Feature.COLLECTIONS.isIn(level)) {
+    if (Feature.HOSTS.isIn(level)) {
       return command;
     }
     Command.Builder fitted = command.toBuilder();
-    if (command.hasMarkDeleting()) {
+    if (command.hasOrigin()) {
+      fitted.getOriginBuilder().clearHost().clearConfined();
+    }
+    if (command.hasMarkDeleting() && !Feature.COLLECTIONS.isIn(level)) {
       fitted.getMarkDeletingBuilder().clearCollection();
       if (!Feature.UNDELETE.isIn(level)) {
         fitted.getMarkDeletingBuilder().clearUndeleteMillis().clearPurgeDeleted();

@@ -34,6 +34,7 @@ import dev.assetmanagerd.registry.table.ChannelRows;
 import dev.assetmanagerd.registry.table.Collectable;
 import dev.assetmanagerd.registry.table.DeletedRows;
 import dev.assetmanagerd.registry.table.LabelRows;
+import dev.assetmanagerd.registry.table.LeaseHosts;
 import dev.assetmanagerd.registry.table.LeaseQueries;
 import dev.assetmanagerd.registry.table.Listing;
 import dev.assetmanagerd.registry.table.Progress;
@@ -276,6 +277,11 @@ public final class RegistryView {
         .toList();
   }
 
+  /** The ids of the assets that callers have leased through a host's agent. */
+  public List<String> leasedBy(String host, int limit) {
+    return has(Feature.HOSTS) ? new LeaseHosts(open()).leasedAssets(host, limit) : List.of();
+  }
+
   /** An AVAILABLE asset with these bytes. */
   public Optional<Asset> availableWith(String checksum) {
     return open()
@@ -355,7 +361,8 @@ public final class RegistryView {
    * @param labels labels of a future asset
    */
   public boolean hasQuota(String caller, Map<String, String> labels) {
-    return has(Feature.QUOTAS) && !new QuotaRows(open()).about(caller, labels).isEmpty();
+    return has(Feature.QUOTAS)
+        && !new QuotaRows(open()).about(caller, labels, formatLevel()).isEmpty();
   }
 
   /** Number of objects. Reads large parts of the registry. */

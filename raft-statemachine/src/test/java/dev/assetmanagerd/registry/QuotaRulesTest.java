@@ -22,6 +22,7 @@ import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.QuotaReserved;
 import dev.assetmanagerd.log.v1.Rejection;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.log.v1.SetQuota;
 import dev.assetmanagerd.quota.v1.Quota;
 import dev.assetmanagerd.quota.v1.Subject;
 import dev.assetmanagerd.registry.command.QuotaHandler;
@@ -357,5 +358,30 @@ class QuotaRulesTest {
             FormatLevels.neededBy(
                 UploadTestCommands.open(UploadTestCommands.opening("u").setQuota(claimOf(1)))))
         .isEqualTo(3);
+  }
+
+  @Test
+  void fromLevelSixUploadsThroughAgentsCountForTheirCaller() {
+    Subject direct = Subject.newBuilder().setCaller(CI).build();
+    Subject viaAgent = Subject.newBuilder().setCaller(CI + " via agent").build();
+    registry.apply(raiseFormatLevel(5));
+    for (Subject subject : List.of(direct, viaAgent)) {
+      registry.apply(
+          Command.newBuilder()
+              .setSetQuota(SetQuota.newBuilder().setSubject(subject).setMaxAssets(2))
+              .build());
+    }
+    registry.apply(
+        register(CI + " via agent", asset("a", 1), ""), register(CI + "2", asset("other", 4), ""));
+    assertUsed(direct, 0, 0);
+
+    registry.apply(raiseFormatLevel(6));
+    registry.apply(register(CI + " via agent", asset("b", 2), ""));
+
+    assertUsed(viaAgent, 3, 2);
+    assertThat(registry.rejection(register(CI + " via second", asset("c", 1), "")).getMessage())
+        .contains("2 are used");
+    registry.apply(mark("a"));
+    assertUsed(direct, 2, 1);
   }
 }

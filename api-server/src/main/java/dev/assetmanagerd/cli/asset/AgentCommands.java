@@ -32,7 +32,7 @@ public final class AgentCommands {
                 "PEER ADDRESS",
                 "IDENTITY",
                 "LABELS")
-            .wideOnly("CACHE MAX", "FILES", "NODE", "PEER ADDRESS", "IDENTITY")
+            .wideOnly("CACHE MAX", "FILES", "PEER ADDRESS", "IDENTITY")
             .cut("VERSION");
     for (Agent agent : agents) {
       String ago = Table.span(Duration.ofSeconds(agent.getSilentMillis() / 1000)) + " ago";
@@ -75,6 +75,11 @@ public final class AgentCommands {
             .println(
                 "warning: agents may be missing, because these nodes did not answer: "
                     + Table.shown(String.join(", ", response.getUnreachableNodeIdsList())));
+      }
+      for (Agent agent : response.getAgentsList()) {
+        agent
+            .getWarningsList()
+            .forEach(text -> err().println(Table.shown("warning: " + agent.getId() + ": " + text)));
       }
       return print(response, table(response.getAgentsList()));
     }

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.host.files;
 
 import com.google.common.collect.ConcurrentHashMultiset;
+import com.google.common.collect.Iterables;
 import com.google.common.collect.Multiset;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
@@ -15,10 +16,12 @@ import dev.assetmanagerd.storage.cache.LocalBlobs;
 import dev.assetmanagerd.storage.cache.WantedBlob;
 import dev.assetmanagerd.storage.cache.WrongBytesException;
 import dev.assetmanagerd.storage.http.HttpSourceException;
+import dev.assetmanagerd.storage.index.BlockIndex;
 import dev.assetmanagerd.storage.index.ByteCounts;
 import io.grpc.Context;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
+import java.nio.channels.Channels;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -130,9 +133,26 @@ public final class AssetFiles {
     return sources;
   }
 
-  /** Whether a call is waiting for the asset's bytes. */
-  public boolean isAwaited(Asset asset) {
-    return awaited.contains(asset.getChecksum());
+  /** Whether a call is waiting for these bytes. */
+  public boolean isAwaited(String checksum) {
+    return awaited.contains(checksum);
+  }
+
+  /**
+   * Asks the store or the node how many of an asset's bytes are not zeros; empty if it cannot tell.
+   */
+  public Optional<Long> dataBytes(Asset asset) {
+    if (asset.getSizeBytes() < BlockIndex.MIN_BLOB_BYTES) {
+      return Optional.of(asset.getSizeBytes());
+    }
+    try (ReadableByteChannel index = Iterables.getLast(sourcesOf(asset)).openIndex().orElse(null)) {
+      return Optional.of(
+          index == null
+              ? asset.getSizeBytes()
+              : BlockIndex.dataBytes(Channels.newInputStream(index), asset.getSizeBytes()));
+    } catch (IOException | StatusRuntimeException e) {
+      return Optional.empty();
+    }
   }
 
   /**

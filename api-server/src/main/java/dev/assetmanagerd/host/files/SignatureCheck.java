@@ -89,6 +89,15 @@ public final class SignatureCheck {
     require(field + ": asset " + ApiErrors.quoted(asset.getId()), asset, signatures, "");
   }
 
+  /** Refuses an asset if a policy has given a reason. */
+  public void requireNoRefusal(String field, Asset asset, String refusal) {
+    if (!refusal.isEmpty()) {
+      refusals.increment();
+      throw ApiErrors.failedPrecondition(
+          field + ": asset " + ApiErrors.quoted(asset.getId()) + ": " + refusal);
+    }
+  }
+
   private void require(String about, Asset asset, List<ByteString> signatures, String advice) {
     Optional<String> refusal = policy().refusal(asset, signatures);
     if (refusal.isPresent()) {

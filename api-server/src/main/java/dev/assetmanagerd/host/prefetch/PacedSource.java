@@ -43,4 +43,9 @@ record PacedSource(BlobSource source, IntConsumer pace) implements BlobSource {
   public void keepIndex(Path index) throws IOException {
     source.keepIndex(index);
   }
+
+  @Override
+  public boolean countsItsBytes() {
+    return source.countsItsBytes();
+  }
 }

@@ -10,6 +10,7 @@ import dev.assetmanagerd.host.prepare.CopiesAhead;
 import dev.assetmanagerd.prefetch.v1.Host;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.BlobSource;
+import dev.assetmanagerd.storage.cache.CacheFullException;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.telemetry.Meters;
 import io.micrometer.core.instrument.Counter;
@@ -59,6 +60,11 @@ public final class Prefetcher implements AutoCloseable {
     }
   }
 
+  /**
+   * @param noRoom whether a retry would fail too, as long as the host must keep what it has
+   */
+  private record Failure(String why, boolean noRoom) {}
+
   private final String nodeId;
   private final AssetFiles files;
   private final CopiesAhead copies;
@@ -73,11 +79,11 @@ public final class Prefetcher implements AutoCloseable {
   /** By checksum, like the failures. */
   private final Map<String, Job> jobs = new ConcurrentHashMap<>();
 
-  private final Map<String, String> failures =
+  private final Map<String, Failure> failures =
       CacheBuilder.newBuilder()
           .expireAfterWrite(FAILURE_SHOWN)
           .maximumSize(MAX_FAILURES)
-          .<String, String>build()
+          .<String, Failure>build()
           .asMap();
 
   public Prefetcher(
@@ -128,7 +134,7 @@ public final class Prefetcher implements AutoCloseable {
     Job job = jobs.get(asset.getChecksum());
     OptionalLong arrived = files.arrivedBytes(asset);
     boolean here = files.isHere(asset);
-    String failure = failures.get(asset.getChecksum());
+    Failure failure = failures.get(asset.getChecksum());
     Host.Builder host =
         Host.newBuilder()
             .setNodeId(nodeId)
@@ -146,11 +152,11 @@ public final class Prefetcher implements AutoCloseable {
       host.setState(job.state);
     } else if (here) {
       host.setState(Host.State.STATE_PRESENT)
-          .setError(failure != null && failure.startsWith(NO_COPIES) ? failure : "");
+          .setError(failure != null && failure.why().startsWith(NO_COPIES) ? failure.why() : "");
     } else if (arrived.isPresent()) {
       host.setState(Host.State.STATE_FETCHING);
     } else if (failure != null) {
-      host.setState(Host.State.STATE_FAILED).setError(failure);
+      host.setState(Host.State.STATE_FAILED).setError(failure.why()).setNoRoom(failure.noRoom());
     } else {
       host.setState(Host.State.STATE_ABSENT);
     }
@@ -165,12 +171,30 @@ public final class Prefetcher implements AutoCloseable {
    *     at once
    */
   public Host begin(Asset asset, List<String> upstream, List<String> queued) throws IOException {
+    long bytes = files.isHere(asset) || !files.isCached(asset) ? 0 : asset.getSizeBytes();
+    // Counting the zeros takes a request, which is worth it only if they decide.
     queue(
         asset,
-        new Job(files.isHere(asset) || !files.isCached(asset) ? 0 : asset.getSizeBytes()),
+        new Job(
+            bytes > options.maxBytes() - queuedBytes()
+                ? files.dataBytes(asset).orElse(bytes)
+                : bytes),
         upstream,
         queued);
     return holding(asset);
+  }
+
+  /** Queues the fetch of an asset that running VMs use. PREFETCH_CACHE_SHARE does not limit it. */
+  public void restore(Asset asset) {
+    queue(asset, new Job(0), List.of(), List.of());
+  }
+
+  public boolean isIdle() {
+    return jobs.isEmpty();
+  }
+
+  private long queuedBytes() {
+    return jobs.values().stream().mapToLong(job -> job.bytes).sum();
   }
 
   private synchronized void queue(
@@ -178,14 +202,15 @@ public final class Prefetcher implements AutoCloseable {
     if (jobs.containsKey(asset.getChecksum())) {
       return;
     }
-    long others = jobs.values().stream().mapToLong(other -> other.bytes).sum();
+    long others = queuedBytes();
     if (job.bytes > options.maxBytes() - others) {
       fail(
           asset,
           "the asset needs %d bytes and other prefetches need %d, but PREFETCH_CACHE_SHARE allows %d in all"
-              .formatted(job.bytes, others, options.maxBytes()));
+              .formatted(job.bytes, others, options.maxBytes()),
+          job.bytes > options.maxBytes());
     } else if (jobs.size() >= MAX_JOBS) {
-      fail(asset, MAX_JOBS + " prefetches are queued already");
+      fail(asset, MAX_JOBS + " prefetches are queued already", false);
     } else {
       failures.remove(asset.getChecksum());
       List<String> nodeIds = new ArrayList<>(upstream);
@@ -210,7 +235,10 @@ public final class Prefetcher implements AutoCloseable {
       fail(
           asset,
           (job.state == Host.State.STATE_COPYING ? NO_COPIES : "")
-              + ApiErrors.of(e).getStatus().getDescription());
+              + ApiErrors.of(e).getStatus().getDescription(),
+          e instanceof CacheFullException full
+              && full.reason() != CacheFullException.Reason.DISK_FULL
+              && !full.isTemporary(List.of()));
     } finally {
       jobs.remove(asset.getChecksum());
       ended.run();
@@ -222,7 +250,9 @@ public final class Prefetcher implements AutoCloseable {
     return Stream.concat(
             upstream.stream()
                 .filter(id -> options.fromPeers())
-                .map(id -> peers.arrivingAt(id, digest, () -> !files.isAwaited(asset))),
+                .map(
+                    id ->
+                        peers.arrivingAt(id, digest, () -> !files.isAwaited(asset.getChecksum()))),
             usual.stream())
         .<BlobSource>map(source -> new PacedSource(source, bytes -> pace(asset, bytes)))
         .toList();
@@ -231,16 +261,16 @@ public final class Prefetcher implements AutoCloseable {
   /** A call that needs the bytes joins this fetch, and must not be slowed down. */
   private void pace(Asset asset, int bytes) {
     while (bytes > 0
-        && !files.isAwaited(asset)
+        && !files.isAwaited(asset.getChecksum())
         && !Thread.currentThread().isInterrupted()
         && !rate.tryAcquire(bytes, POLL_INTERVAL)) {
       LockSupport.parkNanos(POLL_INTERVAL.toNanos());
     }
   }
 
-  private void fail(Asset asset, String why) {
+  private void fail(Asset asset, String why, boolean noRoom) {
     log.warn("asset {} is not prefetched: {}", asset.getId(), why);
-    failures.put(asset.getChecksum(), why);
+    failures.put(asset.getChecksum(), new Failure(why, noRoom));
     failed.increment();
   }
 

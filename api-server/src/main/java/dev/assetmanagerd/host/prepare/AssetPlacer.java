@@ -3,6 +3,7 @@ package dev.assetmanagerd.host.prepare;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
 import dev.assetmanagerd.call.Answers;
+import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.host.files.AssetFiles;
@@ -19,7 +20,9 @@ import dev.assetmanagerd.storage.place.PlacementMode;
 import dev.assetmanagerd.storage.place.PlacementSource;
 import io.grpc.Context;
 import io.grpc.Deadline;
+import io.grpc.StatusRuntimeException;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -28,6 +31,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
@@ -55,6 +59,7 @@ final class AssetPlacer {
   private final PrepareOptions options;
   private final FailPoints failPoints;
   private final PrepareCounters counters;
+  private final Semaphore roomTurn = new Semaphore(1, true);
   private final AtomicBoolean warnedOfOwner = new AtomicBoolean();
 
   AssetPlacer(
@@ -101,7 +106,8 @@ final class AssetPlacer {
             cluster,
             assets,
             call.fetchDeadline(),
-            leased ? fetchers : Runnable::run)) {
+            leased ? fetchers : Runnable::run,
+            roomTurn)) {
       List<PlacementItem> items = new ArrayList<>();
       for (int i = 0; i < assets.size(); i++) {
         Asset asset = assets.get(i);
@@ -123,7 +129,17 @@ final class AssetPlacer {
         }
       }
       Answers.checkAwaited();
-      placeItems(call, assets, items, awaited);
+      try {
+        placeItems(call, assets, items, awaited);
+      } catch (StatusRuntimeException e) {
+        if (leased
+            && ApiErrors.isDataLoss(e)
+            && IntStream.range(0, assets.size())
+                .anyMatch(i -> files.isCached(assets.get(i)) && Files.notExists(fetched.path(i)))) {
+          return place(call, found, leased, awaited); // the file has just left the cache
+        }
+        throw e;
+      }
     }
     call.scope().done();
     failPoints.hit(FailPoint.PREPARE_AFTER_PLACE);
@@ -179,6 +195,7 @@ final class AssetPlacer {
   private Set<String> requireSigned(List<Found> assets) {
     Set<String> signed = new HashSet<>();
     for (Found found : assets) {
+      signatures.requireNoRefusal("asset_ids", found.asset(), found.refusal());
       signatures.requireSigned("asset_ids", found.asset(), found.signatures());
       signatures
           .policy()

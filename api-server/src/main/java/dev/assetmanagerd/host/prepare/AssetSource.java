@@ -17,10 +17,15 @@ public interface AssetSource {
    * An available asset with all its labels, and its signatures.
    *
    * @param metadata the file beside a root file system, if the cluster has sent it along
+   * @param refusal why the signature policy of the nodes refuses it; empty if it does not
    */
-  record Found(Asset asset, List<ByteString> signatures, Optional<PlacementSource> metadata) {
+  record Found(
+      Asset asset,
+      List<ByteString> signatures,
+      Optional<PlacementSource> metadata,
+      String refusal) {
     public Found(Asset asset, List<ByteString> signatures) {
-      this(asset, signatures, Optional.empty());
+      this(asset, signatures, Optional.empty(), "");
     }
   }
 

@@ -125,6 +125,13 @@ public final class CopiesAhead implements AutoCloseable {
     }
   }
 
+  /** Whether VMs would get ready copies of an asset. */
+  public boolean areMadeOf(Asset asset) {
+    return options.ahead() > 0
+        && options.mode(asset.getType()) == PlacementMode.COPY
+        && asset.getSizeBytes() >= ReadyCopies.LARGE_BYTES;
+  }
+
   /** Number of ready copies that VMs can get of an asset. Blocks for I/O. */
   public int count(Asset asset) throws IOException {
     if (copies.isEmpty() || asset.getSizeBytes() < ReadyCopies.LARGE_BYTES) {

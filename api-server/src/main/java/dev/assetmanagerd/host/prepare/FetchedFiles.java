@@ -1,9 +1,11 @@
 package dev.assetmanagerd.host.prepare;
 
+import com.google.common.base.Throwables;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.storage.cache.CacheFullException;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.place.PlacementSource;
 import io.grpc.Context;
@@ -17,6 +19,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -25,6 +28,8 @@ import java.util.concurrent.TimeUnit;
 final class FetchedFiles implements AutoCloseable {
   /** Each fetch ends at the deadline. This is extra time for it to report that. */
   private static final Duration GRACE = Duration.ofSeconds(5);
+
+  private static final long POLL_MILLIS = 100;
 
   private final List<CompletableFuture<LocalBlob>> files;
   private final List<CompletableFuture<Optional<PlacementSource>>> companions;
@@ -43,24 +48,60 @@ final class FetchedFiles implements AutoCloseable {
    * @param deadline for all files together; a fetch that starts late, because all threads are busy,
    *     has the remaining time
    * @param executor may run a task on the submitting thread
+   * @param turn calls that lack room release their files and retry one at a time. Otherwise each
+   *     could hold the room that another waits for
    */
   static FetchedFiles hold(
-      Source source, AssetSource cluster, List<Asset> assets, Deadline deadline, Executor executor)
+      Source source,
+      AssetSource cluster,
+      List<Asset> assets,
+      Deadline deadline,
+      Executor executor,
+      Semaphore turn)
       throws IOException {
-    FetchedFiles fetched =
-        new FetchedFiles(
-            each(assets, asset -> source.hold(asset, remaining(deadline)), executor),
-            each(assets, cluster::metadata, executor));
-    boolean done = false;
+    boolean hasTurn = false;
     try {
-      fetched.await(remaining(deadline).plus(GRACE));
-      done = true;
-      return fetched;
+      while (true) {
+        FetchedFiles fetched =
+            new FetchedFiles(
+                each(assets, asset -> source.hold(asset, remaining(deadline)), executor),
+                each(assets, cluster::metadata, executor));
+        try {
+          fetched.await(remaining(deadline).plus(GRACE));
+          return fetched;
+        } catch (RuntimeException e) {
+          fetched.close();
+          if (deadline.isExpired() || !fetched.lacksRoomForNow(assets)) {
+            throw e;
+          }
+        }
+        if (hasTurn) {
+          TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
+        }
+        while (!hasTurn && Answers.isAwaited() && !deadline.isExpired()) {
+          hasTurn = turn.tryAcquire(1, TimeUnit.SECONDS);
+        }
+      }
+    } catch (InterruptedException e) {
+      throw Await.interrupted("for room in the cache", e);
     } finally {
-      if (!done) {
-        fetched.close();
+      if (hasTurn) {
+        turn.release();
       }
     }
+  }
+
+  private boolean lacksRoomForNow(List<Asset> assets) {
+    List<String> own = assets.stream().map(Asset::getChecksum).toList();
+    List<Throwable> failures =
+        files.stream()
+            .filter(CompletableFuture::isDone)
+            .flatMap(file -> Await.failure(file, Duration.ZERO).stream())
+            .map(Throwables::getRootCause)
+            .toList();
+    return !failures.isEmpty()
+        && failures.stream()
+            .allMatch(cause -> cause instanceof CacheFullException full && full.isTemporary(own));
   }
 
   private static <T> List<CompletableFuture<T>> each(

@@ -52,7 +52,7 @@ public record CommandType<H, C>(
     return event == null
         ? null
         : event
-            .setOrigin(command.getOrigin())
+            .setOrigin(command.getOrigin().toBuilder().clearHost().clearConfined())
             .setAction(field.getNumber())
             .setRequestId(command.getRequestId())
             .build();

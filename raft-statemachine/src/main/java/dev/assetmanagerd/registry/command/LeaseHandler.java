@@ -22,6 +22,7 @@ import dev.assetmanagerd.registry.table.ChangeCapture;
 import dev.assetmanagerd.registry.table.ChannelRows;
 import dev.assetmanagerd.registry.table.LeaseBook;
 import dev.assetmanagerd.registry.table.LeaseBook.Life;
+import dev.assetmanagerd.registry.table.LeaseHosts;
 import dev.assetmanagerd.registry.table.LeaseRow;
 import dev.assetmanagerd.registry.table.SessionRow;
 import java.util.ArrayList;
@@ -60,7 +61,7 @@ final class LeaseHandler {
                   Audit.ids(AcquireLeases::getAssetIdsList).onSuccess(LeaseHandler::event),
                   LeaseHandler::acquire),
               command(RenewLeases.class, Feature.BASE, Audit.never(), LeaseHandler::renew)),
-          List.of());
+          LeaseHosts.TABLES);
 
   private final Sql sql;
   private final LeaseBook book;

@@ -47,7 +47,7 @@ public final class QuotaHandler {
   private static final String SUM =
       "SELECT coalesce(sum(a.size_bytes), 0), count(*) FROM assets AS a JOIN ";
   private static final String USED_BY_CALLER =
-      SUM + "asset_owners AS o ON o.asset_id = a.id WHERE a.status <> 3 AND o.owner = ?";
+      SUM + "asset_owners AS o ON o.asset_id = a.id WHERE a.status <> 3 AND ";
   private static final String USED_BY_CALLERS =
       SUM
           + "asset_owners AS o ON o.asset_id = a.id WHERE a.status <> 3"
@@ -182,7 +182,7 @@ public final class QuotaHandler {
       return Outcomes.rejected(
           Rule.RULE_TOO_MANY_QUOTAS, "", QUOTAS_MAX + " quotas are set; delete some first");
     } else {
-      insert(key, command);
+      insert(key, command, time);
     }
     return Outcome.newBuilder()
         .setQuotaSet(
@@ -191,8 +191,8 @@ public final class QuotaHandler {
         .build();
   }
 
-  private void insert(QuotaRow.Key key, SetQuota command) {
-    QuotaRow.Amount used = used(key);
+  private void insert(QuotaRow.Key key, SetQuota command, EntryTime time) {
+    QuotaRow.Amount used = used(key, time);
     sql.updateOne(
         INSERT,
         key.kind(),
@@ -204,9 +204,12 @@ public final class QuotaHandler {
         used.assets());
   }
 
-  private QuotaRow.Amount used(QuotaRow.Key key) {
+  private QuotaRow.Amount used(QuotaRow.Key key, EntryTime time) {
     return switch (key.kind()) {
-      case QuotaRow.CALLER -> sum(USED_BY_CALLER, key.name());
+      case QuotaRow.CALLER ->
+          sum(
+              USED_BY_CALLER + (time.has(Feature.HOSTS) ? QuotaRows.OWNED : "o.owner = ?"),
+              key.name());
       case QuotaRow.CALLERS -> sum(USED_BY_CALLERS, key.name());
       default -> sum(USED_BY_LABEL, key.name(), key.value());
     };

@@ -19,6 +19,7 @@ import dev.assetmanagerd.registry.sql.Row;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.ChangeCapture;
 import dev.assetmanagerd.registry.table.LeaseBook;
+import dev.assetmanagerd.registry.table.LeaseHosts;
 import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -34,6 +35,10 @@ final class ReleaseHandler {
   private static final String OF_HOLDER_IN_SESSION =
       "SELECT id, asset_id FROM leases WHERE acquired_by = ? AND session_id = ?"
           + " ORDER BY id LIMIT ?";
+  private static final String OF_HOLDER_ON_HOST =
+      "SELECT id, asset_id FROM leases CROSS JOIN lease_hosts USING (id) WHERE acquired_by = ?1 AND "
+          + LeaseHosts.IS_OWN
+          + " AND ?3 IN ('', session_id) ORDER BY id LIMIT ?4";
   private static final String DUE_LEASES =
       "SELECT expires_at, id, asset_id FROM leases WHERE expires_at <= ?"
           + " ORDER BY expires_at, id LIMIT ?";
@@ -105,7 +110,7 @@ final class ReleaseHandler {
                 });
       }
     } else {
-      List<Held> held = held(command);
+      List<Held> held = held(command, time.confinedTo());
       held.stream()
           .limit(command.getLimit())
           .forEach(
@@ -119,8 +124,17 @@ final class ReleaseHandler {
   }
 
   /** One more than the limit, to find out whether there are more. */
-  private List<Held> held(ReleaseLeases command) {
+  private List<Held> held(ReleaseLeases command, String host) {
     long limit = command.getLimit() + 1L;
+    if (!host.isEmpty()) {
+      return sql.list(
+          OF_HOLDER_ON_HOST,
+          Held::fromRow,
+          command.getAcquiredBy(),
+          host,
+          command.getSessionId(),
+          limit);
+    }
     return command.getSessionId().isEmpty()
         ? sql.list(OF_HOLDER, Held::fromRow, command.getAcquiredBy(), limit)
         : sql.list(

@@ -11,9 +11,15 @@ package dev.assetmanagerd.registry.model;
  *     of an existing command, it must do so only from a new level on, as in {@code
  *     time.has(QUOTAS)}
  * @param caller empty for a node's own commands
+ * @param confinedTo the host whose leases alone the command may change; empty for any
  */
 public record EntryTime(
-    long wallSeconds, long clockMillis, long term, int formatLevel, String caller) {
+    long wallSeconds,
+    long clockMillis,
+    long term,
+    int formatLevel,
+    String caller,
+    String confinedTo) {
   public boolean has(Feature feature) {
     return feature.isIn(formatLevel);
   }

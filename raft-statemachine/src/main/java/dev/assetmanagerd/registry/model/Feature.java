@@ -43,7 +43,11 @@ public enum Feature {
   /** Deleted assets remember the garbage collection that took them. */
   COLLECTIONS(5),
   /** Pulls can add an init, and warm the hosts before they move a channel. */
-  PULL_OPTIONS(6);
+  PULL_OPTIONS(6),
+  /**
+   * Leases and sessions know their host, and the quota of a caller counts uploads through agents.
+   */
+  HOSTS(6);
 
   private final int level;
 

@@ -45,7 +45,7 @@ public final class DeletedRows {
   private static final String DELETE_REPLACED =
       "DELETE FROM deleted_assets WHERE location = ? AND backend = ? AND checksum NOT IN (?, '')";
   private static final String SUM = "SELECT total(size_bytes), count(*) FROM deleted_assets";
-  private static final String OF_CALLER = SUM + " WHERE owner = ?";
+  private static final String OF_CALLER = SUM + " WHERE " + QuotaRows.OWNED;
   private static final String OF_CALLERS =
       SUM + " WHERE owner >= ?1 AND owner < ?1 || char(1114111) AND owner <> ''";
   private static final String OF_LABEL =

@@ -72,7 +72,7 @@ public final class QuotaBook {
     if (!time.has(Feature.QUOTAS)) {
       return null;
     }
-    for (QuotaRow quota : rows.about(owner, asset.getLabelsMap())) {
+    for (QuotaRow quota : rows.about(owner, asset.getLabelsMap(), time.formatLevel())) {
       Outcome refusal = refusal(quota, reservationId, asset.getSizeBytes(), time);
       if (refusal != null) {
         return refusal;
@@ -89,13 +89,13 @@ public final class QuotaBook {
     if (!owner.isEmpty()) {
       sql.updateOne(OWN, asset.getId(), owner);
     }
-    count(owner, asset.getLabelsMap(), asset.getSizeBytes(), 1);
+    count(owner, asset.getLabelsMap(), asset.getSizeBytes(), 1, time);
   }
 
   /** No longer counts an asset that was marked as DELETING. */
   public void gone(Asset.Builder asset, EntryTime time) {
     if (time.has(Feature.QUOTAS)) {
-      count(owner(asset.getId()), asset.getLabelsMap(), -asset.getSizeBytes(), -1);
+      count(owner(asset.getId()), asset.getLabelsMap(), -asset.getSizeBytes(), -1, time);
     }
   }
 
@@ -112,10 +112,10 @@ public final class QuotaBook {
     Map<QuotaRow, QuotaRow.Amount> growth = new LinkedHashMap<>();
     for (Relabelled asset : assets) {
       long bytes = asset.before().getSizeBytes();
-      rows.about("", asset.before().getLabelsMap())
+      rows.about("", asset.before().getLabelsMap(), time.formatLevel())
           .forEach(
               quota -> growth.merge(quota, new QuotaRow.Amount(-bytes, -1), QuotaRow.Amount::plus));
-      rows.about("", asset.after().getLabelsMap())
+      rows.about("", asset.after().getLabelsMap(), time.formatLevel())
           .forEach(
               quota -> growth.merge(quota, new QuotaRow.Amount(bytes, 1), QuotaRow.Amount::plus));
     }
@@ -146,8 +146,9 @@ public final class QuotaBook {
     return null;
   }
 
-  private void count(String owner, Map<String, String> labels, long bytes, int assets) {
-    for (QuotaRow quota : rows.about(owner, labels)) {
+  private void count(
+      String owner, Map<String, String> labels, long bytes, int assets, EntryTime time) {
+    for (QuotaRow quota : rows.about(owner, labels, time.formatLevel())) {
       QuotaRow.Key key = quota.key();
       sql.updateOne(COUNT, bytes, assets, key.kind(), key.name(), key.value());
     }
@@ -171,7 +172,7 @@ public final class QuotaBook {
   @CheckReturnValue
   public Reservation reserve(
       String id, QuotaClaim claim, long wantedBytes, long expiresAt, EntryTime time) {
-    List<QuotaRow> quotas = rows.about(claim.getCaller(), claim.getLabelsMap());
+    List<QuotaRow> quotas = rows.about(claim.getCaller(), claim.getLabelsMap(), time.formatLevel());
     return reserve(id, quotas, claim.getSizeBytes(), wantedBytes, expiresAt, time);
   }
 

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.registry.table;
 
 import dev.assetmanagerd.quota.v1.Quota;
+import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.sql.Sql;
 import java.util.ArrayList;
 import java.util.List;
@@ -21,6 +22,19 @@ public final class QuotaRows {
           + " WHERE kind = ? AND name = ? AND value = ? AND expires_at > ? AND id <> ?";
   private static final String ANY_RESERVED =
       "SELECT 1 FROM quota_reservations WHERE expires_at > 0 LIMIT 1";
+
+  private static final String VIA = " via ";
+
+  /** A condition for the column owner: the caller ?1, directly or through an agent. */
+  public static final String OWNED =
+      "(owner = ?1 OR (owner >= ?1 || ' via ' AND owner < ?1 || ' via!'))";
+
+  /** Adds what callers have uploaded through agents before {@link Feature#HOSTS}. */
+  static final String RECOUNT_CALLERS =
+      "UPDATE quotas SET (used_bytes, used_assets) = (SELECT CAST(total(size_bytes) AS INTEGER), count(*) FROM asset_owners JOIN assets ON id = asset_id WHERE status <> 3 AND "
+          + OWNED.replace("?1", "quotas.name")
+          + ") WHERE kind = "
+          + QuotaRow.CALLER;
 
   private final Sql sql;
 
@@ -48,13 +62,18 @@ public final class QuotaRows {
    *
    * @param owner empty for none
    */
-  public List<QuotaRow> about(String owner, Map<String, String> labels) {
+  public List<QuotaRow> about(String owner, Map<String, String> labels, int formatLevel) {
     if (sql.first(ANY, row -> true).isEmpty()) {
       return List.of();
     }
     List<QuotaRow> found = new ArrayList<>();
     if (!owner.isEmpty()) {
       find(new QuotaRow.Key(QuotaRow.CALLER, owner, "")).ifPresent(found::add);
+      for (int at = owner.indexOf(VIA);
+          at >= 0 && Feature.HOSTS.isIn(formatLevel);
+          at = owner.indexOf(VIA, at + 1)) {
+        find(new QuotaRow.Key(QuotaRow.CALLER, owner.substring(0, at), "")).ifPresent(found::add);
+      }
       found.addAll(sql.list(BEGINNINGS, QuotaRow::fromRow, owner));
     }
     new TreeMap<>(labels)

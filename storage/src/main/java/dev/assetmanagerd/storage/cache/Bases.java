@@ -14,7 +14,11 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -34,13 +38,21 @@ final class Bases implements Closeable {
 
   private final KnownBlocks blocks;
   private final List<FileChannel> opened = new ArrayList<>();
+  private final Consumer<CacheEntry> suspects;
+
+  /** The entries of the opened files, by their numbers, until they are reported. */
+  private final Map<Integer, CacheEntry> trusted = new HashMap<>();
 
   /**
    * Chooses the similar blobs first, and then those that were used last.
    *
    * @param similar may name blobs that the cache lacks
+   * @param suspects is told of each file that has other blocks than its index says
    */
-  Bases(CacheFiles files, CacheContents contents, List<Sha256> similar) throws IOException {
+  Bases(
+      CacheFiles files, CacheContents contents, List<Sha256> similar, Consumer<CacheEntry> suspects)
+      throws IOException {
+    this.suspects = suspects;
     this.blocks = new KnownBlocks(files.newPartial());
     IndexFiles indexes = new IndexFiles(files);
     List<Sha256> recent = new ArrayList<>(contents.digests());
@@ -61,6 +73,7 @@ final class Bases implements Closeable {
         try (InputStream in = Files.newInputStream(indexes.path(digest))) {
           IndexReader index = new IndexReader(in, sizeBytes);
           opened.add(files.openToRead(digest));
+          contents.peek(digest).ifPresent(entry -> trusted.put(opened.size() - 1, entry));
           blocks.add(index);
           index.finish();
         }
@@ -82,6 +95,14 @@ final class Bases implements Closeable {
    * @return false if the base is damaged, or its index is wrong
    */
   boolean read(KnownBlocks.Place start, long[] hashes, ByteBuffer target) {
+    boolean right = readAndCompare(start, hashes, target);
+    if (!right && !Thread.currentThread().isInterrupted()) {
+      Optional.ofNullable(trusted.remove(start.base())).ifPresent(suspects);
+    }
+    return right;
+  }
+
+  private boolean readAndCompare(KnownBlocks.Place start, long[] hashes, ByteBuffer target) {
     try {
       while (target.hasRemaining()) {
         if (opened.get(start.base()).read(target, start.offset() + target.position()) < 0) {

@@ -34,9 +34,9 @@ import org.slf4j.LoggerFactory;
  * <p>A blob is fetched once, however many callers ask for it, and even if all of them give up
  * meanwhile. It comes from the first source that has the right bytes. A file becomes visible when
  * its size and digest are verified and it is flushed. The cache never exceeds its limit: space is
- * reserved before a fetch begins, and the least recently used files are evicted for it, except
- * those that are held or pinned. Files are kept across restarts. A file that has changed since it
- * was verified is verified again before anybody gets it, and set aside if it is damaged.
+ * reserved before a fetch begins, and {@link CacheSpace} evicts files for it, except those that are
+ * held or pinned. Files are kept across restarts. A file that has changed since it was verified is
+ * verified again before anybody gets it, and set aside if it is damaged.
  *
  * <p>Evicting a file removes only the cache's name for it. Hard links in jails stay, and use disk
  * space until they are deleted.
@@ -52,7 +52,7 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
   private final CacheFiles files;
   private final CacheCounters counters = new CacheCounters();
   private final CacheContents contents;
-  private final CacheSpace room;
+  private final CacheSpace space;
   private final Verifier verifier;
   private final Flights flights;
   private final ThreadPoolExecutor ranges;
@@ -69,7 +69,7 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     this.files = files;
     Quarantine quarantine = new Quarantine(files);
     this.contents = new CacheContents(files, options.maxBytes(), quarantine, clock, counters);
-    this.room = new CacheSpace(contents, quarantine, pinned);
+    this.space = new CacheSpace(contents, quarantine, pinned);
     this.verifier = new Verifier(files, contents);
     int streams = options.concurrency() * options.rangesAtATime();
     // Some threads may still wait for sources that were given up. They end when the source answers
@@ -77,7 +77,7 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     this.ranges =
         Threads.pool("cache-range-%d", 2 * streams, new ArrayBlockingQueue<>(2 * streams));
     Fetcher fetcher =
-        new Fetcher(files, contents, room, verifier, options, counters, ranges, nanoClock);
+        new Fetcher(files, contents, space, verifier, options, counters, ranges, nanoClock);
     this.flights = new Flights(fetcher, contents, counters, options, nanoClock);
     this.keeper = Threads.timer("cache-keeper");
     Threads.repeat(keeper, KEEPING_INTERVAL, KEEPING_INTERVAL, this::keep);
@@ -220,7 +220,7 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     Optional<CacheEntry> entry = contents.peek(digest);
     Path file = files.path(digest);
     if (entry.isPresent() && Files.notExists(file)) {
-      contents.lost(entry.get());
+      contents.markLost(entry.get());
       return Optional.empty();
     }
     return entry.map(there -> file);
@@ -238,7 +238,7 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
 
   @Override
   public void useSpares(SpareFiles spares) {
-    room.useSpares(spares);
+    space.useSpares(spares);
   }
 
   @Override
@@ -251,9 +251,11 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
 
   @Override
   public Optional<IncomingBlob> incoming(long sizeBytes) throws IOException {
-    Reservation reservation;
+    Reservation reservation = new Reservation(null, sizeBytes);
     try {
-      reservation = room.reserve(sizeBytes, () -> false);
+      if (!space.tryReserve(reservation)) {
+        return Optional.empty();
+      }
     } catch (CacheFullException e) {
       return Optional.empty();
     }
@@ -314,6 +316,11 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     return contents.bytesHeld();
   }
 
+  /** Returns the bytes of a file without its holes; empty if the cache lacks it. */
+  public Optional<Long> dataBytes(Sha256 digest) {
+    return contents.peek(digest).map(entry -> entry.usedBytes);
+  }
+
   /** Returns the number of its files. */
   public int filesHeld() {
     return contents.filesHeld();
@@ -330,7 +337,7 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
         var unused = peek(digest); // forgets files that somebody has deleted
       }
       files.restore();
-      room.trim();
+      space.trim();
       // In this order, a fetch that ends meanwhile is not missed.
       new IndexFiles(files).deleteUnless(digest -> flights.of(digest).isPresent() || has(digest));
       contents.saveIndex();

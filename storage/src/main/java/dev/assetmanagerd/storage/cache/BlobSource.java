@@ -46,4 +46,9 @@ public interface BlobSource {
   default boolean hasRanges() throws IOException {
     return true;
   }
+
+  /** Whether it reads from several places, and adds to {@link CacheCounters#received} itself. */
+  default boolean countsItsBytes() {
+    return false;
+  }
 }

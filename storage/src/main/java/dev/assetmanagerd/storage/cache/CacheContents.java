@@ -2,7 +2,6 @@ package dev.assetmanagerd.storage.cache;
 
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.blob.Sha256;
-import dev.assetmanagerd.storage.cache.CacheFullException.Reason;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -15,9 +14,11 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -34,9 +35,6 @@ import org.slf4j.LoggerFactory;
  */
 final class CacheContents {
   private static final Logger log = LoggerFactory.getLogger(CacheContents.class);
-
-  /** Number of files that are checked for pins in one query. */
-  private static final int EVICTION_BATCH = 64;
 
   private final CacheFiles files;
   private final long maxBytes;
@@ -56,7 +54,7 @@ final class CacheContents {
   private final Set<Reservation> reservations = new HashSet<>();
   private long entryBytes;
   private long reservedBytes;
-  private long givenBack;
+
   private boolean changed;
 
   CacheContents(
@@ -119,7 +117,7 @@ final class CacheContents {
       modified = files.modifiedNanos(digest, entry.sizeBytes);
     } catch (NoSuchFileException e) {
       release(entry);
-      lost(entry);
+      markLost(entry);
       return Optional.empty();
     } catch (IOException e) {
       log.warn("Cannot read the attributes of {} in the cache: {}", digest, e.toString());
@@ -142,14 +140,14 @@ final class CacheContents {
       return Optional.empty();
     }
     if (use) {
-      used(entry);
+      markUsed(entry);
     }
     holdAgain(entry);
     return Optional.of(entry);
   }
 
   /** Moves it to the end of the order of eviction. */
-  private void used(CacheEntry entry) {
+  private void markUsed(CacheEntry entry) {
     entries.remove(entry.digest, entry);
     entries.put(entry.digest, entry);
     entry.lastUseMillis = clock.millis();
@@ -169,14 +167,14 @@ final class CacheContents {
   }
 
   /** Marks a file as verified. */
-  synchronized void verified(CacheEntry entry, long modifiedNanos) {
+  synchronized void markVerified(CacheEntry entry, long modifiedNanos) {
     entry.modifiedNanos = modifiedNanos;
     entry.verified = true;
     changed = true;
   }
 
   /** Removes the entry of a file that has disappeared. */
-  synchronized void lost(CacheEntry entry) {
+  synchronized void markLost(CacheEntry entry) {
     if (entry.present) {
       remove(entry);
       log.warn("{} has disappeared from the cache", entry.digest);
@@ -203,7 +201,7 @@ final class CacheContents {
       try {
         quarantine.take(entry.digest, clock.millis());
       } catch (NoSuchFileException e) {
-        lost(entry);
+        markLost(entry);
         return false;
       }
       remove(entry);
@@ -224,20 +222,12 @@ final class CacheContents {
 
   /** Reserves space if there is enough. */
   synchronized boolean tryReserve(Reservation reservation) {
-    if (missing(reservation.sizeBytes) > 0) {
+    if (missing(reservation.bytes) > 0) {
       return false;
     }
     reservations.add(reservation);
-    reservedBytes += reservation.sizeBytes;
+    reservedBytes += reservation.bytes;
     return true;
-  }
-
-  /**
-   * Returns whether there is neither enough space nor anything to evict. Both are checked under one
-   * lock: separately, other fetches and evictions could change one after the other was checked.
-   */
-  synchronized boolean isInUse(long bytes, Set<Sha256> spared) {
-    return missing(bytes) > 0 && candidates(1, spared).isEmpty();
   }
 
   /** Returns how many bytes must be freed to make space for this many more. */
@@ -245,47 +235,19 @@ final class CacheContents {
     return entryBytes + reservedBytes + quarantine.bytes() + bytes - maxBytes;
   }
 
-  /** Creates the error for callers who find no space. */
-  synchronized CacheFullException allInUse(long bytes) {
-    return new CacheFullException(
-        Reason.ALL_IN_USE,
-        ("no room for %s bytes in the cache: of %s bytes %s are being fetched, and the %s bytes"
-                + " that are there are in use or leased")
-            .formatted(bytes, maxBytes, reservedBytes, entryBytes),
-        null);
-  }
-
   /** Releases reserved space. Call it once. */
   synchronized void giveBack(Reservation reservation) {
     if (!reservations.remove(reservation)) {
-      throw new IllegalStateException("already released: " + reservation.sizeBytes + " bytes");
+      throw new IllegalStateException("already released: " + reservation.bytes + " bytes");
     }
-    reservedBytes -= reservation.sizeBytes;
-    givenBack++;
+    reservedBytes -= reservation.bytes;
+
     notifyAll();
   }
 
-  /** Returns how often space was released. */
-  synchronized long givenBack() {
-    return givenBack;
-  }
-
-  /**
-   * Waits until space is released, as long as some reservation is about to end.
-   *
-   * @param seen result of {@link #givenBack} before
-   * @param deadlineNanos when to give up, by {@link System#nanoTime}
-   * @return whether space was released
-   */
-  synchronized boolean awaitGivenBack(long seen, long deadlineNanos) throws InterruptedException {
-    while (givenBack == seen && reservations.stream().anyMatch(r -> r.ending.getAsBoolean())) {
-      long left = deadlineNanos - System.nanoTime();
-      if (left <= 0) {
-        return false;
-      }
-      TimeUnit.NANOSECONDS.timedWait(this, left);
-    }
-    return givenBack != seen;
+  /** Waits until reserved space is released, or the time is up. The caller checks again. */
+  synchronized void awaitGiveBack(Duration timeout) throws InterruptedException {
+    TimeUnit.NANOSECONDS.timedWait(this, timeout.toNanos());
   }
 
   /**
@@ -294,6 +256,7 @@ final class CacheContents {
    */
   CacheEntry publish(Path sealed, Sha256 digest, Reservation reservation) throws IOException {
     long usedBytes = CacheFiles.usedBytes(sealed);
+    long sizeBytes = CacheFiles.sizeOf(sealed);
     CacheEntry entry;
     synchronized (this) {
       CacheEntry there = entries.get(digest);
@@ -302,13 +265,13 @@ final class CacheContents {
         if (there != null) {
           remove(there); // replaced by the rename
         }
-        entry = new CacheEntry(digest, reservation.sizeBytes, usedBytes, modified, true);
+        entry = new CacheEntry(digest, sizeBytes, usedBytes, modified, true);
         entries.put(digest, entry);
         entryBytes += usedBytes;
       } else {
         entry = there;
       }
-      used(entry);
+      markUsed(entry);
       holdAgain(entry);
       giveBack(reservation);
     }
@@ -322,24 +285,45 @@ final class CacheContents {
     return entry;
   }
 
-  /**
-   * Returns some of the least recently used files that nobody holds.
-   *
-   * @param spared files to leave out
-   */
-  synchronized List<CacheEntry> candidates(long wantedBytes, Set<Sha256> spared) {
-    List<CacheEntry> candidates = new ArrayList<>();
-    long bytes = 0;
-    for (CacheEntry entry : entries.values()) {
-      if (bytes >= wantedBytes || candidates.size() == EVICTION_BATCH) {
-        break;
-      }
-      if (!holders.containsKey(entry.digest) && !spared.contains(entry.digest)) {
-        candidates.add(entry);
-        bytes += entry.usedBytes;
-      }
+  /** A file, or the reservation for one that arrives. */
+  record Occupant(
+      @Nullable Sha256 digest, long bytes, boolean held, @Nullable Reservation reservation) {
+    boolean isArriving() {
+      return reservation != null;
     }
-    return candidates;
+  }
+
+  /** Returns the files, the least recently used first, and then the reservations. */
+  synchronized List<Occupant> occupants() {
+    List<Occupant> all = new ArrayList<>();
+    entries.forEach(
+        (digest, entry) ->
+            all.add(new Occupant(digest, entry.usedBytes, holders.containsKey(digest), null)));
+    reservations.forEach(one -> all.add(new Occupant(one.digest, one.bytes, false, one)));
+    return all;
+  }
+
+  /** Evicts a file, or tells a fetch to end. */
+  void displace(Occupant occupant, Set<Sha256> spared) {
+    if (occupant.reservation() != null) {
+      revoke(occupant.reservation());
+    } else {
+      peek(Objects.requireNonNull(occupant.digest())).ifPresent(entry -> evict(entry, spared));
+    }
+  }
+
+  /** While the reservation exists, its thread does no other work. */
+  private synchronized void revoke(Reservation reservation) {
+    if (reservations.contains(reservation)) {
+      reservation.revoked = true;
+      reservation.owner.interrupt();
+    }
+  }
+
+  /** Nobody gets the file until it is verified again. */
+  synchronized void markSuspect(CacheEntry entry) {
+    entry.verified = false;
+    changed = true;
   }
 
   /**

@@ -1,6 +1,9 @@
 package dev.assetmanagerd.storage.cache;
 
+import dev.assetmanagerd.storage.blob.Sha256;
 import java.io.IOException;
+import java.util.Collection;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** There is no space for a blob, and nothing can be evicted for it. */
@@ -18,6 +21,8 @@ public final class CacheFullException extends IOException {
   }
 
   private final Reason reason;
+  private long missingBytes = Long.MAX_VALUE;
+  private transient Map<Sha256, Long> held = Map.of();
 
   /**
    * @param reason why
@@ -32,5 +37,35 @@ public final class CacheFullException extends IOException {
   /** Why there is no space. */
   public Reason reason() {
     return reason;
+  }
+
+  /**
+   * @param held the sizes of the files that could be evicted if nobody held them
+   */
+  static CacheFullException inUse(String message, long missingBytes, Map<Sha256, Long> held) {
+    CacheFullException full = new CacheFullException(Reason.ALL_IN_USE, message, null);
+    full.missingBytes = missingBytes;
+    full.held = held;
+    return full;
+  }
+
+  CacheFullException copy() {
+    CacheFullException copy = new CacheFullException(reason, String.valueOf(getMessage()), this);
+    copy.missingBytes = missingBytes;
+    copy.held = held;
+    return copy;
+  }
+
+  /**
+   * Whether there will be space when others have released their files.
+   *
+   * @param own checksums of the blobs that the caller needs at the same time
+   */
+  public boolean isTemporary(Collection<String> own) {
+    return held.entrySet().stream()
+            .filter(file -> !own.contains(file.getKey().hex()))
+            .mapToLong(Map.Entry::getValue)
+            .sum()
+        >= missingBytes;
   }
 }

@@ -1,21 +1,31 @@
 package dev.assetmanagerd.storage.cache;
 
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.cache.CacheContents.Occupant;
 import dev.assetmanagerd.storage.cache.CacheFullException.Reason;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashSet;
+import java.util.IdentityHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Makes space in a cache. Deletes quarantined and {@linkplain SpareFiles spare} files first, then
- * the least recently used files that are neither held nor pinned. Thread-safe.
+ * Makes space in a cache. It deletes quarantined files first, then those of the least {@link
+ * Worth}, and among these the least recently used. Held and pinned files stay. If that cannot make
+ * enough space for a blob, nothing is evicted for it. Thread-safe.
  */
 final class CacheSpace {
-  /** How long to wait for a failed fetch to delete its file. */
-  private static final Duration ENDING = Duration.ofSeconds(5);
+  private static final Duration POLL = Duration.ofMillis(100);
+
+  /** Number of files that are checked for pins in one query. */
+  private static final int PIN_BATCH = 64;
 
   private final CacheContents contents;
   private final Quarantine quarantine;
@@ -28,110 +38,163 @@ final class CacheSpace {
     this.pinned = pinned;
   }
 
-  /**
-   * Reserves space for a blob, and evicts others for it if necessary. Waits a little if fetches
-   * that are ending will release theirs.
-   *
-   * @param ending whether this space will certainly be released in a moment; takes no locks
-   * @throws CacheFullException if there is no space
-   */
-  Reservation await(long bytes, BooleanSupplier ending)
-      throws CacheFullException, InterruptedException {
-    long deadline = System.nanoTime() + ENDING.toNanos();
-    while (true) {
-      long seen = contents.givenBack();
-      try {
-        return reserve(bytes, ending);
-      } catch (CacheFullException e) {
-        boolean again = e.reason() == Reason.ALL_IN_USE && contents.awaitGivenBack(seen, deadline);
-        if (!again) {
-          throw e;
-        }
-      }
-    }
-  }
-
-  /** Reserves space without waiting. */
-  Reservation reserve(long bytes, BooleanSupplier ending) throws CacheFullException {
-    if (bytes > contents.maxBytes()) {
-      throw new CacheFullException(
-          Reason.LARGER_THAN_CACHE,
-          "a blob of %s bytes is larger than the cache, which has %s"
-              .formatted(bytes, contents.maxBytes()),
-          null);
-    }
-    Reservation reservation = new Reservation(bytes, ending);
-    Set<Sha256> spared = new HashSet<>();
-    while (!contents.tryReserve(reservation)) {
-      boolean none = !quarantine.clear() && evict(contents.missing(bytes), spared) == 0;
-      if (none && contents.isInUse(bytes, spared)) {
-        throw contents.allInUse(bytes);
-      }
-    }
-    return reservation;
-  }
-
   void useSpares(SpareFiles spares) {
     this.spares = spares;
   }
 
-  /** Deletes all files that nobody needs, because the disk is full. Returns false if none exist. */
-  boolean deleteSpares(Path directory) {
-    boolean quarantined = quarantine.clear();
-    boolean unused = evictUnused(Long.MAX_VALUE, new HashSet<>()) > 0;
-    return spares.deleteOnDiskOf(directory) || quarantined || unused;
+  /**
+   * Reserves space, and waits for other fetches that have it. It does not wait for held files,
+   * because their holders may wait for this blob.
+   *
+   * @throws CacheFullException if there is no space
+   */
+  void await(Reservation reservation, BooleanSupplier timedOut)
+      throws CacheFullException, InterruptedException {
+    while (!tryReserve(reservation)) {
+      if (timedOut.getAsBoolean()) {
+        throw full(reservation, 0, Map.of());
+      }
+      contents.awaitGiveBack(POLL);
+    }
   }
 
-  private long evictUnused(long wantedBytes, Set<Sha256> spared) {
-    long freed = 0;
-    for (Sha256 digest : spares.unused(contents.digests())) {
-      if (freed < wantedBytes && !spared.contains(digest)) {
-        freed += contents.peek(digest).map(entry -> contents.evict(entry, spared)).orElse(0L);
+  /** Returns false if other fetches have to end first. */
+  boolean tryReserve(Reservation reservation) throws CacheFullException {
+    if (reservation.bytes > contents.maxBytes()) {
+      throw new CacheFullException(
+          Reason.LARGER_THAN_CACHE,
+          "a blob of %s bytes is larger than the cache, which has %s"
+              .formatted(reservation.bytes, contents.maxBytes()),
+          null);
+    }
+    Set<Sha256> stuck = new HashSet<>();
+    while (!contents.tryReserve(reservation)) {
+      if (quarantine.clear()) {
+        continue;
+      }
+      List<Occupant> all = contents.occupants();
+      long missing = bytes(all) + quarantine.bytes() + reservation.bytes - contents.maxBytes();
+      Choice choice = choose(all, missing, worthOf(reservation.digest), stuck);
+      long stillMissing = missing - bytes(choice.victims());
+      if (stillMissing > 0) {
+        if (bytes(choice.busy()) >= stillMissing
+            && choice.busy().stream().anyMatch(Occupant::isArriving)) {
+          return false;
+        }
+        throw full(
+            reservation,
+            stillMissing,
+            choice.busy().stream()
+                .filter(one -> !one.isArriving())
+                .collect(Collectors.toMap(Occupant::digest, Occupant::bytes)));
+      }
+      choice.victims().forEach(victim -> contents.displace(victim, stuck));
+      if (choice.victims().stream().anyMatch(Occupant::isArriving)) {
+        return false;
       }
     }
-    return freed;
+    return true;
   }
 
-  /** Evicts files because the disk is full. Returns false if there was nothing to evict. */
-  boolean giveWay(long bytes) {
-    return evict(bytes, new HashSet<>()) > 0;
+  private CacheFullException full(
+      Reservation reservation, long missingBytes, Map<Sha256, Long> held) {
+    return CacheFullException.inUse(
+        "no room for %s bytes in the cache of %s bytes: its other files are kept warm, in use or leased; see MAX_CACHE_SIZE"
+            .formatted(reservation.bytes, contents.maxBytes()),
+        missingBytes,
+        held);
+  }
+
+  /**
+   * @param victims can go now
+   * @param busy could go when they have arrived and nobody holds them; complete if the victims are
+   *     not enough
+   */
+  private record Choice(List<Occupant> victims, List<Occupant> busy) {}
+
+  private Choice choose(List<Occupant> all, long wantedBytes, Worth newcomer, Set<Sha256> stuck) {
+    Set<Sha256> unused = new HashSet<>(spares.unused(digests(all)));
+    Map<Occupant, Worth> worths = new IdentityHashMap<>();
+    all.forEach(
+        one ->
+            worths.put(
+                one,
+                !one.isArriving() && unused.contains(one.digest())
+                    ? Worth.UNUSED
+                    : worthOf(one.digest())));
+    List<Occupant> candidates =
+        all.stream()
+            .filter(
+                one ->
+                    newcomer.displaces(worths.getOrDefault(one, Worth.AWAITED))
+                        && !stuck.contains(one.digest()))
+            .sorted(Comparator.comparing(worths::get))
+            .toList();
+    Choice choice = new Choice(new ArrayList<>(), new ArrayList<>());
+    long left = wantedBytes;
+    for (int from = 0; from < candidates.size() && left > 0; from += PIN_BATCH) {
+      List<Occupant> batch =
+          candidates.subList(from, Math.min(candidates.size(), from + PIN_BATCH));
+      Set<Sha256> pins = pinned.among(digests(batch));
+      for (Occupant one : batch) {
+        if (left <= 0 || (!one.isArriving() && pins.contains(one.digest()))) {
+          continue;
+        }
+        boolean free =
+            one.isArriving()
+                ? newcomer == Worth.AWAITED
+                    && one.digest() != null
+                    && worths.get(one) != Worth.AWAITED
+                : !one.held();
+        (free ? choice.victims() : choice.busy()).add(one);
+        left -= free ? one.bytes() : 0;
+      }
+    }
+    return choice;
+  }
+
+  private Worth worthOf(@Nullable Sha256 digest) {
+    return digest == null ? Worth.ORDINARY : spares.worthOf(digest);
+  }
+
+  private static List<Sha256> digests(List<Occupant> occupants) {
+    return occupants.stream().filter(one -> !one.isArriving()).map(Occupant::digest).toList();
+  }
+
+  private static long bytes(List<Occupant> occupants) {
+    return occupants.stream().mapToLong(Occupant::bytes).sum();
+  }
+
+  /** Deletes all files that nobody needs, because the disk is full. Returns false if none exist. */
+  boolean deleteSpares(Path directory) {
+    boolean any = quarantine.clear();
+    for (Sha256 digest : spares.unused(contents.digests())) {
+      any |=
+          contents.peek(digest).map(entry -> contents.evict(entry, new HashSet<>())).orElse(0L) > 0;
+    }
+    return spares.deleteOnDiskOf(directory) || any;
+  }
+
+  /**
+   * Evicts files for a blob, because the disk is full. Returns false if there was nothing to evict.
+   */
+  boolean giveWay(Sha256 digest, long bytes) {
+    return evict(bytes, worthOf(digest));
   }
 
   /** Evicts files if the cache exceeds its limit, because the limit was lowered. */
   void trim() {
     var unused = quarantine.recount();
     if (contents.missing(0) > 0 && !quarantine.clear()) {
-      evict(contents.missing(0), new HashSet<>());
+      var unusedToo = evict(contents.missing(0), Worth.AWAITED);
     }
   }
 
-  /**
-   * Evicts files that are neither held nor pinned, the least recently used first.
-   *
-   * @param spared files that cannot be evicted; more are added
-   * @return number of bytes freed; 0 if nothing can be evicted
-   */
-  private long evict(long wantedBytes, Set<Sha256> spared) {
-    long unused = evictUnused(wantedBytes, spared);
-    if (unused > 0) {
-      return unused;
-    }
-    while (true) {
-      List<CacheEntry> candidates = contents.candidates(wantedBytes, spared);
-      if (candidates.isEmpty()) {
-        return 0;
-      }
-      Set<Sha256> leased = pinned.among(candidates.stream().map(entry -> entry.digest).toList());
-      spared.addAll(leased);
-      long freed = 0;
-      for (CacheEntry entry : candidates) {
-        if (freed < wantedBytes && !leased.contains(entry.digest)) {
-          freed += contents.evict(entry, spared);
-        }
-      }
-      if (freed > 0) {
-        return freed;
-      }
-    }
+  private boolean evict(long bytes, Worth newcomer) {
+    Set<Sha256> stuck = new HashSet<>();
+    List<Occupant> files = contents.occupants().stream().filter(one -> !one.isArriving()).toList();
+    List<Occupant> victims = choose(files, bytes, newcomer, stuck).victims();
+    victims.forEach(victim -> contents.displace(victim, stuck));
+    return victims.size() > stuck.size();
   }
 }

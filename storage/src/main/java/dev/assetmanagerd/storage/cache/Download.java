@@ -12,6 +12,8 @@ import java.nio.channels.FileChannel;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.LongSupplier;
@@ -31,7 +33,8 @@ final class Download {
   private final Flight flight;
   private final FetchHints hints;
   private final CacheFiles files;
-  private final CacheSpace room;
+  private final CacheContents contents;
+  private final CacheSpace space;
   private final BlobCacheOptions options;
   private final CacheCounters counters;
   private final ExecutorService ranges;
@@ -40,6 +43,7 @@ final class Download {
   private final Failures failures = new Failures();
 
   private @Nullable PartialBlob partial;
+  private @Nullable Reservation reservation;
   private boolean deletedSpares;
   private boolean evicted;
   private boolean startedAgain;
@@ -52,7 +56,8 @@ final class Download {
       Flight flight,
       FetchHints hints,
       CacheFiles files,
-      CacheSpace room,
+      CacheContents contents,
+      CacheSpace space,
       BlobCacheOptions options,
       CacheCounters counters,
       ExecutorService ranges,
@@ -60,7 +65,8 @@ final class Download {
     this.flight = flight;
     this.hints = hints;
     this.files = files;
-    this.room = room;
+    this.contents = contents;
+    this.space = space;
     this.options = options;
     this.counters = counters;
     this.ranges = ranges;
@@ -74,12 +80,45 @@ final class Download {
     NEXT_SOURCE
   }
 
-  /**
-   * Downloads the blob.
-   *
-   * @return a sealed file, which belongs to the caller
-   */
-  Path run() throws IOException, InterruptedException {
+  /** Downloads the blob into the cache. The caller holds the entry. */
+  CacheEntry run() throws IOException, InterruptedException {
+    try {
+      return publish(download());
+    } catch (IOException | InterruptedException | RuntimeException | Error e) {
+      if (reservation != null) {
+        contents.giveBack(reservation);
+        if (reservation.revoked) {
+          throw CacheFullException.inUse("a VM has needed the room in the cache", 0, Map.of());
+        }
+      }
+      throw e;
+    }
+  }
+
+  private CacheEntry publish(Path sealed) throws CacheDiskException {
+    try {
+      return contents.publish(sealed, flight.digest, Objects.requireNonNull(reservation));
+    } catch (IOException e) {
+      DurableFiles.discard(sealed);
+      throw new CacheDiskException("cannot add a file to the cache", e);
+    }
+  }
+
+  private void reserve(long bytes) throws CacheFullException, InterruptedException {
+    if (reservation != null && reservation.bytes >= bytes) {
+      return;
+    }
+    if (reservation != null) {
+      contents.giveBack(reservation);
+      reservation = null;
+    }
+    Reservation wanted = new Reservation(flight.digest, bytes);
+    space.await(wanted, () -> deadlineNanos - nanoClock.getAsLong() <= 0);
+    reservation = wanted;
+  }
+
+  /** Returns a sealed file. */
+  private Path download() throws IOException, InterruptedException {
     try {
       int number = 0;
       while (true) {
@@ -100,10 +139,12 @@ final class Download {
   }
 
   private Next tryOnce(BlobSource source, boolean isLast) throws IOException, InterruptedException {
-    boolean goesOn = partial != null && partial.position() > 0;
+    boolean resumes = partial != null && partial.position() > 0;
     try {
       transfer(source);
       return Next.DONE;
+    } catch (CacheFullException e) {
+      throw e;
     } catch (CacheDiskException e) {
       recover(e);
       return Next.SAME_SOURCE;
@@ -113,7 +154,7 @@ final class Download {
         log.warn("{}, but a block index was used; starting again without it", e.getMessage());
         return Next.SAME_SOURCE;
       }
-      if (goesOn) {
+      if (resumes) {
         log.warn(
             "{}, but other sources had sent a part of them; starting again from the beginning",
             e.getMessage());
@@ -135,21 +176,22 @@ final class Download {
   }
 
   private void transfer(BlobSource source) throws IOException, InterruptedException {
-    PartialBlob blob = partial;
-    if (blob == null) {
-      blob = new PartialBlob(files, flight.sizeBytes);
-      partial = blob;
-      flight.partial = blob;
-    }
+    PartialBlob blob;
     if (flight.isOver()) {
       throw new InterruptedException(); // system calls may have lost the interrupt
     }
-    // Each source writes through its own channel, so that closing it ends all of its writes.
     try (BlockPlan plan =
-            options.rangeBytes() % SparseFiles.BLOCK_BYTES == 0 ? hints.plan(source) : null;
-        FileChannel file = open(blob.path())) {
-      new RangedTransfer(source, blob, file, ranges, options, tally(source), nanoClock)
-          .run(plan, deadlineNanos);
+        options.rangeBytes() % SparseFiles.BLOCK_BYTES == 0 ? hints.plan(source) : null) {
+      // With a plan, only the blocks that the index calls data are written.
+      reserve(plan != null && source.hasRanges() ? hints.dataBytes() : flight.sizeBytes);
+      blob = partial == null ? new PartialBlob(files, flight.sizeBytes) : partial;
+      partial = blob;
+      flight.partial = blob;
+      // Each source writes through its own channel, so that closing it ends all of its writes.
+      try (FileChannel file = open(blob.path())) {
+        new RangedTransfer(source, blob, file, ranges, options, tally(source), nanoClock)
+            .run(plan, deadlineNanos);
+      }
     }
     Sha256 found = blob.finish();
     if (!found.equals(flight.digest)) {
@@ -168,7 +210,7 @@ final class Download {
     LongAdder ofSource = counters.received(source.name());
     return (moved, skipped, reused) -> {
       flight.counts.add(moved, skipped, reused);
-      ofSource.add(moved);
+      ofSource.add(source.countsItsBytes() ? 0 : moved);
       counters.skippedBytes.add(skipped);
       counters.reusedBytes.add(reused);
     };
@@ -208,11 +250,13 @@ final class Download {
     }
     if (!deletedSpares) {
       deletedSpares = true;
-      if (room.deleteSpares(files.directory())) {
+      if (space.deleteSpares(files.directory())) {
         return;
       }
     }
-    if (evicted || !room.giveWay(flight.sizeBytes)) {
+    if (evicted
+        || !space.giveWay(
+            flight.digest, reservation == null ? flight.sizeBytes : reservation.bytes)) {
       throw new CacheFullException(
           Reason.DISK_FULL,
           "the disk of the cache has no "

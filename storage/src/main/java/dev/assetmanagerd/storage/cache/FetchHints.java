@@ -19,6 +19,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -38,13 +39,20 @@ final class FetchHints implements AutoCloseable {
   private final CacheContents contents;
   private final IndexFiles indexes;
   private final ExecutorService threads;
+  private final Consumer<CacheEntry> suspects;
   private boolean asked;
   private boolean kept;
 
   /** Null while there is no usable index. */
   private @Nullable Bases bases;
 
-  FetchHints(Flight flight, CacheFiles files, CacheContents contents, ExecutorService threads) {
+  FetchHints(
+      Flight flight,
+      CacheFiles files,
+      CacheContents contents,
+      ExecutorService threads,
+      Consumer<CacheEntry> suspects) {
+    this.suspects = suspects;
     this.flight = flight;
     this.files = files;
     this.contents = contents;
@@ -65,7 +73,7 @@ final class FetchHints implements AutoCloseable {
         boolean found = fetch(source);
         asked = true;
         if (found || (!source.equals(flight.lastSource()) && fetch(flight.lastSource()))) {
-          bases = new Bases(files, contents, flight.similar.get());
+          bases = new Bases(files, contents, flight.similar.get(), suspects);
         }
       }
       return bases == null
@@ -78,6 +86,15 @@ final class FetchHints implements AutoCloseable {
       log.debug("{} is fetched without an index: {}", flight.digest, e.toString());
       var unused = distrust();
       return null;
+    }
+  }
+
+  /** The bytes of the blob without its zeros. Needs a plan. */
+  long dataBytes() throws CacheDiskException {
+    try (InputStream in = Files.newInputStream(indexes.path(flight.digest))) {
+      return BlockIndex.dataBytes(in, flight.sizeBytes);
+    } catch (IOException e) {
+      throw new CacheDiskException("cannot read an index in the cache", e);
     }
   }
 

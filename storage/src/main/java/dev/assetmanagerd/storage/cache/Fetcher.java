@@ -1,12 +1,11 @@
 package dev.assetmanagerd.storage.cache;
 
-import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.BlobCache.Recheck;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.util.Optional;
 import java.util.concurrent.ExecutorService;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.function.LongSupplier;
 
 /**
@@ -16,7 +15,7 @@ import java.util.function.LongSupplier;
 final class Fetcher {
   private final CacheFiles files;
   private final CacheContents contents;
-  private final CacheSpace room;
+  private final CacheSpace space;
   private final Verifier verifier;
   private final BlobCacheOptions options;
   private final CacheCounters counters;
@@ -29,7 +28,7 @@ final class Fetcher {
   Fetcher(
       CacheFiles files,
       CacheContents contents,
-      CacheSpace room,
+      CacheSpace space,
       Verifier verifier,
       BlobCacheOptions options,
       CacheCounters counters,
@@ -37,7 +36,7 @@ final class Fetcher {
       LongSupplier nanoClock) {
     this.files = files;
     this.contents = contents;
-    this.room = room;
+    this.space = space;
     this.verifier = verifier;
     this.options = options;
     this.counters = counters;
@@ -75,43 +74,26 @@ final class Fetcher {
   private CacheEntry fetch(Flight flight) throws IOException, InterruptedException {
     counters.fetches.increment();
     counters.runningFetches.incrementAndGet();
-    boolean published = false;
-    try {
-      Reservation reservation = room.await(flight.sizeBytes, flight::isEnding);
-      try {
-        CacheEntry entry = fetch(flight, reservation);
-        published = true;
-        return entry;
-      } finally {
-        if (!published) {
-          contents.giveBack(reservation);
-        }
-      }
+    try (FetchHints hints = new FetchHints(flight, files, contents, ranges, this::recheck)) {
+      return new Download(
+              flight, hints, files, contents, space, options, counters, ranges, nanoClock)
+          .run();
+    } catch (IOException | InterruptedException | RuntimeException e) {
+      counters.failedFetches.increment();
+      throw e;
     } finally {
       counters.runningFetches.decrementAndGet();
-      if (!published) {
-        counters.failedFetches.increment();
-      }
     }
   }
 
-  private CacheEntry fetch(Flight flight, Reservation reservation)
-      throws IOException, InterruptedException {
-    Path sealed;
-    try (FetchHints hints = new FetchHints(flight, files, contents, ranges)) {
-      sealed = new Download(flight, hints, files, room, options, counters, ranges, nanoClock).run();
-    }
-    boolean published = false;
+  /** A block of this file differs from its index, so one of the two is damaged. */
+  private void recheck(CacheEntry entry) {
+    contents.markSuspect(entry);
+    new IndexFiles(files).delete(entry.digest);
     try {
-      CacheEntry entry = contents.publish(sealed, flight.digest, reservation);
-      published = true;
-      return entry;
-    } catch (IOException e) {
-      throw new CacheDiskException("cannot add a file to the cache", e);
-    } finally {
-      if (!published) {
-        DurableFiles.discard(sealed);
-      }
+      var unused = ranges.submit(() -> verifier.verify(entry, bytes -> {}));
+    } catch (RejectedExecutionException e) {
+      // The next caller that needs the file verifies it.
     }
   }
 }

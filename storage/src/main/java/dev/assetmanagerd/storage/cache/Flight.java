@@ -33,9 +33,6 @@ final class Flight {
   private boolean ended;
   private boolean outOfSources;
 
-  /** Written under the lock, read without it. */
-  private volatile boolean ending;
-
   /** The file that the bytes arrive in, for other nodes to read. */
   volatile @Nullable PartialBlob partial;
 
@@ -82,7 +79,7 @@ final class Flight {
       return Optional.of(sources.get(number));
     }
     outOfSources = true;
-    ending = true;
+
     return Optional.empty();
   }
 
@@ -92,11 +89,6 @@ final class Flight {
 
   synchronized boolean isLastSource(int number) {
     return number == sources.size() - 1;
-  }
-
-  /** Returns whether the fetch has failed and is about to end. Takes no lock. */
-  boolean isEnding() {
-    return ending;
   }
 
   /** Completes when the fetch ends. Each caller that joined then holds the entry. */

@@ -205,7 +205,7 @@ final class Flights implements AutoCloseable {
   private static IOException failure(ExecutionException e) {
     Throwable cause = e.getCause();
     if (cause instanceof CacheFullException full) {
-      return new CacheFullException(full.reason(), String.valueOf(full.getMessage()), full);
+      return full.copy();
     }
     if (cause instanceof NoSuchFileException missing) {
       return new NoSuchFileException(missing.getFile());

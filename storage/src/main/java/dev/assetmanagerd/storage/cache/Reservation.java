@@ -1,19 +1,21 @@
 package dev.assetmanagerd.storage.cache;
 
-import java.util.function.BooleanSupplier;
+import dev.assetmanagerd.storage.blob.Sha256;
+import org.jspecify.annotations.Nullable;
 
-/** Space reserved for one blob that is being fetched. Immutable. */
+/** Space that the current thread reserves for a blob that arrives. */
 final class Reservation {
-  final long sizeBytes;
+  /** Null for an upload, whose digest is not known yet. */
+  final @Nullable Sha256 digest;
 
-  /**
-   * Whether the space will certainly be released in a moment. Called while locks are held, so it
-   * must take none.
-   */
-  final BooleanSupplier ending;
+  final long bytes;
+  final Thread owner = Thread.currentThread();
 
-  Reservation(long sizeBytes, BooleanSupplier ending) {
-    this.sizeBytes = sizeBytes;
-    this.ending = ending;
+  /** Whether the owner was interrupted, because a VM needs the space. */
+  volatile boolean revoked;
+
+  Reservation(@Nullable Sha256 digest, long bytes) {
+    this.digest = digest;
+    this.bytes = bytes;
   }
 }

@@ -31,8 +31,8 @@ final class ReservedFile implements IncomingBlob {
   @Override
   public void adopt(Sha256 digest) throws IOException {
     long sizeBytes = CacheFiles.sizeOf(file);
-    if (sizeBytes != reservation.sizeBytes) {
-      throw new IOException(file + " has " + sizeBytes + " bytes and not " + reservation.sizeBytes);
+    if (sizeBytes != reservation.bytes) {
+      throw new IOException(file + " has " + sizeBytes + " bytes and not " + reservation.bytes);
     }
     files.seal(file);
     CacheEntry entry = contents.publish(file, digest, reservation);

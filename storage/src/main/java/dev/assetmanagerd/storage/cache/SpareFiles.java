@@ -25,4 +25,9 @@ public interface SpareFiles {
 
   /** Deletes spare files outside the cache, because its disk is full. Returns whether it did. */
   boolean deleteOnDiskOf(Path directory);
+
+  /** The worth of a blob that is not unused. Must be quick. */
+  default Worth worthOf(Sha256 digest) {
+    return Worth.ORDINARY;
+  }
 }

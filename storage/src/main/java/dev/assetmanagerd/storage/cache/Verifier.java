@@ -33,12 +33,12 @@ final class Verifier {
     try {
       long modified = files.modifiedNanos(entry.digest, entry.sizeBytes);
       if (modified != Long.MIN_VALUE && hasItsBytes(entry, pace)) {
-        contents.verified(entry, modified);
+        contents.markVerified(entry, modified);
         return Recheck.RIGHT;
       }
       problem = "is damaged";
     } catch (NoSuchFileException e) {
-      contents.lost(entry);
+      contents.markLost(entry);
       return Recheck.GONE;
     } catch (IOException e) {
       if (e instanceof ClosedByInterruptException || lacksResources(e)) {

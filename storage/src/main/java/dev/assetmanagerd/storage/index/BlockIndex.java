@@ -86,4 +86,14 @@ public final class BlockIndex {
     reader.finish();
     writer.finish(blobBytes);
   }
+
+  /** Returns the bytes of the blocks that are not zeros. The last block always takes space. */
+  public static long dataBytes(InputStream index, long blobBytes) throws IOException {
+    IndexReader reader = new IndexReader(index, blobBytes);
+    long blocks = 0;
+    while (reader.hasNext()) {
+      blocks += reader.next() == ZEROS && reader.hasNext() ? 0 : 1;
+    }
+    return Math.min(blobBytes, blocks * BLOCK_BYTES);
+  }
 }

@@ -64,7 +64,10 @@ record AgentCluster(
         checksums.put(id, content.sha256());
       }
       AgentProcess agent =
-          new AgentProcess(nodes, directory.resolve("agent"), pace.stretch(OFFLINE_STARTS));
+          new AgentProcess(
+              nodes,
+              directory.resolve("agent"),
+              Map.of("OFFLINE_STARTS", pace.stretch(OFFLINE_STARTS).toSeconds() + "s"));
       return new AgentCluster(directory, nodes, agent, pace, checksums, new VmLeases());
     } catch (IOException | CallFailedException | RuntimeException e) {
       nodes.close();
@@ -89,7 +92,7 @@ record AgentCluster(
     List<String> ids =
         PrefetchServiceGrpc.newBlockingStub(nodes.leader().channel())
             .withDeadlineAfter(10, TimeUnit.SECONDS)
-            .listHosts(ListHostsRequest.getDefaultInstance())
+            .listHosts(ListHostsRequest.newBuilder().setHosts("agent").build())
             .getAgentsList()
             .stream()
             .map(host -> host.getNodeId())

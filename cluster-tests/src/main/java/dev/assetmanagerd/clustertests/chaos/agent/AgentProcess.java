@@ -34,7 +34,8 @@ final class AgentProcess implements AutoCloseable {
   private final ChildProcess supervisor;
 
   /** The agent is told of one node, and has to learn the others. */
-  AgentProcess(TestCluster cluster, Path directory, Duration offlineStarts) throws IOException {
+  AgentProcess(TestCluster cluster, Path directory, Map<String, String> options)
+      throws IOException {
     Node seed = cluster.nodes().get(0);
     Map<String, String> environment = new TreeMap<>();
     Map.of(
@@ -43,13 +44,13 @@ final class AgentProcess implements AutoCloseable {
             "CLUSTER_ID",
             cluster.environment(seed).getOrDefault(PREFIX + "CLUSTER_ID", ""),
             "HOST_ID",
-            "host",
+            directory.getFileName().toString(),
             "AGENT_DIR",
             directory.toString(),
             "PREPARE_ROOTS",
             cluster.jailerDirectory().toString(),
-            "OFFLINE_STARTS",
-            offlineStarts.toSeconds() + "s",
+            "AGENT_PEER_ADDRESS",
+            "127.0.0.1:" + ports.next(),
             "TLS_MODE",
             "disabled",
             "LOG_FORMAT",
@@ -59,10 +60,11 @@ final class AgentProcess implements AutoCloseable {
             "OTEL_PROMETHEUS_PORT",
             Integer.toString(ports.next()))
         .forEach((name, value) -> environment.put(PREFIX + name, value));
+    options.forEach((name, value) -> environment.put(PREFIX + name, value));
     String script = Resources.toString(Resources.getResource("hold-socket.py"), UTF_8);
     List<String> command = new ArrayList<>(List.of("python3", "-c", script, "" + port));
     command.addAll(ProductProgram.command(List.of("agent")));
-    log = directory.resolveSibling("agent.log");
+    log = directory.resolveSibling(directory.getFileName() + ".log");
     supervisor = ChildProcess.start("agent", command, environment, log);
   }
 

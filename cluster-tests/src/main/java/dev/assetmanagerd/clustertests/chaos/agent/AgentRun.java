@@ -13,14 +13,15 @@ import dev.assetmanagerd.clustertests.chaos.check.Verdict.Finding;
 import dev.assetmanagerd.clustertests.client.AssetClient;
 import dev.assetmanagerd.clustertests.client.CallFailedException;
 import dev.assetmanagerd.clustertests.client.LeaseLists;
-import dev.assetmanagerd.lease.v1.Lease;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.Callable;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.awaitility.core.ConditionTimeoutException;
@@ -112,6 +113,13 @@ final class AgentRun {
         cluster.agent().terminate();
       }
       case KILL -> killAgent();
+      case CROWDED -> {
+        vms.finish();
+        try (CrowdedHosts hosts = new CrowdedHosts(cluster, vms)) {
+          hosts.run();
+        }
+        return;
+      }
       case OFFLINE -> {
         vms.finish();
         outage();
@@ -199,14 +207,22 @@ final class AgentRun {
   private void checkLeases() throws IOException {
     cluster.heal();
     AssetClient reader = new AssetClient(nodes.nodes(), 0, Duration.ofSeconds(10));
-    List<Lease> remaining =
-        await("the leases are listed")
-            .atMost(Duration.ofMinutes(1))
-            .ignoreException(CallFailedException.class)
-            .until(() -> LeaseLists.leases(reader), any -> true);
-    List<String> wrong = cluster.leases().wrong(remaining);
-    if (!wrong.isEmpty()) {
-      throw new AssertionError(String.join("\n", wrong));
+    // The agent may still have releases to deliver.
+    AtomicReference<List<String>> wrong = new AtomicReference<>(List.of());
+    try {
+      await("the leases are listed")
+          .atMost(Duration.ofMinutes(1))
+          .ignoreException(CallFailedException.class)
+          .until(
+              () -> {
+                wrong.set(cluster.leases().wrong(LeaseLists.leases(reader)));
+                return Objects.requireNonNull(wrong.get()).isEmpty();
+              });
+    } catch (ConditionTimeoutException e) {
+      if (Objects.requireNonNull(wrong.get()).isEmpty()) {
+        throw e;
+      }
+      throw new AssertionError(String.join("\n", wrong.get()), e);
     }
   }
 }

@@ -151,7 +151,7 @@ final class Vms {
             }));
   }
 
-  private static void pause(Duration time) {
+  static void pause(Duration time) {
     Uninterruptibles.sleepUninterruptibly(time);
   }
 
@@ -192,7 +192,7 @@ final class Vms {
     return QueryAssetsResponse.parseFrom(query.body()).getAssets(0).getId();
   }
 
-  private Answer prepare(String vm, List<String> ids) throws IOException {
+  Answer prepare(String vm, List<String> ids) throws IOException {
     Path root = Files.createDirectories(jails.resolve(vm));
     Answer answer =
         call(
@@ -215,7 +215,7 @@ final class Vms {
   }
 
   /** metald only logs a failure of this call, and of the release. */
-  private Optional<String> acquire(String vm, String id) throws IOException {
+  Optional<String> acquire(String vm, String id) throws IOException {
     AcquireAssetRequest request =
         AcquireAssetRequest.newBuilder()
             .setAssetId(id)
@@ -236,7 +236,7 @@ final class Vms {
     }
   }
 
-  private void release(String lease) {
+  void release(String lease) {
     try {
       var unused = call("ReleaseAsset", ReleaseAssetRequest.newBuilder().setLeaseId(lease).build());
     } catch (Failure e) {

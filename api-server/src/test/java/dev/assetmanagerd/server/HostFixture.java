@@ -1,0 +1,204 @@
+package dev.assetmanagerd.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.google.common.collect.ObjectArrays;
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import com.google.gson.JsonObject;
+import com.google.gson.JsonParser;
+import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.registry.FormatLevels;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.http.HttpResponse;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.KeyPairGenerator;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.awaitility.core.ThrowingRunnable;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * One node, and agents that reach it through a relay. Ids must differ among the tests of a class.
+ */
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+abstract class HostFixture {
+  static final String OFFLINE = "assetmanager-offline";
+  static final int MIB = 1 << 20;
+
+  private final List<TestAgent> agents = new ArrayList<>();
+  private final Random random = new Random(1);
+  Path directory;
+  TestNode node;
+  TestRelay network;
+  private @Nullable NodeServer server;
+
+  @BeforeAll
+  void createNode(@TempDir Path temporary) throws Exception {
+    directory = temporary;
+    node = new TestNode(directory.resolve("node"));
+    network = new TestRelay(2, node.port);
+    Files.writeString(directory.resolve("policy"), policyFor("none"));
+    byte[] key = KeyPairGenerator.getInstance("Ed25519").generateKeyPair().getPublic().getEncoded();
+    Files.writeString(
+        directory.resolve("key.pub"),
+        "-----BEGIN PUBLIC KEY-----\n"
+            + Base64.getEncoder().encodeToString(key)
+            + "\n-----END PUBLIC KEY-----\n");
+    startNode();
+  }
+
+  /** A policy that wants a signature on one asset. */
+  static String policyFor(String name) {
+    return "rule test\n  label name=" + name + "\n  key key.pub\n";
+  }
+
+  void startNode() throws Exception {
+    Map<String, String> environment = node.environment();
+    Map.of(
+            "CLUSTER_PEERS",
+            "n1=127.0.0.1:" + node.raftPort + "/" + network.address(),
+            "CONFINE_HOSTS",
+            "true",
+            "SHUTDOWN_DELAY",
+            "0s",
+            "SIGNATURE_POLICY_FILE",
+            directory.resolve("policy").toString())
+        .forEach((name, value) -> environment.put("UNKEY_ASSETMANAGERD_" + name, value));
+    server = NodeServer.start(NodeConfig.read(environment));
+    server.firstReady().get(60, TimeUnit.SECONDS);
+    soon(
+        () ->
+            assertThat(node.get(node.port, "/health").body())
+                .contains("\"format_level\":" + FormatLevels.HIGHEST));
+  }
+
+  void stopNode() {
+    server.close();
+  }
+
+  @AfterEach
+  void stopAgents() {
+    network.heal();
+    agents.forEach(TestAgent::close);
+    agents.clear();
+    network.received.reset();
+  }
+
+  @AfterAll
+  void stopAll() throws IOException {
+    stopNode();
+    network.close();
+  }
+
+  /**
+   * Starts an agent with a cache of 10 MiB and options as NAME=VALUE, and waits until it follows
+   * the cluster.
+   */
+  TestAgent agent(String id, String... options) throws Exception {
+    TestAgent agent =
+        new TestAgent(directory, id, node)
+            .set("AGENT_NODES", network.address())
+            .set("MAX_CACHE_SIZE", "10MiB")
+            .set("NODE_LABELS", "zone=" + id)
+            .set("SHUTDOWN_TIMEOUT", "100ms");
+    Stream.of(options)
+        .map(option -> option.split("=", 2))
+        .forEach(parts -> agent.set(parts[0], parts[1]));
+    agents.add(agent.start());
+    soon(() -> assertThat(agent.directory.resolve("state")).exists());
+    return agent;
+  }
+
+  /** Cuts the network, and waits until the agent knows. */
+  void cutOff(TestAgent agent) throws IOException {
+    network.cut();
+    soon(() -> assertThat(agent.metric("assetmanager_agent_connected")).isZero());
+  }
+
+  String hosts() throws Exception {
+    return node.call("assetmanagerd.prefetch.v1.PrefetchService/ListHosts", "{}").body();
+  }
+
+  /** Uploads random bytes. */
+  @CanIgnoreReturnValue
+  byte[] upload(String id, int size, String... options) throws IOException {
+    byte[] bytes = new byte[size];
+    random.nextBytes(bytes);
+    return upload(id, bytes, options);
+  }
+
+  @CanIgnoreReturnValue
+  byte[] upload(String id, byte[] bytes, String... options) throws IOException {
+    String[] words = {
+      "asset",
+      "upload",
+      Files.write(directory.resolve("upload"), bytes).toString(),
+      "--id=" + id,
+      "--label=name=" + id
+    };
+    node.run(
+        ObjectArrays.concat(
+            words, options.length == 0 ? new String[] {"--type=kernel"} : options, String.class));
+    return bytes;
+  }
+
+  static Optional<Path> cached(TestAgent agent, byte[] bytes) throws IOException {
+    String checksum = TestWeb.sha256(bytes);
+    try (Stream<Path> files = Files.walk(agent.directory.resolve("cache"))) {
+      return files
+          .filter(file -> file.endsWith(checksum) && file.toFile().length() == bytes.length)
+          .findAny();
+    } catch (UncheckedIOException fileHasJustGone) {
+      return cached(agent, bytes);
+    }
+  }
+
+  /** Prepares an asset, and waits until the agent could do that offline after a restart. */
+  static void prepare(TestAgent agent, String id) throws Exception {
+    ok(agent.prepare(id));
+    soon(() -> assertThat(agent.savedIds()).contains(id));
+  }
+
+  /** Returns the id of the lease. */
+  @CanIgnoreReturnValue
+  static String acquire(TestAgent agent, String id, String vm, String... headers) throws Exception {
+    return ok(agent.call(
+            "AcquireAsset",
+            "{\"assetId\": \"%s\", \"acquiredBy\": \"%s\"}".formatted(id, vm),
+            headers))
+        .get("leaseId")
+        .getAsString();
+  }
+
+  static HttpResponse<String> release(TestAgent agent, String lease) throws Exception {
+    return agent.call("ReleaseAsset", "{\"leaseId\": \"" + lease + "\"}");
+  }
+
+  @CanIgnoreReturnValue
+  static JsonObject ok(HttpResponse<String> answer) {
+    assertThat(answer.statusCode()).as(answer.body()).isEqualTo(200);
+    return JsonParser.parseString(answer.body()).getAsJsonObject();
+  }
+
+  static void soon(ThrowingRunnable assertion) {
+    await()
+        .pollInterval(Duration.ofMillis(25))
+        .atMost(Duration.ofSeconds(45))
+        .untilAsserted(assertion);
+  }
+}

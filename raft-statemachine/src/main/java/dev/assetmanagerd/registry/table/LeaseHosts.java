@@ -1,0 +1,121 @@
+package dev.assetmanagerd.registry.table;
+
+import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.registry.model.EntryTime;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.sql.Sql;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/** Knows through which agent each lease and session was made, and confines hosts to their own. */
+public final class LeaseHosts {
+  /**
+   * A condition for the column host. Older agents send no HOST_ID, and keep their leases when they
+   * are upgraded.
+   */
+  public static final String IS_OWN =
+      "(host = ?2 OR (substr(host, -1) = ' ' AND instr(?2, host) = 1))";
+
+  public static final List<Table> TABLES =
+      List.of(
+          Table.table(
+              Feature.HOSTS,
+              "lease_hosts",
+              "SELECT id, host FROM lease_hosts ORDER BY id",
+              "TT",
+              "CREATE TABLE lease_hosts (id TEXT NOT NULL PRIMARY KEY REFERENCES leases (id) ON DELETE CASCADE, host TEXT NOT NULL) STRICT, WITHOUT ROWID",
+              "CREATE INDEX lease_hosts_by_host ON lease_hosts (host)"),
+          Table.table(
+              Feature.HOSTS,
+              "session_hosts",
+              "SELECT id, host FROM session_hosts ORDER BY id",
+              "TT",
+              "CREATE TABLE session_hosts (id TEXT NOT NULL PRIMARY KEY REFERENCES sessions (id) ON DELETE CASCADE, host TEXT NOT NULL) STRICT, WITHOUT ROWID",
+              QuotaRows.RECOUNT_CALLERS));
+
+  private final Sql sql;
+
+  public LeaseHosts(Sql sql) {
+    this.sql = sql;
+  }
+
+  /** The ids of the assets on which a host has leases. */
+  public List<String> leasedAssets(String host, int limit) {
+    return sql.list(
+        "SELECT DISTINCT asset_id FROM lease_hosts CROSS JOIN leases USING (id) WHERE host = ? LIMIT ?",
+        row -> row.text(1),
+        host,
+        limit);
+  }
+
+  /** Notes the host of what a command has made. */
+  public void record(Command command, Outcome outcome) {
+    String host = command.getOrigin().getHost();
+    if (host.isEmpty()) {
+      return;
+    }
+    List<String> leases =
+        outcome.hasLeaseGranted()
+            ? List.of(outcome.getLeaseGranted().getLeaseId())
+            : outcome.getLeasesGranted().getLeaseIdsList();
+    leases.forEach(id -> sql.updateOne("INSERT INTO lease_hosts VALUES (?, ?)", id, host));
+    if (command.hasOpenSession() && outcome.hasSessionKept()) {
+      sql.update(
+          "INSERT OR IGNORE INTO session_hosts VALUES (?, ?)",
+          command.getOpenSession().getSessionId(),
+          host);
+    }
+  }
+
+  /** Rejects a confined command that names a lease or a session of somebody else. */
+  public Optional<Outcome> refusal(Command command, EntryTime time) {
+    if (time.confinedTo().isEmpty()) {
+      return Optional.empty();
+    }
+    // All but those of the command's own kind are empty.
+    Stream<String> leases =
+        Stream.of(
+                List.of(command.getReleaseAsset().getLeaseId()),
+                command.getReleaseLeases().getLeaseIdsList(),
+                command.getRenewLeases().getLeaseIdsList(),
+                command.getAttachLeases().getLeaseIdsList())
+            .flatMap(List::stream);
+    Stream<String> sessions =
+        Stream.of(
+            command.getAcquireAsset().getSessionId(),
+            command.getAcquireLeases().getSessionId(),
+            command.getAttachLeases().getSessionId(),
+            command.getOpenSession().getSessionId(),
+            command.getKeepSession().getSessionId(),
+            command.getCloseSession().getSessionId());
+    return firstForeign("lease", leases, time).or(() -> firstForeign("session", sessions, time));
+  }
+
+  private Optional<Outcome> firstForeign(String kind, Stream<String> ids, EntryTime time) {
+    String query =
+        "SELECT 1 FROM "
+            + kind
+            + "s LEFT JOIN (SELECT id, 1 AS own FROM "
+            + kind
+            + "_hosts WHERE id = ?1 AND "
+            + IS_OWN
+            + ") USING (id) WHERE id = ?1 AND own IS NULL";
+    return ids.filter(
+            id -> !id.isEmpty() && sql.first(query, row -> true, id, time.confinedTo()).isPresent())
+        .findFirst()
+        .map(
+            id ->
+                Outcomes.rejected(
+                    Rule.RULE_OTHER_HOST,
+                    kind + "_id",
+                    "the "
+                        + kind
+                        + " \""
+                        + id
+                        + "\" was not made through this host's agent, and CONFINE_HOSTS is set"));
+  }
+}

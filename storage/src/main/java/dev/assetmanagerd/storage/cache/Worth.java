@@ -1,0 +1,21 @@
+package dev.assetmanagerd.storage.cache;
+
+/** How much a host needs a blob, the least first. */
+public enum Worth {
+  /** No known asset has these bytes. */
+  UNUSED,
+  ORDINARY,
+  /** It should have ready copies on every host. */
+  AHEAD,
+  /** A channel is kept warm with it, or waits for it. */
+  WARM,
+  /** A VM on this host has a lease on it. */
+  LEASED,
+  /** A VM waits for it. */
+  AWAITED;
+
+  /** Wanted blobs of the same worth leave each other alone, or they would take turns for ever. */
+  boolean displaces(Worth other) {
+    return this == AWAITED || other.compareTo(ORDINARY) <= 0 || other.compareTo(this) < 0;
+  }
+}
