@@ -87,7 +87,7 @@ public final class DevCommand implements Callable<Integer> {
 
   @Option(
       names = "--ready-timeout",
-      defaultValue = "120",
+      defaultValue = "600", // with 22 busy processes on each core, the JVMs need over 3 minutes
       paramLabel = "SECONDS",
       description = "How long the nodes may take to get ready. Default: ${DEFAULT-VALUE}.")
   private int readyTimeoutSeconds;
