@@ -1,9 +1,21 @@
 package dev.assetmanagerd.server;
 
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.config.AgentConfig;
 import dev.assetmanagerd.config.ConfigurationException;
+import dev.assetmanagerd.setup.StartException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
 
 /**
  * Runs an agent. Exit codes: 0 after an orderly stop, 2 if the configuration is invalid, 1
@@ -14,17 +26,80 @@ import picocli.CommandLine.Command;
     mixinStandardHelpOptions = true,
     description = "Runs the agent of a VM host, configured by environment variables.")
 final class AgentCommand extends DaemonCommand {
+  private static final Logger log = LoggerFactory.getLogger(AgentCommand.class);
+
+  /** Set by systemd. Only the agent's user can enter it. */
+  private static final String RUNTIME_DIRECTORY = "RUNTIME_DIRECTORY";
+
+  private static final Path LAUNCHER_PIPE = Path.of("/proc/self/fd/3");
+
+  @Option(
+      names = "--take-over",
+      paramLabel = "PID",
+      hidden = true,
+      description = "Replace the running agent, while this launcher waits for the result.")
+  private long launcher;
+
+  @Override
+  boolean takesOver() {
+    return launcher != 0;
+  }
+
   @Override
   int run(Map<String, String> environment) throws ConfigurationException {
     AgentConfig config = AgentConfig.read(environment);
+    Path path = Path.of(environment.getOrDefault(RUNTIME_DIRECTORY, ""), "handover");
     return serve(
         config.common(),
         environment,
         (failPoints, stop, report) -> {
-          AgentServer agent =
-              AgentServer.start(config, InheritedSocket.isIn(environment), failPoints);
+          var setup = new AgentHandover.Setup(config, path, failPoints, stop, report);
+          if (takesOver()) {
+            return takeOver(setup);
+          }
+          if (InheritedSocket.isIn(environment) && environment.containsKey(RUNTIME_DIRECTORY)) {
+            return warmingUp(AgentHandover.start(setup, InheritedSocket.fromSystemd()));
+          }
+          InheritedSocket socket =
+              InheritedSocket.isIn(environment) ? InheritedSocket.fromSystemd() : null;
+          AgentServer agent = AgentServer.start(config, socket != null, failPoints);
+          if (socket != null) {
+            agent.accept(socket);
+          }
           report.serving(agent::pulse);
-          return agent;
+          return warmingUp(agent);
         });
+  }
+
+  /** No other process serves the callers, so they must not wait for the warm-up. */
+  private static Running warmingUp(Running agent) {
+    CompletableFuture<Boolean> ended = new CompletableFuture<>();
+    AtomicBoolean stopping = new AtomicBoolean();
+    Threads.start("warm-up", () -> ended.complete(AgentWarmUp.run(stopping::get)));
+    return () -> {
+      stopping.set(true);
+      agent.close();
+      Await.failure(ended, Duration.ofSeconds(1)); // lets it remove its files
+    };
+  }
+
+  private Running takeOver(AgentHandover.Setup setup) throws StartException {
+    // If a reload times out, systemd kills only the launcher.
+    CompletableFuture<Void> watch =
+        ProcessHandle.of(launcher)
+            .orElseThrow(() -> new StartException("the reload was cancelled"))
+            .onExit()
+            .thenRun(
+                () ->
+                    setup.stop().complete(new Stop("the reload was cancelled", Main.EXIT_FAILED)));
+    Running agent = AgentHandover.takeOver(setup);
+    watch.cancel(false);
+    setup.report().start();
+    try {
+      Files.writeString(LAUNCHER_PIPE, "serving\n");
+    } catch (IOException e) {
+      log.warn("this agent has taken over, but cannot tell its launcher: {}", e.toString());
+    }
+    return agent;
   }
 }

@@ -1,14 +1,20 @@
 package dev.assetmanagerd.server;
 
+import com.google.common.base.Throwables;
 import com.google.common.base.Ticker;
 import com.google.common.collect.Comparators;
-import com.linecorp.armeria.server.Server;
 import com.linecorp.armeria.server.ServerBuilder;
 import dev.assetmanagerd.access.ClientCalls;
 import dev.assetmanagerd.access.Refusals;
 import dev.assetmanagerd.agent.AgentSettings;
 import dev.assetmanagerd.agent.HostAgent;
+import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
+import dev.assetmanagerd.agent.v1.DescribeAssetsRequest;
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.CallInterceptor;
+import dev.assetmanagerd.call.Deadlines;
+import dev.assetmanagerd.cluster.peer.NodeLinks;
 import dev.assetmanagerd.config.AgentConfig;
 import dev.assetmanagerd.config.HostPort;
 import dev.assetmanagerd.config.NodeConfig;
@@ -39,21 +45,28 @@ import dev.assetmanagerd.telemetry.CallLog;
 import dev.assetmanagerd.telemetry.CallMetrics;
 import dev.assetmanagerd.telemetry.Metrics;
 import dev.assetmanagerd.telemetry.Tracing;
+import io.grpc.Deadline;
+import io.grpc.Metadata;
 import io.grpc.ServerInterceptor;
 import io.grpc.ServerInterceptors;
+import io.grpc.ServerServiceDefinition;
+import io.netty.channel.Channel;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Clock;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -68,29 +81,82 @@ final class AgentServer implements DaemonCommand.Running {
 
   private static final Duration LAST_DRAIN = Duration.ofSeconds(1);
 
+  /** How long new callers wait for the last calls before a handover. */
+  private static final Duration MAX_PAUSE = Duration.ofSeconds(2);
+
+  private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(10);
+  private static final HostPort FREE_PORT = new HostPort("127.0.0.1", 0);
+
   private final NodeConfig config;
+  private final String hostId;
+  private final boolean scratch;
   private final Closing parts = new Closing();
   private final Refusals refusals = new Refusals();
   private @Nullable Health health;
+  private @Nullable HostAgent host;
+  private @Nullable KeptConnections connections;
+  private @Nullable Channel acceptor;
+  private volatile boolean quiescing;
 
-  private AgentServer(NodeConfig config) {
-    this.config = config;
+  private AgentServer(AgentConfig config, boolean scratch) {
+    this.config = config.common();
+    this.hostId = config.settings().hostId();
+    this.scratch = scratch;
   }
 
   /**
    * Starts an agent. Returns when it listens; it does not wait for the cluster.
    *
-   * @param inherits whether it serves an {@link InheritedSocket}
+   * @param inherits whether its callers will come through {@link #accept}
    * @throws StartException if it cannot start; nothing is left running
    */
   static AgentServer start(AgentConfig config, boolean inherits, FailPoints failPoints)
       throws StartException {
-    AgentServer server = new AgentServer(config.common());
+    return new AgentServer(config, false).openOrClose(config, inherits, failPoints);
+  }
+
+  /** Starts an agent on a free {@link #port} that does nothing unless it is called. */
+  static AgentServer scratch(AgentConfig config) throws StartException {
+    return new AgentServer(config, true).openOrClose(config, true, FailPoints.off());
+  }
+
+  /**
+   * Tries the certificates, the policies and the nodes, without disturbing an agent that runs.
+   *
+   * @return why no configured node serves this agent; empty if one does
+   */
+  static Optional<String> probe(AgentConfig config) throws StartException {
+    var unused = SignaturePolicies.check(config.common());
+    try (NodeSecurity security = NodeSecurity.open(config.common());
+        NodeLinks links = new NodeLinks(List.of(), security.toNodes())) {
+      Metadata headers = new Metadata();
+      headers.put(CallHeaders.CLUSTER, config.settings().clusterId());
+      List<String> reasons = new ArrayList<>();
+      for (String node : config.settings().nodes()) {
+        var call =
+            links.callAt(
+                node,
+                AgentServiceGrpc.getDescribeAssetsMethod(),
+                DescribeAssetsRequest.getDefaultInstance(),
+                Deadlines.after(PROBE_TIMEOUT),
+                headers);
+        Optional<Throwable> failure = Await.failure(call, Await.FOREVER);
+        if (failure.isEmpty()) {
+          return Optional.empty();
+        }
+        reasons.add(node + ": " + Throwables.getRootCause(failure.get()).getMessage());
+      }
+      return Optional.of(String.join("; ", reasons));
+    }
+  }
+
+  private AgentServer openOrClose(AgentConfig own, boolean inherits, FailPoints failPoints)
+      throws StartException {
     try {
-      server.open(config, inherits, failPoints);
-      return server;
+      open(own, inherits, failPoints);
+      return this;
     } catch (StartException | RuntimeException | Error e) {
-      server.close();
+      close();
       throw e;
     }
   }
@@ -110,7 +176,7 @@ final class AgentServer implements DaemonCommand.Running {
             ProgramVersion.text());
     security.identity().ifPresent(any -> metrics.certificate(security::identity));
     HostAgent agent = openAgent(own.settings(), security, metrics, failPoints);
-    agent.start();
+    host = agent;
     Health checks = new Health(List.of(), List.of(new HealthCheck("cluster", agent::problem)));
     health = checks;
     NodeStatus status =
@@ -127,14 +193,21 @@ final class AgentServer implements DaemonCommand.Running {
       servePeers(own.peerAddress().get(), agent, security, threads);
     }
     ServerBuilder builder =
-        HttpServers.secured(inherits ? new HostPort("127.0.0.1", 0) : config.api(), security)
+        HttpServers.secured(inherits ? FREE_PORT : config.api(), security)
             .gracefulShutdownTimeout(
                 Comparators.min(QUIET_PERIOD, config.shutdownTimeout()), config.shutdownTimeout())
-            .decorator(HttpServers.closingConnections(checks::isStopping));
+            .decorator(HttpServers.closingConnections(() -> quiescing || checks.isStopping()));
     HttpServers.limit(builder, config.limits(), refusals);
     rpc.bindTo(builder);
     pages.bindTo(builder);
-    log.info("agent {} listens on {}", own.settings().hostId(), listen(builder, inherits));
+    if (inherits) {
+      connections = new KeptConnections(builder);
+      acceptor = InheritedSocket.startAcceptor(builder, FREE_PORT, parts);
+    } else {
+      agent.start();
+      HttpServers.start(builder.build(), config.api(), "AGENT_PORT", parts);
+      log.info("agent {} listens on {}", hostId, config.api());
+    }
   }
 
   private void lock(Path directory) throws StartException {
@@ -172,7 +245,9 @@ final class AgentServer implements DaemonCommand.Running {
     } catch (BlobStoreUnavailableException e) {
       throw new StartException("CACHE_DIR: " + e.getMessage(), e);
     }
-    PrepareRoots.check(placement, List.of(settings.cache().directory()), config.prepare());
+    if (!scratch) { // operators would take its lines in the log for those of their own roots
+      PrepareRoots.check(placement, List.of(settings.cache().directory()), config.prepare());
+    }
     Map<String, Path> volumes = new LinkedHashMap<>(Map.of("cache", settings.cache().directory()));
     config.prepareRoots().forEach(root -> volumes.put("prepare:" + root, root));
     metrics.disks(volumes);
@@ -225,12 +300,10 @@ final class AgentServer implements DaemonCommand.Running {
             .threads((method, request) -> threads)
             .interceptOwn(security.access());
     HostAgent.EARLY_HEADERS.forEach(rpc::earlyHeaders);
-    agent
-        .services()
-        .forEach(service -> rpc.keepUnknownFields(service.getServiceDescriptor().getName()));
-    agent
-        .services()
-        .forEach(service -> rpc.addService(ServerInterceptors.interceptForward(service, path)));
+    for (ServerServiceDefinition service : agent.services()) {
+      rpc.keepUnknownFields(service.getServiceDescriptor().getName());
+      rpc.addService(ServerInterceptors.interceptForward(service, path));
+    }
     return rpc.build();
   }
 
@@ -248,22 +321,50 @@ final class AgentServer implements DaemonCommand.Running {
     HttpServers.start(builder.build(), address, "AGENT_PEER_ADDRESS", parts);
   }
 
-  /** Returns the address for the log. */
-  private String listen(ServerBuilder builder, boolean inherits) throws StartException {
-    if (!inherits) {
-      HttpServers.start(builder.build(), config.api(), "AGENT_PORT", parts);
-      return config.api().toString();
-    }
-    KeptConnections connections = new KeptConnections(builder);
-    InheritedSocket socket = new InheritedSocket();
-    socket.prepare(builder);
-    Server server = builder.build();
-    HttpServers.start(server, config.api(), "AGENT_PORT", parts);
+  /** Connects to the cluster, and takes the calls of this socket. */
+  void accept(InheritedSocket socket) {
+    KeptConnections kept = Objects.requireNonNull(connections);
+    Objects.requireNonNull(host).start();
+    socket.acceptInto(Objects.requireNonNull(acceptor));
     // The first drain makes no new caller wait. The second is for those accepted meanwhile.
-    parts.add(() -> connections.drain(Comparators.min(LAST_DRAIN, config.shutdownTimeout())));
-    InetSocketAddress address = parts.add(socket).serveWith(server);
-    parts.add(() -> connections.drain(config.shutdownTimeout()));
-    return new HostPort(address.getHostString(), address.getPort()) + ", a socket from systemd";
+    parts.add(() -> kept.drain(Comparators.min(LAST_DRAIN, config.shutdownTimeout())));
+    parts.add(socket::pause);
+    parts.add(() -> kept.drain(config.shutdownTimeout()));
+    log.info("agent {} listens on {}, a socket from systemd", hostId, socket.address());
+  }
+
+  /**
+   * Pauses the socket at a moment without connections. A long call is not cut, and does not make
+   * others wait: the agent serves until it has ended.
+   *
+   * @return false if it has given up, and serves as before
+   */
+  boolean quiesce(InheritedSocket socket, BooleanSupplier giveUp) {
+    KeptConnections kept = Objects.requireNonNull(connections);
+    quiescing = true;
+    while (kept.awaitClosed(giveUp)) {
+      socket.pause();
+      Deadline end = Deadlines.after(MAX_PAUSE);
+      if (kept.awaitClosed(end::isExpired)) {
+        return true;
+      }
+      socket.acceptInto(Objects.requireNonNull(acceptor));
+    }
+    quiescing = false;
+    return false;
+  }
+
+  boolean isConnected() {
+    return Objects.requireNonNull(host).outage().isEmpty();
+  }
+
+  BlobCache cache() {
+    return Objects.requireNonNull(host).cache();
+  }
+
+  /** The port of a {@link #scratch} agent. */
+  int port() {
+    return ((InetSocketAddress) Objects.requireNonNull(acceptor).localAddress()).getPort();
   }
 
   /** The agent's state now. Does not block. */

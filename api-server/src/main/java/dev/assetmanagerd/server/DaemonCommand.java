@@ -57,6 +57,11 @@ abstract class DaemonCommand implements Callable<Integer> {
   /** Reads the configuration, and calls {@link #serve}. Returns the exit code. */
   abstract int run(Map<String, String> environment) throws ConfigurationException;
 
+  /** If so, systemd does not listen to this process yet, and the starter starts the report. */
+  boolean takesOver() {
+    return false;
+  }
+
   @Override
   public Integer call() {
     try {
@@ -104,12 +109,14 @@ abstract class DaemonCommand implements Callable<Integer> {
     }
   }
 
-  private static ServiceReport report(
+  private ServiceReport report(
       Map<String, String> environment, CompletableFuture<Stop> stop, Duration stopBound) {
     ServiceReport report =
         new ServiceReport(ServiceManager.at(environment.get(ServiceManager.SOCKET)));
     var unused = stop.thenRunAsync(() -> report.stopping(stopBound));
-    report.start();
+    if (!takesOver()) {
+      report.start();
+    }
     return report;
   }
 

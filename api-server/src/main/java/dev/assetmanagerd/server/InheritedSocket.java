@@ -1,14 +1,18 @@
 package dev.assetmanagerd.server;
 
+import com.linecorp.armeria.common.CommonPools;
 import com.linecorp.armeria.server.Server;
 import com.linecorp.armeria.server.ServerBuilder;
 import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.config.HostPort;
+import dev.assetmanagerd.setup.Closing;
 import dev.assetmanagerd.setup.StartException;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.epoll.Epoll;
 import io.netty.channel.epoll.EpollServerSocketChannel;
+import io.netty.util.concurrent.EventExecutor;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -27,13 +31,27 @@ import org.jspecify.annotations.Nullable;
  * <p>Armeria can only bind sockets itself. So it listens on a free port of the loopback interface,
  * and the connections of the inherited socket are handed to the acceptor of that port.
  */
-final class InheritedSocket implements AutoCloseable {
+final class InheritedSocket {
   private static final int DESCRIPTOR = 3;
   private static final int O_NONBLOCK = 04000;
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
-  private final CompletableFuture<Channel> acceptor = new CompletableFuture<>();
-  private @Nullable Channel listener;
+  private final EpollServerSocketChannel listener;
+  private volatile @Nullable Channel acceptor;
+
+  private InheritedSocket(int descriptor) {
+    listener = new EpollServerSocketChannel(descriptor);
+    listener.config().setAutoRead(false);
+    listener
+        .pipeline()
+        .addLast(
+            new ChannelInboundHandlerAdapter() {
+              @Override
+              public void channelRead(ChannelHandlerContext context, Object connection) {
+                Objects.requireNonNull(acceptor).pipeline().fireChannelRead(connection);
+              }
+            });
+  }
 
   /** Whether the service manager has passed a socket to this process; see sd_listen_fds(3). */
   static boolean isIn(Map<String, String> environment) {
@@ -41,42 +59,44 @@ final class InheritedSocket implements AutoCloseable {
         && Long.toString(ProcessHandle.current().pid()).equals(environment.get("LISTEN_PID"));
   }
 
-  void prepare(ServerBuilder server) {
-    server.childChannelPipelineCustomizer(
-        pipeline -> acceptor.complete(pipeline.channel().parent()));
+  static InheritedSocket fromSystemd() throws StartException {
+    return open(DESCRIPTOR);
   }
 
-  /** Starts to accept. Returns the socket's address. */
-  InetSocketAddress serveWith(Server server) throws StartException {
-    // The first connection is the only public way to Armeria's acceptor.
-    try (Socket first = new Socket()) {
-      requireNonBlocking();
-      first.connect(Objects.requireNonNull(server.activePort()).localAddress());
-      Channel armeria = Await.result(acceptor, TIMEOUT, Await::asIo);
-      if (!(armeria instanceof EpollServerSocketChannel)) {
+  /** Accepts nothing yet. The socket stays open until the process ends. */
+  static InheritedSocket open(int descriptor) throws StartException {
+    try {
+      requireNonBlocking(descriptor);
+      if (!Epoll.isAvailable()) {
         throw new IOException(
             "Netty's native transport cannot be loaded", Epoll.unavailabilityCause());
       }
-      EpollServerSocketChannel inherited = new EpollServerSocketChannel(DESCRIPTOR);
-      inherited
-          .pipeline()
-          .addLast(
-              new ChannelInboundHandlerAdapter() {
-                @Override
-                public void channelRead(ChannelHandlerContext context, Object connection) {
-                  armeria.pipeline().fireChannelRead(connection);
-                }
-              });
-      listener = inherited;
-      Await.result(armeria.eventLoop().register(inherited), TIMEOUT, Await::asIo);
-      return inherited.localAddress();
+      InheritedSocket socket = new InheritedSocket(descriptor);
+      Await.result(CommonPools.workerGroup().register(socket.listener), TIMEOUT, Await::asIo);
+      return socket;
     } catch (IOException | RuntimeException e) {
       throw new StartException("the socket from systemd cannot be used: " + e.getMessage(), e);
     }
   }
 
-  private static void requireNonBlocking() throws IOException {
-    for (String line : Files.readAllLines(Path.of("/proc/self/fdinfo/" + DESCRIPTOR))) {
+  /** Starts a server, and returns its acceptor. */
+  static Channel startAcceptor(ServerBuilder builder, HostPort address, Closing parts)
+      throws StartException {
+    CompletableFuture<Channel> found = new CompletableFuture<>();
+    builder.childChannelPipelineCustomizer(pipeline -> found.complete(pipeline.channel().parent()));
+    Server server = builder.build();
+    HttpServers.start(server, address, "AGENT_PORT", parts);
+    // The first connection is the only public way to Armeria's acceptor.
+    try (Socket first = new Socket()) {
+      first.connect(Objects.requireNonNull(server.activePort()).localAddress());
+      return Await.result(found, TIMEOUT, Await::asIo);
+    } catch (IOException e) {
+      throw new StartException("the agent cannot reach its own port: " + e.getMessage(), e);
+    }
+  }
+
+  private static void requireNonBlocking(int descriptor) throws IOException {
+    for (String line : Files.readAllLines(Path.of("/proc/self/fdinfo/" + descriptor))) {
       if (line.startsWith("flags:")
           && (Integer.parseInt(line.substring("flags:".length()).strip(), 8) & O_NONBLOCK) == 0) {
         throw new IOException("it blocks; set NonBlocking=yes in the service");
@@ -84,11 +104,28 @@ final class InheritedSocket implements AutoCloseable {
     }
   }
 
-  /** Stops accepting. New connections wait for the next process. */
-  @Override
-  public void close() {
-    if (listener != null) {
-      Await.failure(listener.close(), TIMEOUT);
-    }
+  int descriptor() {
+    return listener.fd().intValue();
+  }
+
+  HostPort address() {
+    InetSocketAddress address = listener.localAddress();
+    return new HostPort(address.getHostString(), address.getPort());
+  }
+
+  void acceptInto(Channel acceptor) {
+    this.acceptor = acceptor;
+    runOn(listener.eventLoop(), () -> listener.config().setAutoRead(true));
+  }
+
+  /** Lets new connections wait. Returns when those accepted earlier have reached the server. */
+  void pause() {
+    runOn(listener.eventLoop(), () -> listener.config().setAutoRead(false));
+    runOn(Objects.requireNonNull(acceptor).eventLoop(), () -> {});
+    CommonPools.workerGroup().forEach(worker -> runOn(worker, () -> {}));
+  }
+
+  private static void runOn(EventExecutor thread, Runnable task) {
+    Await.failure(thread.submit(task), TIMEOUT);
   }
 }

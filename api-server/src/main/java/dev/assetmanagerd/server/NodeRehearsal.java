@@ -91,6 +91,7 @@ public final class NodeRehearsal {
       node.get().firstReady().get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
     }
     var unusedAgent = AgentServer.start(agentConfig(directory, ports), false, FailPoints.off());
+    AgentWarmUp.run(() -> false);
     Path image = Files.writeString(directory.resolve("image"), "an image");
     Path large = Files.write(directory.resolve("large"), largeImage());
     command(ports, "asset", "upload", image.toString(), "--id=k", "--type=kernel");
@@ -133,8 +134,7 @@ public final class NodeRehearsal {
   }
 
   /** Makes the calls that a VM waits for, as metald does. */
-  private static void startPath(int port, boolean json, String image, Path jail)
-      throws IOException {
+  static void startPath(int port, boolean json, String image, Path jail) throws IOException {
     BuildOptions.Builder build =
         BuildOptions.newBuilder().setEnableAutoBuild(true).setWaitForCompletion(true);
     for (QueryAssetsRequest.Builder query :

@@ -93,6 +93,12 @@ public final class ServiceReport implements AutoCloseable {
     }
   }
 
+  /** Makes another process the service's main one, and reports nothing more. */
+  public synchronized void handOver(long pid) {
+    stopping = true;
+    manager.send("MAINPID=" + pid);
+  }
+
   /** Reports now. */
   synchronized void tick() {
     if (stopping) {
