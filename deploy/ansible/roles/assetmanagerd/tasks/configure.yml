@@ -68,6 +68,16 @@
     mode: "0644"
   notify: Say that a restart is due
 
+- name: Confine hosts in a new cluster
+  ansible.builtin.import_tasks: new_option.yml
+  vars:
+    assetmanagerd__option:
+      name: CONFINE_HOSTS
+      file: "{{ assetmanagerd__env_file }}"
+      required: NODE_ID
+      others: "{{ assetmanagerd__voters | difference([inventory_hostname]) }}"
+      if_new: "{{ not assetmanagerd_restore_from | default('') }}"
+
 # systemd reads the file as it will for the service, and the program says what it thinks of it.
 - name: Write the options of the node
   ansible.builtin.template:

@@ -35,6 +35,18 @@
     group: root
     mode: "0644"
 
+- name: Let a new agent give leases while the cluster is away
+  ansible.builtin.import_role:
+    name: assetmanagerd.cluster.assetmanagerd
+    tasks_from: new_option
+  vars:
+    assetmanagerd__option:
+      name: OFFLINE_LEASES
+      file: "{{ assetmanagerd_agent__env_file }}"
+      required: AGENT_NODES
+      others: []
+      if_new: true
+
 # systemd reads the file as it will for the service, and the program checks it.
 - name: Write the options of the agent
   ansible.builtin.template:

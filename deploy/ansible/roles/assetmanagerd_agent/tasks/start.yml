@@ -15,10 +15,10 @@
   ansible.builtin.debug:
     msg: >-
       {{ assetmanagerd_agent_host_id }} goes on with its former program or configuration.
-      The playbook assetmanagerd.cluster.upgrade restarts it.
+      The playbook assetmanagerd.cluster.upgrade replaces it.
   when: assetmanagerd_agent__outdated and not assetmanagerd_agent__upgrade
 
-# Calls wait while the agent restarts, so its start has to be short. The second run is for a first one that began with the former program.
+# It shortens the start. The second run is for a first one that began with the former program.
 - name: Have the class archive ready  # noqa: command-instead-of-module
   ansible.builtin.command: systemctl start assetmanagerd-classes.service
   loop: [1, 2]
@@ -36,10 +36,24 @@
         enabled: true
         daemon_reload: true
 
-    - name: Start the service, or restart it for an upgrade
+    # Both the running program and the installed one must know how.
+    - name: Ask whether the agent can hand over to a new process
+      ansible.builtin.shell: |
+        if [ -n "$(ss --no-header --listening --unix src /run/assetmanagerd-agent/handover)" ] &&
+          [ "$(systemctl show --value --property=CanReload assetmanagerd-agent.service)" = yes ]; then
+          echo reloaded
+        else
+          echo restarted
+        fi
+      register: assetmanagerd_agent__replacement
+      changed_when: false
+      check_mode: false
+      when: assetmanagerd_agent__outdated and assetmanagerd_agent__upgrade
+
+    - name: Start the service, or replace its process for an upgrade
       ansible.builtin.systemd:
         name: assetmanagerd-agent.service
-        state: "{{ 'restarted' if assetmanagerd_agent__outdated and assetmanagerd_agent__upgrade else 'started' }}"
+        state: "{{ assetmanagerd_agent__replacement.stdout | default('started') }}"
         enabled: true
 
     # Not /readyz: an agent is also ready while it answers without the cluster.
@@ -56,12 +70,15 @@
       no_log: true
       when: not ansible_check_mode
   rescue:
-    - name: Read the agent's log
-      ansible.builtin.command: journalctl --unit assetmanagerd-agent.service --unit assetmanagerd-agent.socket --lines 20 --no-pager --output cat
+    # Without the calls that the old process goes on serving.
+    - name: Read the agent's log  # noqa: risky-shell-pipe
+      ansible.builtin.shell: |
+        journalctl --unit assetmanagerd-agent.service --unit assetmanagerd-agent.socket --lines 5000 --no-pager --output cat |
+          grep -v request_id | tail -n 20
       register: assetmanagerd_agent__journal
       changed_when: false
       check_mode: false
 
     - name: Say why the agent is not ready
       ansible.builtin.fail:
-        msg: "{{ [assetmanagerd_agent_host_id ~ ' is not ready:'] + assetmanagerd_agent__journal.stdout_lines }}"
+        msg: "{{ ['The new process of ' ~ assetmanagerd_agent_host_id ~ ' is not ready:'] + assetmanagerd_agent__journal.stdout_lines }}"

@@ -6,7 +6,7 @@
   vars:
     assetmanagerd__unit: assetmanagerd-agent.service
 
-- name: Install and configure the agent, and restart it if it is outdated
+- name: Install and configure the agent, and replace its process if it is outdated
   ansible.builtin.import_tasks: main.yml
   vars:
     assetmanagerd_agent__upgrade: true
