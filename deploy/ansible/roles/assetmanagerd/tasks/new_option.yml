@@ -4,7 +4,7 @@
 #   required     an option that every configured host has
 #   others       the hosts that a new one follows
 #   if_new       whether it is on if none of them is configured
-- name: Ask whether this host has the option {{ assetmanagerd__option.name }}
+- name: Ask whether this host has the option {{ assetmanagerd__option.name }}  # noqa: risky-shell-pipe
   ansible.builtin.shell: &ask |
     has() { grep -qsiE "^UNKEY_ASSETMANAGERD_$1=[\"']?$2" {{ assetmanagerd__option.file | quote }}; }
     if ! has {{ assetmanagerd__option.required }} .; then
@@ -18,12 +18,14 @@
   changed_when: false
   check_mode: false
 
-- name: Ask whether the other hosts have the option {{ assetmanagerd__option.name }}
+- name: Ask whether the other hosts have the option {{ assetmanagerd__option.name }}  # noqa: risky-shell-pipe
   ansible.builtin.shell: *ask
   delegate_to: "{{ item }}"
   loop: "{{ assetmanagerd__option.others }}"
   register: assetmanagerd__option_there
   ignore_unreachable: true
+  # Otherwise a lost host would end the play, although it is ignored.
+  any_errors_fatal: false
   changed_when: false
   check_mode: false
   when: assetmanagerd__option_here.stdout == 'new'
