@@ -12,6 +12,8 @@ import java.util.Base64;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -56,7 +58,16 @@ record DockerConfig(
           : config.find(helpers, registry, registry + "/" + repository + "/");
     } catch (IOException e) {
       throw ApiErrors.failedPrecondition("REGISTRY_AUTH_FILE: " + FileText.describe(e));
-    } catch (JsonParseException | IllegalArgumentException e) {
+    } catch (JsonParseException e) {
+      // Gson's message may quote a secret, so only its position is shown.
+      Matcher position =
+          Pattern.compile(" at line \\d+ column \\d+").matcher(String.valueOf(e.getMessage()));
+      throw ApiErrors.failedPrecondition(
+          "REGISTRY_AUTH_FILE: "
+              + file
+              + " must be a config.json of Docker, but has a JSON error"
+              + (position.find() ? position.group() : ""));
+    } catch (IllegalArgumentException e) {
       throw ApiErrors.failedPrecondition(
           "REGISTRY_AUTH_FILE: "
               + file

@@ -3,6 +3,7 @@ package dev.assetmanagerd.pull;
 import com.google.common.hash.Hashing;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.storage.http.WebClient;
+import dev.assetmanagerd.storage.http.WebProxy;
 import dev.assetmanagerd.storage.http.WebResponse;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
@@ -130,7 +131,11 @@ final class RegistryClient {
               logins),
           path);
     } catch (IOException e) {
-      if (!WebClient.lacksTls(e) || !scheme.equals("https") || !manifests.isEmpty()) {
+      boolean mayLackTls =
+          WebClient.lacksTls(e)
+              || (settings.web().allowPlain()
+                  && e.getCause() instanceof WebProxy.TunnelForbiddenException);
+      if (!mayLackTls || !scheme.equals("https") || !manifests.isEmpty()) {
         throw e;
       }
       if (!settings.web().allowPlain()) {

@@ -42,6 +42,7 @@ public final class TagRefresh implements LeaderJob {
   private static final Logger log = LoggerFactory.getLogger(TagRefresh.class);
   private static final Duration POLL = Duration.ofMillis(500);
   private static final Duration IN_USE = Duration.ofDays(1);
+  private static final String KEY_PREFIX = "refresh-";
 
   private final RegistryAccess registry;
   private final Pulls pulls;
@@ -117,8 +118,11 @@ public final class TagRefresh implements LeaderJob {
       AssetPage page = registry.readLocal(view -> view.list(query));
       for (Asset asset : page.assets()) {
         Asset first = newest.computeIfAbsent(requestedLabels(asset), labels -> asset);
-        if (asset.getReferenceCount() > 0
-            || asset.getLastAccessedAt() > Math.max(since, asset.getCreatedAt())) {
+        // A query's build counts as a use. Ours must not, or a moving tag would be built for ever.
+        boolean used =
+            asset.getLastAccessedAt() > asset.getCreatedAt()
+                || !asset.getBuildId().contains(KEY_PREFIX);
+        if (asset.getReferenceCount() > 0 || (used && asset.getLastAccessedAt() > since)) {
           inUse.add(first);
         }
       }
@@ -144,7 +148,9 @@ public final class TagRefresh implements LeaderJob {
         || ImageReference.parse("source_image", asset.getSourceImage()).isDigest()) {
       return;
     }
-    String key = Hashing.sha256().hashString("refresh " + id, UTF_8).toString();
+    String key =
+        KEY_PREFIX
+            + Hashing.sha256().hashString(id, UTF_8).toString().substring(KEY_PREFIX.length());
     PullAssetRequest request =
         pulls.automatic(asset.getSourceImage(), Builds.pullId(key), requestedLabels(asset)).build();
     if (pulls.isOutdated(request, metadata.get(), term)) {

@@ -34,7 +34,7 @@ class AgentCommandsTest {
             .untilAsserted(
                 () -> {
                   assertThat(node.run("host", "list"))
-                      .containsPattern("a1 .* ago .* 5 B +0 +zone=a");
+                      .containsPattern("a1 .* ago .* 5 B +0 +n1 +zone=a");
                   assertThat(agent.savedIds()).contains("k");
                 });
         assertThat(node.run("host", "list", "--hosts", "zone=b", "-o", "name")).isEmpty();

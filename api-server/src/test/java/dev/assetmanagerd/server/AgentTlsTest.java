@@ -184,6 +184,7 @@ class AgentTlsTest {
               certificate ->
                   TestAuthority.NODE
                       .apply(certificate)
+                      .addSanIpAddress("127.0.0.2")
                       .addSanUriName(URI.create("spiffe://example" + name))));
     }
     return Map.of(

@@ -346,7 +346,7 @@ class PullTest extends PullFixture {
     Path config =
         Files.writeString(
             directory.resolve("proxy.conf"),
-            "Listen 127.0.0.1\nBasicAuth me s3cret\nPort " + port + "\n");
+            "Listen 127.0.0.1\nBasicAuth me s3cret\nConnectPort 443\nPort " + port + "\n");
     Process proxy =
         new ProcessBuilder("tinyproxy", "-dc", config.toString())
             .redirectErrorStream(true)

@@ -309,13 +309,11 @@ class RegistryPullTest extends PullFixture {
   void tagInUseIsBuiltAgainInTheBackground() throws Exception {
     startNode("BUILDER_REFRESH=1s");
     String first = web.index("used", "amd64").get("amd64");
-    web.index("unused", "amd64");
+    String pinned = web.index("pinned", "amd64").get("amd64");
     String image = web.host() + "/used:latest";
-    assertThat(query(web.host() + "/unused:latest")).contains("completed");
-    String id = query(image).replaceFirst(".*?\"id\":\"(\\w+)\".*", "$1");
-    node.call(
-        "asset.v1.AssetManagerService/AcquireAsset",
-        "{\"assetId\": \"%s\", \"acquiredBy\": \"vm\"}".formatted(id));
+    assertThat(query(web.host() + "/pinned@" + pinned.replaceFirst("^(sha256:)?", "sha256:")))
+        .contains("completed");
+    assertThat(query(image)).contains("completed");
     web.requests.clear();
 
     String second = sha256(web.image("used", "amd64", new TestLayer().files("new").bytes()));
@@ -332,7 +330,7 @@ class RegistryPullTest extends PullFixture {
     await("the tag has moved back")
         .atMost(Duration.ofSeconds(30))
         .until(() -> query(image).contains(first));
-    assertThat(web.requests).noneMatch(request -> request.contains("/unused/"));
+    assertThat(web.requests).noneMatch(request -> request.contains("/pinned/"));
   }
 
   @Test

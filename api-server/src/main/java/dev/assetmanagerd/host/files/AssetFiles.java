@@ -31,6 +31,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.function.Function;
@@ -145,7 +146,8 @@ public final class AssetFiles {
     if (asset.getSizeBytes() < BlockIndex.MIN_BLOB_BYTES) {
       return Optional.of(asset.getSizeBytes());
     }
-    try (ReadableByteChannel index = Iterables.getLast(sourcesOf(asset)).openIndex().orElse(null)) {
+    try (ReadableByteChannel index =
+        Objects.requireNonNull(Iterables.getLast(sourcesOf(asset))).openIndex().orElse(null)) {
       return Optional.of(
           index == null
               ? asset.getSizeBytes()

@@ -114,7 +114,7 @@ final class CacheSpace {
 
   private Choice choose(List<Occupant> all, long wantedBytes, Worth newcomer, Set<Sha256> stuck) {
     Set<Sha256> unused = new HashSet<>(spares.unused(digests(all)));
-    Map<Occupant, Worth> worths = new IdentityHashMap<>();
+    IdentityHashMap<Occupant, Worth> worths = new IdentityHashMap<>();
     all.forEach(
         one ->
             worths.put(

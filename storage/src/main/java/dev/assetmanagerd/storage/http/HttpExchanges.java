@@ -215,7 +215,13 @@ final class HttpExchanges implements AutoCloseable {
     } catch (IOException e) {
       if (isDistrusted(e)) {
         throw new HttpSourceException(
-            Kind.REFUSED, target, "has a certificate that is not trusted: " + e.getMessage(), e);
+            Kind.REFUSED,
+            target,
+            "has a certificate that is not trusted: "
+                + (String.valueOf(e.getMessage()).contains("PKIX path building")
+                    ? "its authority is unknown; add it to the trust store (javax.net.ssl.trustStore)"
+                    : e.getMessage()),
+            e);
       }
       throw unavailable(
           target,
@@ -233,8 +239,14 @@ final class HttpExchanges implements AutoCloseable {
       throw new HttpSourceException(
           answer.status() >= 500 ? Kind.UNAVAILABLE : Kind.REFUSED,
           target,
-          "cannot be reached" + way + ", which answered with status " + answer.status(),
-          null);
+          "cannot be reached"
+              + way
+              + ", which answered with status "
+              + answer.status()
+              + "; check PULL_PROXY and its rules",
+          answer.status() == 403 && target.port() != 443
+              ? new WebProxy.TunnelForbiddenException()
+              : null);
     }
     return answer;
   }

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.storage.http;
 
+import java.io.IOException;
 import java.net.URI;
 import java.util.List;
 import org.apache.hc.client5.http.auth.AuthScope;
@@ -14,6 +15,11 @@ import org.apache.hc.core5.http.HttpHost;
  * @param except hosts that are reached directly, as in {@link HttpSourceOptions#hosts}
  */
 public record WebProxy(URI url, List<String> except) {
+  /** Many proxies open tunnels only to port 443, but pass on plain HTTP to any port. */
+  public static final class TunnelForbiddenException extends IOException {
+    private static final long serialVersionUID = 1L;
+  }
+
   HttpHost host() {
     return new HttpHost(
         "http", url.getHost().replaceAll("[\\[\\]]", ""), url.getPort() < 0 ? 80 : url.getPort());

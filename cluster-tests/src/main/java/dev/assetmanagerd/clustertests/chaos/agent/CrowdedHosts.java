@@ -2,7 +2,6 @@ package dev.assetmanagerd.clustertests.chaos.agent;
 
 import static org.awaitility.Awaitility.await;
 
-import com.google.common.collect.Iterables;
 import com.google.common.hash.Hashing;
 import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
 import dev.assetmanagerd.agent.v1.ReportRequest;
@@ -189,7 +188,7 @@ final class CrowdedHosts implements AutoCloseable {
   }
 
   private String anyImage() {
-    return Iterables.get(checksums.keySet(), random.nextInt(IMAGES));
+    return List.copyOf(checksums.keySet()).get(random.nextInt(IMAGES));
   }
 
   /** Each new VM starts before the last one stops, and that of the last round keeps running. */
