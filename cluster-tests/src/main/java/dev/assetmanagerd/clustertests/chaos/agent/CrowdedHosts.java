@@ -115,7 +115,7 @@ final class CrowdedHosts implements AutoCloseable {
         .atMost(TIMEOUT)
         .until(() -> slots.stream().noneMatch(Thread::isAlive));
     for (VmHost host : hosts) {
-      report.wrong.addAll(host.vms().wrong);
+      report.include(host.vms());
       host.vms().failures.stream()
           .filter(one -> one.end < down || one.begin > up || !one.says("PrepareAssets"))
           .forEach(report.failures::add);

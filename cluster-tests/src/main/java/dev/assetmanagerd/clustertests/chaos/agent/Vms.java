@@ -255,6 +255,14 @@ final class Vms {
     return answer;
   }
 
+  /** Adds the counts and the wrong results of another host. */
+  void include(Vms other) {
+    calls.add(other.calls.sum());
+    replayed.add(other.replayed.sum());
+    offline.add(other.offline.sum());
+    wrong.addAll(other.wrong);
+  }
+
   String figures() {
     return "%d calls, %d failed, %d replayed, %d offline, slowest %d ms"
         .formatted(
