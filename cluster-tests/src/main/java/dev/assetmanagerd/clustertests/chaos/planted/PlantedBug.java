@@ -127,7 +127,7 @@ public enum PlantedBug {
           "made < count && ",
           ""),
       new Edit(
-          "api-server/src/main/java/dev/assetmanagerd/prepare/CopiesAhead.java",
+          "api-server/src/main/java/dev/assetmanagerd/host/prepare/CopiesAhead.java",
           "() -> assets.exist(checksum)",
           "() -> true"));
 
