@@ -42,7 +42,9 @@ public final class TagRefresh implements LeaderJob {
   private static final Logger log = LoggerFactory.getLogger(TagRefresh.class);
   private static final Duration POLL = Duration.ofMillis(500);
   private static final Duration IN_USE = Duration.ofDays(1);
-  private static final String KEY_PREFIX = "refresh-";
+
+  /** Marks the keys of our builds, which must be hexadecimal. */
+  private static final String KEY_PREFIX = "0000000000";
 
   private final RegistryAccess registry;
   private final Pulls pulls;

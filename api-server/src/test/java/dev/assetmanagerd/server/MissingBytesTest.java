@@ -215,7 +215,9 @@ class MissingBytesTest {
         assertThat(Arrays.mismatch(agent.kernel("first"), first)).isEqualTo(-1);
         assertThat(Arrays.mismatch(agent.kernel("second"), second)).isEqualTo(-1);
 
-        assertThat(agent.metric("assetmanager_cache_received_bytes_total{source=\"swarm\"}"))
+        String source = agent.equals(one) ? "node" : "swarm";
+        assertThat(
+                agent.metric("assetmanager_cache_received_bytes_total{source=\"" + source + "\"}"))
             .isEqualTo(DATA + CHANGED);
         assertThat(agent.metric("assetmanager_cache_reused_bytes_total")).isEqualTo(DATA);
         assertThat(agent.metric("assetmanager_cache_skipped_bytes_total"))

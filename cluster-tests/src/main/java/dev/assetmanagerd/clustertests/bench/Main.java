@@ -30,11 +30,12 @@ public final class Main {
           "prepare",
           "rollout",
           "fleet",
+          "agent",
           "import",
           "footprint");
 
   /** Parts of "cold" and "fleet". */
-  private static final List<String> PARTS = List.of("writes", "swarm", "agent");
+  private static final List<String> PARTS = List.of("writes", "swarm");
 
   private Main() {}
 
@@ -85,7 +86,8 @@ public final class Main {
       case "prepare" -> new PrepareBench(options, report).run();
       case "transfer" -> new TransferBench(options, report, quick).run();
       case "rollout" -> new RolloutBench(options, report).run();
-      case "fleet", "swarm", "agent" -> new FleetBench(options, report, quick).run(name);
+      case "agent" -> new AgentBench(options, report, quick).run();
+      case "fleet", "swarm" -> new FleetBench(options, report, quick).run(name);
       case "import" -> new ImportBench(options, report).run();
       case "membership" -> new MembershipBench(options, report).run();
       case "join" -> new JoinBench(options, report).run();

@@ -123,10 +123,7 @@ final class StartBench {
     try (LightHttp node = new LightHttp(cluster.follower().apiAddress());
         LightHttp member = new LightHttp(etcd.follower())) {
       Metald metald = new Metald(node, cluster.jailerDirectory());
-      for (int i = 0; i < seconds * VMS_PER_SECOND; i++) {
-        vms.add(inSlot(2 * VMS_PER_SECOND, metald::vm));
-        yardstick.add(inSlot(2 * VMS_PER_SECOND, () -> readsAndPut(member)));
-      }
+      alternate(seconds, metald::vm, vms, () -> readsAndPut(member), yardstick);
     }
     String when = "first " + seconds + " s";
     row(when, name, vms, yardstick, old);
@@ -157,6 +154,15 @@ final class StartBench {
     row("warm", "etcd", yardstick, List.of(), List.of());
   }
 
+  static void alternate(
+      int seconds, Callable<Wait> vm, List<Wait> vms, Callable<Wait> etcd, List<Wait> yardstick)
+      throws Exception {
+    for (int i = 0; i < seconds * VMS_PER_SECOND; i++) {
+      vms.add(inSlot(2 * VMS_PER_SECOND, vm));
+      yardstick.add(inSlot(2 * VMS_PER_SECOND, etcd));
+    }
+  }
+
   static void takeTurn(List<Wait> waits, Callable<Wait> vm) throws Exception {
     for (int i = 0; i < VMS_PER_TURN; i++) {
       waits.add(inSlot(VMS_PER_SECOND, vm));
@@ -171,7 +177,7 @@ final class StartBench {
     return wait;
   }
 
-  private static Wait readsAndPut(LightHttp member) throws IOException {
+  static Wait readsAndPut(LightHttp member) throws IOException {
     long begin = System.nanoTime();
     for (int i = 0; i < 3; i++) {
       var unused = member.post("/v3/kv/range", KEY + "}");
