@@ -16,6 +16,7 @@ import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.lease.LeaseLimits;
 import dev.assetmanagerd.raft.Ulids;
 import io.grpc.Metadata;
 import io.grpc.Status;
@@ -64,6 +65,9 @@ final class HostLeases {
     String reference = Fields.idOrChannel("asset_id", request.getAssetId());
     Fields.requiredText("acquired_by", request.getAcquiredBy(), Fields.MAX_NAME_CHARS);
     Fields.seconds("ttl_seconds", request.getTtlSeconds());
+    if (scope.sessionId().isPresent()) {
+      LeaseLimits.noTtlInSession("ttl_seconds", request.getTtlSeconds());
+    }
     Metadata headers = Cluster.passedOn(method, received);
     Optional<String> key =
         scope.idempotencyKey().map(text -> text + " " + reference + " " + request.getAcquiredBy());
@@ -71,7 +75,9 @@ final class HostLeases {
     if (repeated.isPresent()) {
       scope.replayed();
       return CompletableFuture.completedFuture(
-          new Reply<>(response(repeated.get()), new Metadata(), ""));
+          queue.has(repeated.get().getLeaseId())
+              ? offline.reply(scope, response(repeated.get()))
+              : new Reply<>(response(repeated.get()), new Metadata(), ""));
     }
     PendingLease lease =
         PendingLease.newBuilder()

@@ -204,7 +204,7 @@ final class LeaseQueue implements AutoCloseable {
         lease.hasAcquire() ? refusalOf(() -> acquire(lease)) : Optional.empty();
     if (lease.getRelease()) {
       refusalOf(() -> sendRelease(id, lease))
-          .ifPresent(why -> log.info("the lease {} is not released: {}", id, why));
+          .ifPresent(why -> log.warn("the lease {} is not released: {}", id, why));
     } else if (refusal.isPresent() && !exists(id)) {
       lost.increment();
       log.error(

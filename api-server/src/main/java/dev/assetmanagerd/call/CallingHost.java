@@ -23,14 +23,14 @@ public record CallingHost(String name, boolean confined, String leaseId) {
 
   /**
    * Returns the context for a call. An agent that leaves out its header is still recognised by its
-   * role.
+   * role, and an older one without TLS by the name of the cluster that it sends.
    */
   public static Context attach(Metadata headers, boolean confined) {
     String id =
         Fields.optionalId(
             "header Assetmanager-Host", Strings.nullToEmpty(headers.get(CallHeaders.HOST)));
     Optional<String> agent = Caller.current().agentName();
-    if (id.isEmpty() && agent.isEmpty()) {
+    if (id.isEmpty() && agent.isEmpty() && !headers.containsKey(CallHeaders.CLUSTER)) {
       return Context.current();
     }
     String leaseId =

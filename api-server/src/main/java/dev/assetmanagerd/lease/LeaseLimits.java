@@ -40,7 +40,7 @@ public record LeaseLimits(
   }
 
   /** Checks that a lease of a session has no TTL of its own. */
-  static void noTtlInSession(String field, long requested) {
+  public static void noTtlInSession(String field, long requested) {
     if (requested != 0) {
       throw ApiErrors.invalid(
           field,

@@ -354,6 +354,15 @@ class HostReadinessTest extends HostFixture {
     String running = acquire(agent, "granted", "vm-1", "Idempotency-Key", "once");
     ok(release(agent, acquire(agent, "granted", "vm-2")));
     String ended = acquire(agent, "granted", "vm-3");
+    assertThat(
+            agent
+                .call(
+                    "AcquireAsset",
+                    "{\"assetId\": \"granted\", \"acquiredBy\": \"vm\", \"ttlSeconds\": 60}",
+                    "Assetmanager-Session",
+                    "s")
+                .body())
+        .contains("invalid_argument");
     acquire(agent, "doomed", "vm-4");
     node.run("asset", "delete", "doomed");
     agent.start();

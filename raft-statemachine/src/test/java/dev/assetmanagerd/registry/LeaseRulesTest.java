@@ -11,6 +11,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.LeaseGranted;
 import dev.assetmanagerd.log.v1.LeasesExpired;
+import dev.assetmanagerd.log.v1.Origin;
 import dev.assetmanagerd.log.v1.Rejection;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import java.nio.file.Path;
@@ -175,5 +176,25 @@ class LeaseRulesTest {
       assertThat(rejection.getRule()).isEqualTo(Rule.RULE_INVALID);
       assertThat(rejection.getField()).isEqualTo("limit");
     }
+  }
+
+  @Test
+  void confinedHostReleasesLeasesFromBeforeLevelSixAndThoseOfItsOlderAgent() {
+    Origin older = Origin.newBuilder().setHost("agent ").setConfined(true).build();
+    Origin host = older.toBuilder().setHost("agent h1").build();
+    registry.apply(Commands.raiseFormatLevel(5));
+    registry.apply(acquire("a", "early", 0));
+    registry.apply(Commands.raiseFormatLevel(6));
+    registry.apply(
+        acquire("a", "own", 0).toBuilder().setOrigin(older).build(), acquire("a", "at-a-node", 0));
+
+    for (String id : List.of("early", "own")) {
+      assertThat(registry.one(release(id).toBuilder().setOrigin(host).build()).hasLeaseReleased())
+          .as(id)
+          .isTrue();
+    }
+    assertThat(
+            registry.rejection(release("at-a-node").toBuilder().setOrigin(host).build()).getRule())
+        .isEqualTo(Rule.RULE_OTHER_HOST);
   }
 }

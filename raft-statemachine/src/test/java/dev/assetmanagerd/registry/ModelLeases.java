@@ -1,11 +1,13 @@
 package dev.assetmanagerd.registry;
 
+import com.google.protobuf.Message;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.log.v1.AcquireAsset;
 import dev.assetmanagerd.log.v1.AcquireLeases;
 import dev.assetmanagerd.log.v1.AttachLeases;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.OpenSession;
+import dev.assetmanagerd.log.v1.Origin;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.ReleaseLeases;
 import dev.assetmanagerd.log.v1.RenewLeases;
@@ -18,6 +20,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Leases and sessions in plain maps. */
@@ -32,6 +35,9 @@ final class ModelLeases {
     long ttlSeconds;
     long until;
     String session;
+
+    /** The host that has made it; empty if a node has, null if that is unknown. */
+    @Nullable String owner;
 
     Lease(String id, String asset, String holder, long ttlSeconds, long until, String session) {
       this.id = id;
@@ -49,6 +55,7 @@ final class ModelLeases {
     long ttl;
     long grace;
     long until;
+    String owner = "";
 
     Session(String id, String host) {
       this.id = id;
@@ -62,12 +69,46 @@ final class ModelLeases {
   final Map<String, Session> sessions = new TreeMap<>();
   private final Map<String, Released> released = new HashMap<>();
   private final Model model;
+  private Origin origin = Origin.getDefaultInstance();
 
   ModelLeases(Model model) {
     this.model = model;
   }
 
+  private boolean isForeign(@Nullable String owner) {
+    return origin.getConfined() && owner != null && !owner.equals(origin.getHost());
+  }
+
+  /** Finds the ids by the names of their fields, so that a new command cannot be forgotten. */
+  private static List<?> named(Command command, String field) {
+    Message body =
+        (Message)
+            command.getField(
+                Command.getDescriptor().findFieldByNumber(command.getKindCase().getNumber()));
+    return body.getAllFields().entrySet().stream()
+        .filter(set -> set.getKey().getName().startsWith(field))
+        .flatMap(
+            set -> set.getValue() instanceof List<?> ids ? ids.stream() : Stream.of(set.getValue()))
+        .toList();
+  }
+
   String decide(Command command) {
+    origin = command.getOrigin();
+    boolean newLeases = command.hasAcquireAsset() || command.hasAcquireLeases();
+    if (!newLeases
+        && named(command, "lease_id").stream()
+            .map(id -> leases.get((String) id))
+            .anyMatch(lease -> lease != null && isForeign(lease.owner))) {
+      return Model.no(Rule.RULE_OTHER_HOST, "lease_id");
+    }
+    // In ReleaseLeases, the session is only a filter.
+    if (!command.hasReleaseLeases()
+        && named(command, "session_id").stream()
+            .map(id -> sessions.get((String) id))
+            .anyMatch(session -> session != null && isForeign(session.owner))) {
+      return Model.no(Rule.RULE_OTHER_HOST, "session_id");
+    }
+
     return switch (command.getKindCase()) {
       case ACQUIRE_ASSET -> acquire(command.getAcquireAsset());
       case ACQUIRE_LEASES -> acquire(command.getAcquireLeases());
@@ -155,6 +196,7 @@ final class ModelLeases {
     Lease lease =
         new Lease(id, assetId, holder, ttl, ttl == 0 ? 0 : model.clock + ttl * 1000, session);
     lease.acquiredAt = model.wall;
+    lease.owner = origin.getHost();
     leases.put(id, lease);
     model.assets.use(assetId);
     return model.assets.text(assetId);
@@ -258,7 +300,7 @@ final class ModelLeases {
           .stream().filter(leases::containsKey).forEach(id -> theirs.add(leases.get(id)));
     } else {
       leases.values().stream()
-          .filter(lease -> lease.holder.equals(c.getAcquiredBy()))
+          .filter(lease -> lease.holder.equals(c.getAcquiredBy()) && !isForeign(lease.owner))
           .filter(lease -> c.getSessionId().isEmpty() || lease.session.equals(c.getSessionId()))
           .forEach(theirs::add);
     }
@@ -318,6 +360,7 @@ final class ModelLeases {
     } else if (!session.host.equals(c.getHost())) {
       return Model.no(Rule.RULE_SESSION_EXISTS, "session_id");
     }
+    session.owner = session.owner.isEmpty() ? origin.getHost() : session.owner;
     session.ttl = c.getTtlMillis();
     session.grace = c.getGraceMillis();
     return kept(session);

@@ -110,6 +110,12 @@ final class RandomEntries {
     if (random.nextInt(2) == 0) {
       command.setOrigin(
           Origin.newBuilder().setCaller("caller-" + random.nextInt(3)).setMethod("Service/Method"));
+      if (random.nextBoolean()) {
+        command
+            .getOriginBuilder()
+            .setHost("agent h" + random.nextInt(2))
+            .setConfined(random.nextBoolean());
+      }
     }
     if (random.nextInt(4) == 0) {
       command.setIdempotency(key(command.build()));

@@ -78,13 +78,14 @@ final class AgentBench {
       rows.add(row("agent, warm", atAgent, atEtcd));
       report.line("The warm agent has %.0f MiB.", residentMib(process));
     }
-    try (ChildProcess unused = agents.startReal(host);
+    try (ChildProcess process = agents.startReal(host);
         LightHttp toAgent = new LightHttp(host.apiAddress())) {
       Metald agent = new Metald(toAgent, agents.jails(host));
       List<Wait> atAgent = new ArrayList<>();
       List<Wait> atEtcd = new ArrayList<>();
       StartBench.alternate(30, agent::vm, atAgent, etcd, atEtcd);
       rows.add(row("agent, first 30 s", atAgent, atEtcd));
+      report.line("After 30 s, it has %.0f MiB.", residentMib(process));
     }
     report.table(List.of("p50, p99 ms", "query", "prepare", "whole path", "× etcd"), rows);
   }

@@ -18,6 +18,7 @@ import dev.assetmanagerd.registry.model.EntryTime;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.table.ImportRows;
 import dev.assetmanagerd.registry.table.LeaseBook;
+import dev.assetmanagerd.registry.table.LeaseHosts;
 import dev.assetmanagerd.registry.table.Table;
 import java.util.List;
 import java.util.function.IntFunction;
@@ -81,10 +82,12 @@ final class ImportHandler {
   private final ImportRows imports;
   private final AssetHandler assets;
   private final LeaseBook leases;
+  private final LeaseHosts hosts;
 
   ImportHandler(HandlerContext context) {
     this.rules = new ImportRules(context.sql());
     this.imports = new ImportRows(context.sql());
+    this.hosts = new LeaseHosts(context.sql());
     this.assets = new AssetHandler(context);
     this.leases = new LeaseBook(context.sql(), context.tally());
   }
@@ -134,6 +137,7 @@ final class ImportHandler {
       ImportResult result = rules.ofLease(lease, time.clockMillis(), id -> false);
       if (result.getVerdict() == Verdict.VERDICT_IMPORTED) {
         leases.restore(lease, time);
+        hosts.recordImported(lease.getId(), time);
       }
       remember(ImportRows.LEASE, lease.getId(), result);
       imported.addResults(result);

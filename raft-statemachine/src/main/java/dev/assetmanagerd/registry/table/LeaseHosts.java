@@ -15,10 +15,11 @@ import java.util.stream.Stream;
 public final class LeaseHosts {
   /**
    * A condition for the column host. Older agents send no HOST_ID, and keep their leases when they
-   * are upgraded.
+   * are upgraded. An empty host stands for any: nobody knows whose VMs have the leases that are
+   * imported, or older than these tables.
    */
   public static final String IS_OWN =
-      "(host = ?2 OR (substr(host, -1) = ' ' AND instr(?2, host) = 1))";
+      "(host IN (?2, '') OR (substr(host, -1) = ' ' AND instr(?2, host) = 1))";
 
   public static final List<Table> TABLES =
       List.of(
@@ -28,13 +29,15 @@ public final class LeaseHosts {
               "SELECT id, host FROM lease_hosts ORDER BY id",
               "TT",
               "CREATE TABLE lease_hosts (id TEXT NOT NULL PRIMARY KEY REFERENCES leases (id) ON DELETE CASCADE, host TEXT NOT NULL) STRICT, WITHOUT ROWID",
-              "CREATE INDEX lease_hosts_by_host ON lease_hosts (host)"),
+              "CREATE INDEX lease_hosts_by_host ON lease_hosts (host)",
+              "INSERT INTO lease_hosts SELECT id, '' FROM leases"),
           Table.table(
               Feature.HOSTS,
               "session_hosts",
               "SELECT id, host FROM session_hosts ORDER BY id",
               "TT",
               "CREATE TABLE session_hosts (id TEXT NOT NULL PRIMARY KEY REFERENCES sessions (id) ON DELETE CASCADE, host TEXT NOT NULL) STRICT, WITHOUT ROWID",
+              "INSERT INTO session_hosts SELECT id, '' FROM sessions",
               QuotaRows.RECOUNT_CALLERS));
 
   private final Sql sql;
@@ -50,6 +53,13 @@ public final class LeaseHosts {
         row -> row.text(1),
         host,
         limit);
+  }
+
+  /** Lets any host change a new lease. */
+  public void recordImported(String leaseId, EntryTime time) {
+    if (time.has(Feature.HOSTS)) {
+      sql.updateOne("INSERT INTO lease_hosts VALUES (?, '')", leaseId);
+    }
   }
 
   /** Notes the host of what a command has made. */
