@@ -17,9 +17,16 @@ public final class CallFailedException extends RuntimeException {
 
   private final Status.Code code;
   private final boolean outcomeUnknown;
+  private final ErrorReason reason;
 
   CallFailedException(Status.Code code, boolean outcomeUnknown, String message) {
+    this(code, ErrorReason.OTHER, outcomeUnknown, message);
+  }
+
+  public CallFailedException(
+      Status.Code code, ErrorReason reason, boolean outcomeUnknown, String message) {
     super(message);
+    this.reason = reason;
     this.code = code;
     this.outcomeUnknown = outcomeUnknown;
   }
@@ -48,6 +55,7 @@ public final class CallFailedException extends RuntimeException {
                 .anyMatch(detail -> detail.is(RetryInfo.class));
     return new CallFailedException(
         late ? Status.Code.DEADLINE_EXCEEDED : status.getCode(),
+        ErrorReason.of(failure),
         changes && mayHaveBeenDone(failure),
         description == null ? "the node gave no reason" : description);
   }
@@ -78,6 +86,10 @@ public final class CallFailedException extends RuntimeException {
 
   public Status.Code code() {
     return code;
+  }
+
+  public ErrorReason reason() {
+    return reason;
   }
 
   public boolean outcomeUnknown() {

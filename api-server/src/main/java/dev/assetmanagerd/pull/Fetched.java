@@ -3,7 +3,6 @@ package dev.assetmanagerd.pull;
 import com.google.common.hash.Hasher;
 import com.google.common.hash.Hashing;
 import com.google.common.io.ByteStreams;
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.packing.Decompression;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
@@ -65,13 +64,13 @@ final class Fetched extends ProxyInputStream {
       found = digest.hash().toString();
     }
     if (sizeBytes >= 0 && (position > sizeBytes || (bytes < 0 && position < sizeBytes))) {
-      throw ApiErrors.dataLoss(
-          "source: %s should have %d bytes, but has %s"
+      throw PullErrors.damagedSource(
+          "%s should have %d bytes, but has %s"
               .formatted(name, sizeBytes, bytes < 0 ? position : "more"));
     }
     if (bytes < 0 && !checksum.isEmpty() && !checksum.equals(found)) {
-      throw ApiErrors.dataLoss(
-          "source: %s should have the SHA-%d %s, but has %s"
+      throw PullErrors.damagedSource(
+          "%s should have the SHA-%d %s, but has %s"
               .formatted(name, checksum.length() * 4, checksum, found));
     }
     return bytes;
@@ -112,12 +111,12 @@ final class Fetched extends ProxyInputStream {
   private StatusRuntimeException damaged(IOException failure) throws IOException {
     Optional<String> limit = Decompression.exceededLimit(failure);
     if (limit.isPresent()) {
-      return ApiErrors.failedPrecondition("source: " + name + " is not unpacked: " + limit.get());
+      return PullErrors.unusableSource(name + " is not unpacked: " + limit.get());
     }
     if (!checksum.isEmpty()) {
       ByteStreams.exhaust(this); // a wrong digest says more
     }
     String why = failure.getMessage() == null ? "it is cut off" : failure.getMessage();
-    return ApiErrors.dataLoss("source: " + name + " cannot be unpacked: " + why);
+    return PullErrors.damagedSource(name + " cannot be unpacked: " + why);
   }
 }

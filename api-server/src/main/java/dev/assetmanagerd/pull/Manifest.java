@@ -69,18 +69,17 @@ record Manifest(
   /** Throws unless the layers can be used. */
   List<Descriptor> checkedLayers() {
     if (layers == null && Objects.equals(schemaVersion, 1)) {
-      throw ApiErrors.failedPrecondition(
-          "source: has Docker's retired schema 1; convert it with: skopeo copy --format oci");
+      throw PullErrors.unusableSource(
+          "has Docker's retired schema 1; convert it with: skopeo copy --format oci");
     }
     if (layers == null || layers.isEmpty() || layers.size() > MAX_LAYERS) {
-      throw ApiErrors.failedPrecondition(
-          "source: has %d layers in a known format; 1 to %d are allowed"
+      throw PullErrors.unusableSource(
+          "has %d layers in a known format; 1 to %d are allowed"
               .formatted(layers == null ? 0 : layers.size(), MAX_LAYERS));
     }
     if (isContainerImage()
         && layers.stream().anyMatch(layer -> layer.mediaType().endsWith("+encrypted"))) {
-      throw ApiErrors.failedPrecondition(
-          "source: has encrypted layers; push the image without encryption");
+      throw PullErrors.unusableSource("has encrypted layers; push the image without encryption");
     }
     return layers;
   }

@@ -5,6 +5,7 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.image.ImageContent;
 import dev.assetmanagerd.image.v1.PullAssetRequest;
 import dev.assetmanagerd.packing.Decompression;
@@ -85,8 +86,8 @@ record Pull(
 
   private void requireAllowed(long bytes) {
     if (bytes > settings.maxBytes()) {
-      throw ApiErrors.failedPrecondition(
-          "source: has %d bytes; MAX_ASSET_SIZE is %d".formatted(bytes, settings.maxBytes()));
+      throw PullErrors.unusableSource(
+          "has %d bytes; MAX_ASSET_SIZE is %d".formatted(bytes, settings.maxBytes()));
     }
   }
 
@@ -101,8 +102,9 @@ record Pull(
         ImageContent content = ImageContent.of(head);
         if (metadata.setType(content.type()).getType() == AssetType.ASSET_TYPE_UNSPECIFIED) {
           throw content.isFailedDownload()
-              ? ApiErrors.invalid(
-                  "source", "the file is " + content.description() + "; check its address")
+              ? ErrorReason.SOURCE_FAILED.addTo(
+                  ApiErrors.invalid(
+                      "source", "the file is " + content.description() + "; check its address"))
               : ApiErrors.invalid(
                   "metadata.type", "must be given, because the file is " + content.description());
         }
@@ -138,8 +140,8 @@ record Pull(
       throw ApiErrors.invalid("init", "is for container images, but the source is a file");
     }
     if (layers.size() > 1 || !layers.get(0).annotation("io.deis.oras.content.unpack").isEmpty()) {
-      throw ApiErrors.failedPrecondition(
-          "source: is an artifact of several files or a directory; push one file");
+      throw PullErrors.unusableSource(
+          "is an artifact of several files or a directory; push one file");
     }
     String origin = image.withDigest(digest).toString();
     for (Asset asset : target.earlier(origin)) {

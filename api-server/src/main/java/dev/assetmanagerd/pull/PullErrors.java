@@ -1,6 +1,7 @@
 package dev.assetmanagerd.pull;
 
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.storage.blob.InvalidLocationException;
 import dev.assetmanagerd.storage.http.HttpSourceException;
 import dev.assetmanagerd.text.FileText;
@@ -13,6 +14,14 @@ import java.nio.file.NoSuchFileException;
 final class PullErrors {
   private PullErrors() {}
 
+  static StatusRuntimeException unusableSource(String why) {
+    return ErrorReason.SOURCE_FAILED.addTo(ApiErrors.failedPrecondition("source: " + why));
+  }
+
+  static StatusRuntimeException damagedSource(String why) {
+    return ErrorReason.SOURCE_FAILED.addTo(ApiErrors.dataLoss("source: " + why));
+  }
+
   static StatusRuntimeException of(IOException failure) {
     return of("source", failure);
   }
@@ -20,14 +29,15 @@ final class PullErrors {
   static StatusRuntimeException of(String field, IOException failure) {
 
     if (failure instanceof HttpSourceException source) {
-      return ApiErrors.ofSource(field + ": ", source);
+      return ErrorReason.SOURCE_FAILED.addTo(ApiErrors.ofSource(field + ": ", source));
     }
     if (failure instanceof InvalidLocationException refused) {
-      return forbidden(field, refused);
+      return ErrorReason.SOURCE_FAILED.addTo(forbidden(field, refused));
     }
     if (failure instanceof NoSuchFileException missing
         && String.valueOf(missing.getFile()).startsWith("http")) {
-      return ApiErrors.notFound(field + ": there is no file at " + missing.getFile());
+      return ErrorReason.SOURCE_FAILED.addTo(
+          ApiErrors.notFound(field + ": there is no file at " + missing.getFile()));
     }
     return Status.INTERNAL
         .withDescription("on the leader: " + FileText.describe(failure))

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.pull;
 
 import com.google.common.hash.Hashing;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.storage.http.WebClient;
 import dev.assetmanagerd.storage.http.WebProxy;
 import dev.assetmanagerd.storage.http.WebResponse;
@@ -46,12 +46,9 @@ final class RegistryClient {
     try {
       return task.run(new RegistryClient(web, settings, mirror == null ? image : image.at(mirror)));
     } catch (IOException | StatusRuntimeException e) {
-      String why =
-          String.valueOf(
-              (e instanceof IOException io ? PullErrors.of(io) : (StatusRuntimeException) e)
-                  .getStatus()
-                  .getDescription());
-      if (mirror == null || !why.startsWith("source: ")) {
+      StatusRuntimeException error =
+          e instanceof IOException io ? PullErrors.of(io) : (StatusRuntimeException) e;
+      if (mirror == null || ErrorReason.of(error) != ErrorReason.SOURCE_FAILED) {
         throw e;
       }
       try {
@@ -59,6 +56,7 @@ final class RegistryClient {
       } catch (IOException onlyTheMirrorIsAllowed) {
         throw e;
       }
+      String why = error.getStatus().getDescription();
       log.warn("the mirror of {} has failed, so the registry is asked: {}", image, why);
       return task.run(new RegistryClient(web, settings, image));
     }
@@ -77,8 +75,7 @@ final class RegistryClient {
         return digest;
       }
     }
-    throw ApiErrors.failedPrecondition(
-        "source: more than " + MAX_INDEXES + " indexes lead to its manifest");
+    throw PullErrors.unusableSource("more than " + MAX_INDEXES + " indexes lead to its manifest");
   }
 
   Manifest manifest(String digest) throws IOException {
@@ -97,7 +94,7 @@ final class RegistryClient {
             ? "sha512:" + Hashing.sha512().hashBytes(bytes)
             : "sha256:" + Hashing.sha256().hashBytes(bytes);
     if (version.contains(":") && !version.equals(digest)) {
-      throw ApiErrors.dataLoss("source: the manifest " + version + " has the digest " + digest);
+      throw PullErrors.damagedSource("the manifest " + version + " has the digest " + digest);
     }
     manifests.put(digest, RegistryJson.parse(bytes, Manifest.class));
     return digest;
@@ -139,8 +136,8 @@ final class RegistryClient {
         throw e;
       }
       if (!settings.web().allowPlain()) {
-        throw ApiErrors.failedPrecondition(
-            "source: " + image.host() + " has no TLS; that needs HTTP_SOURCE_ALLOW_PLAIN");
+        throw PullErrors.unusableSource(
+            image.host() + " has no TLS; that needs HTTP_SOURCE_ALLOW_PLAIN");
       }
       scheme = "http";
       return get(path);

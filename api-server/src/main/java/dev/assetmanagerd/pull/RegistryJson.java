@@ -3,7 +3,6 @@ package dev.assetmanagerd.pull;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.gson.Gson;
-import dev.assetmanagerd.call.ApiErrors;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.Objects;
@@ -17,8 +16,8 @@ final class RegistryJson {
   static byte[] read(InputStream in) throws IOException {
     byte[] bytes = in.readNBytes(MAX_BYTES + 1);
     if (bytes.length > MAX_BYTES) {
-      throw ApiErrors.failedPrecondition(
-          "source: the registry has sent more than %d MiB of JSON".formatted(MAX_BYTES >> 20));
+      throw PullErrors.unusableSource(
+          "the registry has sent more than %d MiB of JSON".formatted(MAX_BYTES >> 20));
     }
     return bytes;
   }
@@ -27,8 +26,7 @@ final class RegistryJson {
     try {
       return Objects.requireNonNull(new Gson().fromJson(new String(json, UTF_8), type));
     } catch (RuntimeException e) { // Gson wraps what a constructor throws in a plain one
-      throw ApiErrors.failedPrecondition(
-          "source: the registry has sent an invalid " + type.getSimpleName());
+      throw PullErrors.unusableSource("the registry has sent an invalid " + type.getSimpleName());
     }
   }
 }

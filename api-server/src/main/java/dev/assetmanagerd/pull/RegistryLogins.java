@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.google.common.base.Splitter;
 import com.google.gson.annotations.SerializedName;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.storage.http.WebClient;
 import dev.assetmanagerd.storage.http.WebResponse;
 import java.io.IOException;
@@ -101,8 +102,7 @@ final class RegistryLogins implements WebClient.Logins {
       throws IOException {
     String realm = challenge.get("realm");
     if (target.getScheme().equals("https") && !realm.startsWith("https:")) {
-      throw ApiErrors.failedPrecondition(
-          "source: " + target.getAuthority() + " wants a login without TLS");
+      throw PullErrors.unusableSource(target.getAuthority() + " wants a login without TLS");
     }
     List<String> scopes =
         Splitter.on(' ')
@@ -145,10 +145,8 @@ final class RegistryLogins implements WebClient.Logins {
           .findFirst()
           .orElseThrow(
               () ->
-                  ApiErrors.failedPrecondition(
-                      "source: "
-                          + response.server()
-                          + " has accepted the login, but sent no token"));
+                  PullErrors.unusableSource(
+                      response.server() + " has accepted the login, but sent no token"));
     }
   }
 
@@ -168,17 +166,18 @@ final class RegistryLogins implements WebClient.Logins {
           "source: %s answered with status %d for %s of %s%s"
               .formatted(
                   response.server(), response.status(), what, image.repository(), reason(response));
-      throw switch (response.status()) {
-        case 401, 403 -> ApiErrors.permissionDenied(message + "; " + advice);
-        case 404 -> ApiErrors.notFound(message);
-        case 429 ->
-            ApiErrors.resourceExhausted(
-                message + "; log in with REGISTRY_AUTH_FILE, or use REGISTRY_MIRRORS");
-        default ->
-            response.status() >= 500
-                ? ApiErrors.unavailable(message)
-                : ApiErrors.failedPrecondition(message);
-      };
+      throw ErrorReason.SOURCE_FAILED.addTo(
+          switch (response.status()) {
+            case 401, 403 -> ApiErrors.permissionDenied(message + "; " + advice);
+            case 404 -> ApiErrors.notFound(message);
+            case 429 ->
+                ApiErrors.resourceExhausted(
+                    message + "; log in with REGISTRY_AUTH_FILE, or use REGISTRY_MIRRORS");
+            default ->
+                response.status() >= 500
+                    ? ApiErrors.unavailable(message)
+                    : ApiErrors.failedPrecondition(message);
+          });
     }
   }
 

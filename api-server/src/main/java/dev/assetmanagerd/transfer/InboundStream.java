@@ -2,6 +2,7 @@ package dev.assetmanagerd.transfer;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.packing.BadChunkException;
 import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
@@ -145,7 +146,8 @@ final class InboundStream<Q, S> implements StreamObserver<Q> {
     end();
     response.onError(
         failure instanceof BadChunkException
-            ? ApiErrors.invalid("packed", String.valueOf(failure.getMessage()))
+            ? ErrorReason.PACKING_REFUSED.addTo(
+                ApiErrors.invalid("packed", String.valueOf(failure.getMessage())))
             : handler.told(failure));
   }
 

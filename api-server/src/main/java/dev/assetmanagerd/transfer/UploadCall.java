@@ -9,6 +9,7 @@ import dev.assetmanagerd.api.v1.UploadAssetResponse;
 import dev.assetmanagerd.asset.AssetRequests;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.packing.Packer;
 import dev.assetmanagerd.packing.Unpacker;
 import dev.assetmanagerd.storage.blob.BlobTooLargeException;
@@ -111,9 +112,10 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
     String checksum = bytes.digest().hex();
     String expectedChecksum = scope.expectedChecksum();
     if (!expectedChecksum.isEmpty() && !expectedChecksum.equals(checksum)) {
-      throw ApiErrors.invalid(
-          "header Assetmanager-Checksum",
-          "is " + expectedChecksum + ", but the bytes of the stream have " + checksum);
+      throw ErrorReason.CHECKSUM_MISMATCH.addTo(
+          ApiErrors.invalid(
+              "header Assetmanager-Checksum",
+              "is " + expectedChecksum + ", but the bytes of the stream have " + checksum));
     }
     return UploadAssetResponse.newBuilder()
         .setAsset(uploads.publish(scope, wanted, signatures, bytes, room))

@@ -6,6 +6,7 @@ import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.packing.Unpacker;
 import dev.assetmanagerd.packing.v1.PackedChunk;
@@ -99,8 +100,9 @@ final class UploadChunks implements Closeable {
   }
 
   private static StatusRuntimeException unreadable(String id, @Nullable String why) {
-    return ApiErrors.failedPrecondition(
-        "packed.base_id: cannot read " + ApiErrors.quoted(id) + ": " + why);
+    return ErrorReason.BASE_UNREADABLE.addTo(
+        ApiErrors.failedPrecondition(
+            "packed.base_id: cannot read " + ApiErrors.quoted(id) + ": " + why));
   }
 
   @Override

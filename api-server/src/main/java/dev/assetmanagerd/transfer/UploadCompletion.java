@@ -10,6 +10,7 @@ import dev.assetmanagerd.call.CallReads;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.image.ImageCheck;
 import dev.assetmanagerd.image.ImageContent;
 import dev.assetmanagerd.log.v1.UploadPart;
@@ -88,8 +89,9 @@ final class UploadCompletion {
       throws IOException {
     String id = Fields.id("upload_id", request.getUploadId());
     if (!running.add(id)) {
-      throw ApiErrors.unchanged(
-          "upload_id: another call completes this upload on this node; ask again when it has ended");
+      throw ErrorReason.COMPLETION_RUNNING.addTo(
+          ApiErrors.unchanged(
+              "upload_id: another call completes this upload on this node; ask again when it has ended"));
     }
     try {
       return complete(scope, id);
@@ -291,8 +293,9 @@ final class UploadCompletion {
   }
 
   private static RuntimeException otherBytes(String announced, String found) {
-    return ApiErrors.invalid(
-        "checksum", "is " + announced + ", but the bytes of the upload have " + found);
+    return ErrorReason.CHECKSUM_MISMATCH.addTo(
+        ApiErrors.invalid(
+            "checksum", "is " + announced + ", but the bytes of the upload have " + found));
   }
 
   /** Verified bytes that the client has uploaded directly to the store. */

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.assetmanagerd.tls.ChannelSecurity;
 import dev.assetmanagerd.tls.TlsFiles;
+import io.grpc.Metadata;
 import io.grpc.Status;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -12,6 +13,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** The rules of the client that hold without a command line. No test here opens a connection. */
 class ClientTest {
@@ -60,5 +63,22 @@ class ClientTest {
                       }))
           .hasMessage("no leader");
     }
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "UNAVAILABLE, upload_id: another call completes this upload, COMPLETION_RUNNING",
+    "INVALID_ARGUMENT, data: has neither a header nor a chunk, PACKING_REFUSED",
+    "FAILED_PRECONDITION, packed.base_id: cannot read, BASE_UNREADABLE",
+    "INVALID_ARGUMENT, 'checksum: is a, but the bytes of the upload have b', CHECKSUM_MISMATCH",
+    "DATA_LOSS, 'is a, but the bytes of the blob have b', OTHER"
+  })
+  void wordsCountOnlyIfTheNodeSendsNoReason(Status.Code code, String words, ErrorReason reason) {
+    Status status = code.toStatus().withDescription(words);
+    Metadata newer = new Metadata();
+    newer.put(Metadata.Key.of("assetmanager-reason", Metadata.ASCII_STRING_MARSHALLER), "new_one");
+
+    assertThat(ErrorReason.of(status.asRuntimeException())).isEqualTo(reason);
+    assertThat(ErrorReason.of(status.asRuntimeException(newer))).isEqualTo(ErrorReason.OTHER);
   }
 }

@@ -20,6 +20,8 @@ import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.api.v1.UploadAssetRequest;
 import dev.assetmanagerd.api.v1.UploadAssetResponse;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.client.ErrorReason;
+import dev.assetmanagerd.cluster.peer.ForwardedCall;
 import dev.assetmanagerd.garbage.DamagedStore;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.process.FailPoint;
@@ -149,6 +151,13 @@ class UploadTest {
 
     assertThat(failure.getStatus().getCode()).isEqualTo(Status.Code.INVALID_ARGUMENT);
     assertThat(fields(failure)).containsExactly("header Assetmanager-Checksum");
+    assertThat(failure)
+        .as("older commands match these words")
+        .hasMessageContaining(", but the bytes of the ");
+    Metadata forwarded = ForwardedCall.ourTrailers(failure.getTrailers());
+    assertThat(ErrorReason.of(Status.INVALID_ARGUMENT.asRuntimeException(forwarded)))
+        .as("without the words, behind an agent")
+        .isEqualTo(ErrorReason.CHECKSUM_MISMATCH);
     service.assertNothingLeft();
   }
 

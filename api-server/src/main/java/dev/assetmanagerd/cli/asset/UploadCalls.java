@@ -3,6 +3,7 @@ package dev.assetmanagerd.cli.asset;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.client.CallFailedException;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.transfer.v1.AbortUploadRequest;
 import dev.assetmanagerd.transfer.v1.CompleteUploadRequest;
@@ -49,7 +50,7 @@ final class UploadCalls {
       send.run();
     } catch (CallFailedException e) {
       abortIfChanged(id, file); // That is the cause, if the file has changed.
-      if (file.isChange(e)) {
+      if (e.reason() == ErrorReason.FILE_CHANGED) {
         tryToAbort(id);
       }
 
@@ -81,7 +82,7 @@ final class UploadCalls {
         return stub(channel).completeUpload(request).getAsset();
       } catch (StatusRuntimeException e) {
         // Another run of the same command shares the upload. The client's deadline ends the wait.
-        if (!String.valueOf(e.getStatus().getDescription()).contains("another call completes")) {
+        if (ErrorReason.of(e) != ErrorReason.COMPLETION_RUNNING) {
           throw e;
         }
       }

@@ -195,7 +195,7 @@ final class UploadCommand extends BulkCommand {
         if (e.code() == Status.Code.INVALID_ARGUMENT && source.wasWritten()) {
           throw source.changed();
         }
-        if (!packing.retreat(e)) {
+        if (!packing.fallBack(e)) {
           throw e;
         }
       }

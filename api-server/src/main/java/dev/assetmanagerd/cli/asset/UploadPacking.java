@@ -3,6 +3,7 @@ package dev.assetmanagerd.cli.asset;
 import com.google.common.collect.Iterators;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.client.CallFailedException;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.packing.Packer;
 import dev.assetmanagerd.packing.v1.Packing;
@@ -116,21 +117,17 @@ final class UploadPacking implements Closeable {
   }
 
   /** Leaves out less from now on, if that may be the reason for a failure. Returns whether so. */
-  boolean retreat(CallFailedException failure) {
-    String why = String.valueOf(failure.getMessage());
-    boolean invalid = failure.code() == Status.Code.INVALID_ARGUMENT;
+  boolean fallBack(CallFailedException failure) {
+    ErrorReason reason = failure.reason();
     // In a rolling upgrade, another node may get the stream than the one that was asked.
-    if (packing != Packing.PACKING_UNSPECIFIED
-        && invalid
-        && (why.startsWith("data: ") || why.startsWith("packed: "))) {
+    if (packing != Packing.PACKING_UNSPECIFIED && reason == ErrorReason.PACKING_REFUSED) {
       packing = Packing.PACKING_UNSPECIFIED;
       baseId = "";
       return true;
     }
     if (!baseId.isEmpty()
-        && (why.startsWith("packed.base_id: ")
-            || (invalid && why.contains(", but the bytes of the ")))) {
-      warn("the bytes of " + baseId + " cannot be used (" + why + ")");
+        && (reason == ErrorReason.BASE_UNREADABLE || reason == ErrorReason.CHECKSUM_MISMATCH)) {
+      warn("the bytes of " + baseId + " cannot be used (" + failure.getMessage() + ")");
       baseId = "";
       return true;
     }

@@ -3,6 +3,7 @@ package dev.assetmanagerd.cli.asset;
 import com.google.common.hash.Hasher;
 import com.google.common.hash.Hashing;
 import dev.assetmanagerd.client.CallFailedException;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.storage.file.SparseReader;
 import io.grpc.Status;
 import java.io.IOException;
@@ -50,14 +51,11 @@ record UploadedFile(Path path, BasicFileAttributes before, String sha256, long c
     }
   }
 
-  /** Whether a failure is {@link #changed()}, which the file's attributes may not show. */
-  boolean isChange(CallFailedException failure) {
-    return Objects.equals(failure.getMessage(), changed().getMessage());
-  }
-
   CallFailedException changed() {
     return new CallFailedException(
         Status.Code.FAILED_PRECONDITION,
+        ErrorReason.FILE_CHANGED,
+        /* outcomeUnknown= */ false,
         "the file " + path + " has changed during the upload; upload it again when it is complete");
   }
 }
