@@ -4,6 +4,7 @@ import com.google.protobuf.Any;
 import com.google.protobuf.util.Durations;
 import com.google.rpc.Code;
 import com.google.rpc.RetryInfo;
+import dev.assetmanagerd.client.CallFailure;
 import io.grpc.Metadata;
 import io.grpc.StatusRuntimeException;
 import io.grpc.protobuf.StatusProto;
@@ -11,8 +12,6 @@ import java.time.Duration;
 
 /** The error for a caller that has reached a limit. */
 public final class Overload {
-  private static final Metadata.Key<String> OUTCOME =
-      Metadata.Key.of("assetmanager-outcome", Metadata.ASCII_STRING_MARSHALLER);
 
   private Overload() {}
 
@@ -25,7 +24,7 @@ public final class Overload {
    */
   public static StatusRuntimeException refusal(String message, Duration retryAfter) {
     Metadata trailers = new Metadata();
-    trailers.put(OUTCOME, "unchanged");
+    trailers.put(CallFailure.OUTCOME, "unchanged");
     return StatusProto.toStatusRuntimeException(
         com.google.rpc.Status.newBuilder()
             .setCode(Code.RESOURCE_EXHAUSTED_VALUE)

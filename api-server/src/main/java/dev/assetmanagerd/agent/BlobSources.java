@@ -13,6 +13,7 @@ import dev.assetmanagerd.channel.v1.Channel;
 import dev.assetmanagerd.channel.v1.ChannelServiceGrpc;
 import dev.assetmanagerd.channel.v1.GetChannelRequest;
 import dev.assetmanagerd.channel.v1.Move;
+import dev.assetmanagerd.client.CallFailure;
 import dev.assetmanagerd.cluster.peer.PeerChannel;
 import dev.assetmanagerd.cluster.peer.SentTracer;
 import dev.assetmanagerd.host.blob.PeerBlobStream;
@@ -89,7 +90,7 @@ final class BlobSources implements AutoCloseable {
         new ClientCall.Listener<>() {
           @Override
           public void onClose(Status status, Metadata trailers) {
-            answered.complete(!Nodes.isNodeFailure(status.asException()));
+            answered.complete(!CallFailure.of(status.asException()).isNodeFailure());
           }
         },
         new Metadata());
@@ -172,7 +173,7 @@ final class BlobSources implements AutoCloseable {
     } catch (NoSuchFileException | PeerBlobStream.BusyException | ClosedByInterruptException e) {
       throw e;
     } catch (IOException e) {
-      if (e.getCause() != null && !Nodes.isNodeFailure(e.getCause())) {
+      if (e.getCause() != null && !CallFailure.of(e.getCause()).isNodeFailure()) {
         throw e;
       }
     }

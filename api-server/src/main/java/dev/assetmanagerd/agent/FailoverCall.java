@@ -1,12 +1,12 @@
 package dev.assetmanagerd.agent;
 
 import com.google.rpc.Code;
-import com.google.rpc.RetryInfo;
 import dev.assetmanagerd.access.MethodRule;
 import dev.assetmanagerd.base.Backoff;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Deadlines;
+import dev.assetmanagerd.client.CallFailure;
 import dev.assetmanagerd.cluster.peer.SentTracer;
 import io.grpc.Context;
 import io.grpc.Deadline;
@@ -15,11 +15,9 @@ import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.SynchronizationContext;
-import io.grpc.protobuf.StatusProto;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
@@ -125,19 +123,13 @@ final class FailoverCall<Q, S> {
       return;
     }
     StatusRuntimeException error = ApiErrors.of(failure);
-    Metadata trailers = Objects.requireNonNullElseGet(error.getTrailers(), Metadata::new);
-    boolean unchanged =
-        !rule.changes() || !tracer.sent() || "unchanged".equals(trailers.get(ApiErrors.OUTCOME));
-    // With this detail, an overloaded node has done nothing, and any other one is still working.
-    boolean later =
-        StatusProto.fromStatusAndTrailers(error.getStatus(), trailers).getDetailsList().stream()
-            .anyMatch(detail -> detail.is(RetryInfo.class));
-    boolean overloaded = later && error.getStatus().getCode() == Status.Code.RESOURCE_EXHAUSTED;
-    if (!overloaded && (later || !Nodes.isNodeFailure(error))) {
+    CallFailure failed = CallFailure.of(error);
+    boolean overloaded = failed.isOverload();
+    if (!overloaded && (failed.isStillWorking() || !failed.isNodeFailure())) {
       result.completeExceptionally(error);
       return;
     }
-    outcomeUnknown |= !unchanged;
+    outcomeUnknown |= rule.changes() && tracer.sent() && failed.outcomeUnknown();
     lastFailure = error;
     if (outcomeUnknown && !rule.repeatable()) {
       fail(node + ": " + Nodes.reason(error));

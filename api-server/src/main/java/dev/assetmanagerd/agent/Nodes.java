@@ -8,6 +8,7 @@ import dev.assetmanagerd.agent.v1.PingResponse;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.Deadlines;
+import dev.assetmanagerd.client.CallFailure;
 import dev.assetmanagerd.client.Endpoint;
 import dev.assetmanagerd.cluster.peer.NodeLinks;
 import dev.assetmanagerd.cluster.peer.SentTracer;
@@ -21,13 +22,11 @@ import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.time.Duration;
-import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Random;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentSkipListMap;
@@ -52,12 +51,6 @@ final class Nodes implements AutoCloseable {
 
   /** If the home has not answered by then, the others are asked too. */
   private static final Duration HEAD_START = Duration.ofMillis(400);
-
-  /**
-   * The codes of a node that is gone, frozen, stopping, without a leader, or of another cluster.
-   */
-  private static final Set<Status.Code> NODE_FAILURES =
-      EnumSet.of(Status.Code.UNAVAILABLE, Status.Code.DEADLINE_EXCEEDED, Status.Code.CANCELLED);
 
   private final String clusterId;
   private final String hostId;
@@ -235,18 +228,11 @@ final class Nodes implements AutoCloseable {
             new SentTracer())
         .handle(
             (reply, failure) -> {
-              if (failure != null && isNodeFailure(failure)) {
+              if (failure != null && CallFailure.of(failure).isNodeFailure()) {
                 throw new CompletionException(failure);
               }
               return PingResponse.getDefaultInstance();
             });
-  }
-
-  /** Whether another node, or a later call, may do better. */
-  static boolean isNodeFailure(Throwable failure) {
-    Status status = Status.fromThrowable(failure);
-    // Only errors that gRPC has made up itself, such as for a broken connection, have a cause.
-    return NODE_FAILURES.contains(status.getCode()) || status.getCause() != null;
   }
 
   /** The words of a failure, with the cause of a failed connection. */

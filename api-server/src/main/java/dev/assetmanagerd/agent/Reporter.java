@@ -10,6 +10,7 @@ import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Backoff;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.Deadlines;
+import dev.assetmanagerd.client.CallFailure;
 import dev.assetmanagerd.cluster.peer.SentTracer;
 import dev.assetmanagerd.fleet.AgentDirectory;
 import dev.assetmanagerd.prefetch.v1.Agent;
@@ -118,7 +119,7 @@ final class Reporter implements AutoCloseable {
 
   /** Changing the node is left to the watch, which notices the same failures. */
   private void failed(Exception failure) {
-    if (failure instanceof StatusRuntimeException error && !Nodes.isNodeFailure(error)) {
+    if (failure instanceof StatusRuntimeException error && !CallFailure.of(error).isNodeFailure()) {
       String why = "the cluster refuses this agent: " + error.getStatus().getDescription();
       if (!why.equals(refusal)) {
         log.error("{}", why);

@@ -5,6 +5,7 @@ import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
 import dev.assetmanagerd.agent.v1.PingRequest;
 import dev.assetmanagerd.agent.v1.PingResponse;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.client.CallFailure;
 import dev.assetmanagerd.cluster.peer.ForwardedCall;
 import dev.assetmanagerd.cluster.peer.SentTracer;
 import io.grpc.ClientCall;
@@ -12,9 +13,7 @@ import io.grpc.Context;
 import io.grpc.Metadata;
 import io.grpc.ServerCall;
 import io.grpc.Status;
-import io.grpc.StatusRuntimeException;
 import io.grpc.SynchronizationContext;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -55,7 +54,7 @@ final class StreamForwarding<Q, S> extends ServerCall.Listener<Q> {
 
   private void begin(Nodes.Reply<PingResponse> pinged, @Nullable Throwable failure) {
     // A node that refuses the ping will say what it thinks of the call itself.
-    if (failure != null && (ping.isCancelled() || Nodes.isNodeFailure(failure))) {
+    if (failure != null && (ping.isCancelled() || CallFailure.of(failure).isNodeFailure())) {
       fail(failure);
       return;
     }
@@ -73,11 +72,8 @@ final class StreamForwarding<Q, S> extends ServerCall.Listener<Q> {
   }
 
   private void fail(Throwable failure) {
-    StatusRuntimeException error = ApiErrors.of(failure);
-    caller.close(
-        error.getStatus(),
-        ForwardedCall.ourTrailers(
-            Objects.requireNonNullElseGet(error.getTrailers(), Metadata::new)));
+    CallFailure error = CallFailure.of(ApiErrors.of(failure));
+    caller.close(error.status(), ForwardedCall.ourTrailers(error.trailers()));
     onCancel();
   }
 
@@ -169,7 +165,7 @@ final class StreamForwarding<Q, S> extends ServerCall.Listener<Q> {
       boolean broken =
           trailers.keys().isEmpty()
               && status.getCode() != Status.Code.DEADLINE_EXCEEDED
-              && Nodes.isNodeFailure(status.asException());
+              && CallFailure.of(status.asException()).isNodeFailure();
       if (broken && MethodRule.of(caller.getMethodDescriptor()).changes()) {
         trailers.put(ApiErrors.OUTCOME, "unknown");
       }

@@ -2,11 +2,11 @@ package dev.assetmanagerd.agent;
 
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.client.CallFailure;
 import dev.assetmanagerd.cluster.peer.ForwardedCall;
 import io.grpc.Metadata;
 import io.grpc.ServerCall;
 import io.grpc.Status;
-import io.grpc.StatusRuntimeException;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
@@ -86,11 +86,8 @@ final class UnaryForwarding<Q, S> extends ServerCall.Listener<Q> {
       call.sendMessage(reply.message());
       call.close(Status.OK, new Metadata());
     } else {
-      StatusRuntimeException error = ApiErrors.of(failure);
-      call.close(
-          error.getStatus(),
-          ForwardedCall.ourTrailers(
-              Objects.requireNonNullElseGet(error.getTrailers(), Metadata::new)));
+      CallFailure error = CallFailure.of(ApiErrors.of(failure));
+      call.close(error.status(), ForwardedCall.ourTrailers(error.trailers()));
     }
   }
 

@@ -6,6 +6,7 @@ import com.google.rpc.BadRequest;
 import com.google.rpc.Code;
 import com.google.rpc.RetryInfo;
 import dev.assetmanagerd.access.Overload;
+import dev.assetmanagerd.client.CallFailure;
 import dev.assetmanagerd.log.v1.Rejection;
 import dev.assetmanagerd.options.ProtoOptions;
 import dev.assetmanagerd.raft.ClusterUnavailableException;
@@ -49,8 +50,7 @@ public final class ApiErrors {
    * Trailer of an error. {@code unknown}: the change may have been made all the same. {@code
    * unchanged}: it was certainly not made, and the caller may try another node.
    */
-  public static final Metadata.Key<String> OUTCOME =
-      Metadata.Key.of("assetmanager-outcome", Metadata.ASCII_STRING_MARSHALLER);
+  public static final Metadata.Key<String> OUTCOME = CallFailure.OUTCOME;
 
   private static final Logger log = LoggerFactory.getLogger(ApiErrors.class);
 

@@ -1,10 +1,7 @@
 package dev.assetmanagerd.client;
 
-import com.google.rpc.RetryInfo;
-import io.grpc.Metadata;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
-import io.grpc.protobuf.StatusProto;
 
 /** A call that failed on every node that was asked. */
 public final class CallFailedException extends RuntimeException {
@@ -12,8 +9,6 @@ public final class CallFailedException extends RuntimeException {
   public static final String NEEDS_TLS = "this port speaks TLS";
 
   private static final long serialVersionUID = 1L;
-  private static final Metadata.Key<String> OUTCOME =
-      Metadata.Key.of("assetmanager-outcome", Metadata.ASCII_STRING_MARSHALLER);
 
   private final Status.Code code;
   private final boolean outcomeUnknown;
@@ -37,26 +32,18 @@ public final class CallFailedException extends RuntimeException {
   }
 
   /**
-   * @param changes whether the call changes something: then a node that became unavailable or ran
-   *     out of time may have made the change, unless it says otherwise
+   * @param changes whether the call changes something
    */
-  static CallFailedException of(StatusRuntimeException failure, boolean changes) {
-    Status status = failure.getStatus();
-    String description = status.getDescription();
+  static CallFailedException of(StatusRuntimeException error, boolean changes) {
+    CallFailure failure = CallFailure.of(error);
+    String description = error.getStatus().getDescription();
     if (description != null && description.contains(NEEDS_TLS)) {
       description = NEEDS_TLS;
     }
-    // RetryInfo means that the node is still working and the time is up, so do not fail over.
-    boolean late =
-        status.getCode() == Status.Code.UNAVAILABLE
-            && StatusProto.fromStatusAndTrailers(status, failure.getTrailers())
-                .getDetailsList()
-                .stream()
-                .anyMatch(detail -> detail.is(RetryInfo.class));
     return new CallFailedException(
-        late ? Status.Code.DEADLINE_EXCEEDED : status.getCode(),
-        ErrorReason.of(failure),
-        changes && mayHaveBeenDone(failure),
+        failure.isStillWorking() ? Status.Code.DEADLINE_EXCEEDED : error.getStatus().getCode(),
+        ErrorReason.of(error),
+        changes && failure.outcomeUnknown(),
         description == null ? "the node gave no reason" : description);
   }
 
@@ -64,15 +51,6 @@ public final class CallFailedException extends RuntimeException {
   public static CallFailedException interrupted(boolean outcomeUnknown) {
     Thread.currentThread().interrupt();
     return new CallFailedException(Status.Code.CANCELLED, outcomeUnknown, "interrupted");
-  }
-
-  private static boolean mayHaveBeenDone(StatusRuntimeException failure) {
-    Metadata trailers = failure.getTrailers();
-    String outcome = trailers == null ? null : trailers.get(OUTCOME);
-    return switch (failure.getStatus().getCode()) {
-      case UNAVAILABLE, DEADLINE_EXCEEDED, CANCELLED -> !"unchanged".equals(outcome);
-      default -> "unknown".equals(outcome);
-    };
   }
 
   /**

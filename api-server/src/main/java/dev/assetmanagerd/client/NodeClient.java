@@ -214,7 +214,8 @@ public final class NodeClient implements AutoCloseable {
         ManagedChannel channel = connected(endpoint);
         return probes && i < endpoints.size() - 1
             ? new Watchdog()
-                .guardWithProbes(() -> call.apply(channel), () -> builder(endpoint).build())
+                .guardWithProbes(
+                    () -> call.apply(channel), () -> builder(endpoint, security).build())
             : call.apply(channel);
       } catch (StatusRuntimeException e) {
         failure = CallFailedException.of(e, changes);
@@ -233,8 +234,12 @@ public final class NodeClient implements AutoCloseable {
     throw new CallFailedException(Status.Code.UNAVAILABLE, unknown, String.join("; ", reasons));
   }
 
-  private NettyChannelBuilder builder(Endpoint endpoint) {
-    return security.secure(NettyChannelBuilder.forAddress(endpoint.host(), endpoint.port()));
+  /** Every channel of a command begins here. */
+  public static NettyChannelBuilder builder(Endpoint endpoint, ChannelSecurity security) {
+    return security
+        .secure(NettyChannelBuilder.forAddress(endpoint.host(), endpoint.port()))
+        .keepAliveTime(KEEP_ALIVE.toMillis(), TimeUnit.MILLISECONDS)
+        .maxInboundMessageSize(MAX_RESPONSE_BYTES);
   }
 
   /** Connects first: a call that fails without a connection was certainly not made. */
@@ -247,11 +252,7 @@ public final class NodeClient implements AutoCloseable {
       before.shutdownNow();
     }
     ManagedChannel channel =
-        builder(endpoint)
-            .keepAliveTime(KEEP_ALIVE.toMillis(), TimeUnit.MILLISECONDS)
-            .maxInboundMessageSize(MAX_RESPONSE_BYTES)
-            .intercept(new DeadlineLimit(deadline))
-            .build();
+        builder(endpoint, security).intercept(new DeadlineLimit(deadline)).build();
     channels.put(endpoint, channel);
     CompletableFuture<ConnectivityState> settled = new CompletableFuture<>();
     watch(channel, settled);

@@ -1,5 +1,7 @@
 package dev.assetmanagerd.doctor;
 
+import dev.assetmanagerd.client.Endpoint;
+import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.config.HostPort;
 import dev.assetmanagerd.node.v1.Foundation;
 import dev.assetmanagerd.node.v1.GetFoundationRequest;
@@ -10,7 +12,6 @@ import dev.assetmanagerd.tls.ChannelSecurity;
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
 import io.grpc.StatusRuntimeException;
-import io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.MetadataUtils;
 import java.time.Clock;
 import java.time.DateTimeException;
@@ -37,7 +38,7 @@ record NodeAnswer(Optional<Foundation> node, Duration behind, String error) {
 
   static NodeAnswer ask(HostPort api, ChannelSecurity security, Clock clock) {
     ManagedChannel channel =
-        security.secure(NettyChannelBuilder.forAddress(api.host(), api.port())).build();
+        NodeClient.builder(new Endpoint(api.host(), api.port()), security).build();
     AtomicReference<Metadata> headers = new AtomicReference<>();
     try {
       Instant asked = clock.instant();
@@ -62,7 +63,7 @@ record NodeAnswer(Optional<Foundation> node, Duration behind, String error) {
   /** Asks a node for its status. Returns empty if it does not answer. */
   static Optional<NodeStatus> status(HostPort api, ChannelSecurity security) {
     ManagedChannel channel =
-        security.secure(NettyChannelBuilder.forAddress(api.host(), api.port())).build();
+        NodeClient.builder(new Endpoint(api.host(), api.port()), security).build();
     try {
       return Optional.of(
           NodeServiceGrpc.newBlockingStub(channel)

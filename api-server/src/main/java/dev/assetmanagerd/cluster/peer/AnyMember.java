@@ -1,17 +1,16 @@
 package dev.assetmanagerd.cluster.peer;
 
 import dev.assetmanagerd.call.Deadlines;
+import dev.assetmanagerd.client.CallFailure;
 import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc;
 import dev.assetmanagerd.cluster.v1.ListMembersRequest;
 import dev.assetmanagerd.cluster.v1.ListMembersResponse;
 import dev.assetmanagerd.tls.ChannelSecurity;
 import io.grpc.Deadline;
-import io.grpc.Status;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
@@ -28,10 +27,6 @@ public record AnyMember(List<String> addresses, ChannelSecurity security) {
   private static final Duration ASK_TIMEOUT = Duration.ofSeconds(5);
   private static final Duration PAUSE = Duration.ofSeconds(1);
 
-  /** Errors that repeating the call cannot change. */
-  private static final Set<Status.Code> REFUSALS =
-      Set.of(Status.Code.UNAUTHENTICATED, Status.Code.PERMISSION_DENIED, Status.Code.UNIMPLEMENTED);
-
   public AnyMember {
     addresses = List.copyOf(addresses);
   }
@@ -44,10 +39,18 @@ public record AnyMember(List<String> addresses, ChannelSecurity security) {
    * @throws IOException if no member answered; has the last error of each
    */
   public ListMembersResponse members(Duration limit) throws IOException {
-    Deadline end = Deadlines.after(limit);
     if (addresses.isEmpty()) {
       throw new IOException("the cluster did not answer: no other member is known");
     }
+    try {
+      return askInRounds(Deadlines.after(limit));
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new IOException("interrupted", e);
+    }
+  }
+
+  private ListMembersResponse askInRounds(Deadline end) throws IOException, InterruptedException {
     while (true) {
       List<String> failures = new ArrayList<>();
       boolean allRefuse = true;
@@ -62,29 +65,14 @@ public record AnyMember(List<String> addresses, ChannelSecurity security) {
               .get();
         } catch (ExecutionException e) {
           failures.add(address + ": " + NodeErrors.message(e));
-          allRefuse &= REFUSALS.contains(Status.fromThrowable(e).getCode());
+          allRefuse &= CallFailure.of(e).isRefusal();
           log.info("{} cannot list the members yet: {}", address, NodeErrors.message(e));
-        } catch (InterruptedException e) {
-          throw interrupted(e);
         }
       }
       if (allRefuse || end.isExpired()) {
         throw new IOException("the cluster did not answer: " + String.join("; ", failures));
       }
-      pause();
-    }
-  }
-
-  private static void pause() throws IOException {
-    try {
       TimeUnit.MILLISECONDS.sleep(PAUSE.toMillis());
-    } catch (InterruptedException e) {
-      throw interrupted(e);
     }
-  }
-
-  private static IOException interrupted(InterruptedException e) {
-    Thread.currentThread().interrupt();
-    return new IOException("interrupted", e);
   }
 }
