@@ -11,6 +11,7 @@ import java.security.cert.CertificateException;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
@@ -49,6 +50,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class HttpExchanges implements AutoCloseable {
   private static final int MAX_REDIRECTS = 5;
+  private static final Set<Integer> BUSY = Set.of(408, 425, 429, 500, 502, 503, 504);
 
   private final HostList hosts;
   private final boolean allowPlain;
@@ -95,6 +97,10 @@ final class HttpExchanges implements AutoCloseable {
       implements AutoCloseable {
     int status() {
       return response.getCode();
+    }
+
+    boolean isBusy() {
+      return BUSY.contains(status());
     }
 
     /** Returns the value of a header; empty if there is none. */
@@ -267,10 +273,12 @@ final class HttpExchanges implements AutoCloseable {
     return switch (status) {
       case 404, 410 -> new NoSuchFileException(location.shown());
       case 412 -> changed(location);
-      case 408, 425, 429, 500, 502, 503, 504 ->
-          unavailable(location, "answered with status " + status, null);
       default ->
-          new HttpSourceException(Kind.REFUSED, location, "answered with status " + status, null);
+          new HttpSourceException(
+              answer.isBusy() ? Kind.UNAVAILABLE : Kind.REFUSED,
+              location,
+              "answered with status " + status,
+              null);
     };
   }
 

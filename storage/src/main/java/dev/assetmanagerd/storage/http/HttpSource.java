@@ -12,10 +12,7 @@ import java.security.NoSuchAlgorithmException;
 import java.time.Instant;
 import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalLong;
-import java.util.Random;
 import java.util.Set;
-import java.util.random.RandomGenerator;
 import javax.net.ssl.SSLContext;
 import org.apache.hc.client5.http.utils.DateUtils;
 
@@ -33,9 +30,6 @@ public final class HttpSource implements BlobReader, AutoCloseable {
   private static final Set<Integer> NO_HEAD = Set.of(400, 403, 405, 501);
 
   private final HttpExchanges exchanges;
-
-  /** Spreads the retries of many readers over time. */
-  private final RandomGenerator jitter = new Random();
 
   /** Creates a source that trusts the certificate authorities of the Java runtime. */
   public HttpSource(HttpSourceOptions options) {
@@ -66,25 +60,22 @@ public final class HttpSource implements BlobReader, AutoCloseable {
 
   @Override
   public ReadableByteChannel open(String location, long offset) throws IOException {
-    if (offset < 0) {
-      throw new IllegalArgumentException("offset " + offset);
-    }
-    return HttpBody.open(exchanges, exchanges.parse(location), offset, Long.MAX_VALUE, jitter);
+    return open(location, offset, Long.MAX_VALUE);
   }
 
   @Override
-  public ReadableByteChannel open(String location, long offset, long length) throws IOException {
+  public WebResponse open(String location, long offset, long length) throws IOException {
     if (offset < 0 || length < 0) {
       throw new IllegalArgumentException("offset " + offset + ", length " + length);
     }
     long end = length > Long.MAX_VALUE - offset ? Long.MAX_VALUE : offset + length;
-    return HttpBody.open(exchanges, exchanges.parse(location), offset, end, jitter);
+    return WebResponse.ofBlob(new BlobRequests(exchanges, exchanges.parse(location)), offset, end);
   }
 
   @Override
   public boolean hasRanges(String location) throws IOException {
-    try (HttpBody probe = HttpBody.open(exchanges, exchanges.parse(location), 0, 1, jitter)) {
-      return probe.isPart();
+    try (WebResponse probe = open(location, 0, 1)) {
+      return probe.status() == 206;
     }
   }
 
@@ -99,22 +90,15 @@ public final class HttpSource implements BlobReader, AutoCloseable {
 
   private HttpVersion ask(HttpLocation location) throws IOException {
     try (Answer answer = exchanges.send("HEAD", location, Map.of())) {
-      OptionalLong length = HttpVersion.length(answer);
-      if (answer.status() == 200 && length.isPresent()) {
-        return HttpVersion.of(answer, length);
+      if (answer.status() == 200 && HttpVersion.length(answer).isPresent()) {
+        return HttpVersion.of(answer);
       }
       if (answer.status() != 200 && !NO_HEAD.contains(answer.status())) {
         throw HttpExchanges.failure(answer);
       }
     }
     try (Answer answer = exchanges.send("GET", location, Map.of("Range", "bytes=0-0"))) {
-      OptionalLong size =
-          switch (answer.status()) {
-            case 200 -> HttpVersion.length(answer);
-            case 206, 416 -> HttpVersion.total(answer);
-            default -> throw HttpExchanges.failure(answer);
-          };
-      return HttpVersion.of(answer, size);
+      return HttpVersion.of(answer);
     }
   }
 

@@ -2,6 +2,7 @@ package dev.assetmanagerd.storage.http;
 
 import dev.assetmanagerd.storage.http.HttpExchanges.Answer;
 import dev.assetmanagerd.storage.http.HttpSourceException.Kind;
+import java.io.IOException;
 import java.util.OptionalLong;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -15,10 +16,16 @@ import java.util.regex.Pattern;
  */
 record HttpVersion(long sizeBytes, String etag, String lastModified) {
   private static final Pattern CONTENT_RANGE =
-      Pattern.compile("bytes ((?<from>[0-9]{1,18})-(?<to>[0-9]{1,18})|\\*)/(?<total>[0-9]{1,18})");
+      Pattern.compile(
+          "bytes ((?<from>[0-9]{1,18})-(?<to>[0-9]{1,18})|\\*)/((?<total>[0-9]{1,18})|\\*)");
   private static final Pattern LENGTH = Pattern.compile("[0-9]{1,18}");
 
-  static HttpVersion of(Answer answer, OptionalLong sizeBytes) throws HttpSourceException {
+  /** Throws unless the answer is about the content, and has its size. */
+  static HttpVersion of(Answer answer) throws IOException {
+    if (answer.status() != 200 && answer.status() != 206 && answer.status() != 416) {
+      throw HttpExchanges.failure(answer);
+    }
+    OptionalLong sizeBytes = size(answer);
     if (sizeBytes.isEmpty()) {
       throw new HttpSourceException(
           Kind.REFUSED, answer.location(), "does not say how many bytes it has", null);
@@ -45,9 +52,9 @@ record HttpVersion(long sizeBytes, String etag, String lastModified) {
         : OptionalLong.empty();
   }
 
-  /** Returns the size of the whole content, from a response with a part of it or without a body. */
-  static OptionalLong total(Answer answer) {
-    return group(answer, "total");
+  /** Returns the size of the whole content, even if the response has only a part of it. */
+  static OptionalLong size(Answer answer) {
+    return answer.status() == 200 ? length(answer) : group(answer, "total");
   }
 
   /** Returns the offset at which the part begins. */

@@ -1,38 +1,27 @@
 package dev.assetmanagerd.storage.http;
 
-import dev.assetmanagerd.base.Await;
-import dev.assetmanagerd.base.Backoff;
 import dev.assetmanagerd.storage.blob.InvalidLocationException;
 import dev.assetmanagerd.storage.http.HttpExchanges.Answer;
-import dev.assetmanagerd.storage.http.HttpSourceException.Kind;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.URI;
-import java.time.Duration;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import javax.net.ssl.SSLException;
 import org.apache.hc.core5.http.Header;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Reads whole responses under the address rules of {@link HttpSource}. It repeats requests that a
  * server was too busy for, and resumes bodies that break off. Thread-safe; blocks for I/O.
  */
 public final class WebClient implements AutoCloseable {
-  private static final Set<Integer> BUSY = Set.of(408, 425, 429, 500, 502, 503, 504);
-  private static final int MAX_RETRIES = 3;
-  private static final Backoff PAUSES = Backoff.ofMillis(500, 4000);
-
-  /** No request is repeated later than this after the first. */
-  private static final Duration RETRY_TIME = Duration.ofMinutes(1);
+  private static final int MAX_LOGINS = 3;
 
   /** Logs in at the servers that ask for it. A redirect may lead to several. */
   public interface Logins {
@@ -81,39 +70,38 @@ public final class WebClient implements AutoCloseable {
   public WebResponse get(String url, Map<String, String> headers, Logins logins)
       throws IOException {
     HttpLocation location = exchanges.parse(url);
-    return new WebResponse(
-        more -> {
+    return WebResponse.of(
+        (more, retries) -> {
           Map<String, String> all = new HashMap<>(headers);
           all.putAll(more);
-          return sendWithLogins(location, all, logins);
+          return sendWithLogins(location, all, logins, retries);
         });
   }
 
   /** Like {@link #get}, but sends a form. */
   public WebResponse post(String url, String form) throws IOException {
     HttpLocation location = exchanges.parse(url);
-    return new WebResponse(more -> send(location, target -> Map.of(), form));
+    return WebResponse.of(
+        (more, retries) ->
+            retries.send(() -> exchanges.send("POST", location, target -> Map.of(), form)));
   }
 
-  private Answer sendWithLogins(HttpLocation location, Map<String, String> headers, Logins logins)
+  private Answer sendWithLogins(
+      HttpLocation location, Map<String, String> headers, Logins logins, Retries retries)
       throws IOException {
+    Function<HttpLocation, Map<String, String>> withLogin =
+        target -> {
+          Map<String, String> all = new HashMap<>(headers);
+          logins.authorization(target.uri()).ifPresent(value -> all.put("Authorization", value));
+          return all;
+        };
     Set<String> challengers = new HashSet<>();
     while (true) {
-      Answer answer =
-          send(
-              location,
-              target -> {
-                Map<String, String> all = new HashMap<>(headers);
-                logins
-                    .authorization(target.uri())
-                    .ifPresent(value -> all.put("Authorization", value));
-                return all;
-              },
-              null);
+      Answer answer = retries.send(() -> exchanges.send("GET", location, withLogin, null));
       URI target = answer.location().uri();
       if (answer.status() != 401
           || !challengers.add(target.getAuthority())
-          || challengers.size() > MAX_RETRIES) {
+          || challengers.size() > MAX_LOGINS) {
         return answer;
       }
       String challenges =
@@ -130,42 +118,6 @@ public final class WebClient implements AutoCloseable {
       }
       if (!retry) {
         return answer;
-      }
-    }
-  }
-
-  private Answer send(
-      HttpLocation location,
-      Function<HttpLocation, Map<String, String>> headers,
-      @Nullable String form)
-      throws IOException {
-    long end = System.nanoTime() + RETRY_TIME.toNanos();
-    for (int retries = 0; ; retries++) {
-      long pause = PAUSES.pause(retries).toNanos();
-      try {
-        Answer answer = exchanges.send(form == null ? "GET" : "POST", location, headers, form);
-        String wanted = answer.header("Retry-After");
-        if (wanted.matches("\\d{1,9}")) {
-          pause = Math.max(pause, TimeUnit.SECONDS.toNanos(Long.parseLong(wanted)));
-        }
-        if (!BUSY.contains(answer.status())
-            || retries == MAX_RETRIES
-            || end - System.nanoTime() < pause) {
-          return answer;
-        }
-        answer.close();
-      } catch (HttpSourceException e) {
-        if (e.kind() != Kind.UNAVAILABLE
-            || lacksTls(e)
-            || retries == MAX_RETRIES
-            || end - System.nanoTime() < pause) {
-          throw e;
-        }
-      }
-      try {
-        TimeUnit.NANOSECONDS.sleep(pause);
-      } catch (InterruptedException e) {
-        throw Await.interrupted("to repeat a request", e);
       }
     }
   }

@@ -2,34 +2,40 @@ package dev.assetmanagerd.storage.http;
 
 import dev.assetmanagerd.storage.blob.Hashing;
 import dev.assetmanagerd.storage.http.HttpExchanges.Answer;
+import dev.assetmanagerd.storage.http.HttpSourceException.Kind;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.channels.ClosedChannelException;
+import java.nio.channels.ReadableByteChannel;
 import java.security.MessageDigest;
 import java.util.Map;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A response, which reads as its body. If the body breaks off, it requests the rest. It never joins
  * two versions of a file unnoticed: either the server vouches for the version, or the caller
- * verifies a checksum, or the file is read again from its start and compared. For one thread.
+ * verifies a checksum, or the file is read again from its start and compared. For one reading
+ * thread; any thread may close it.
  */
-public final class WebResponse extends InputStream {
-  private static final int MAX_RESUMES_WITHOUT_PROGRESS = 3;
-  private static final Pattern RANGE = Pattern.compile("bytes (\\d{1,18})-.*");
+public final class WebResponse extends InputStream implements ReadableByteChannel {
+  private static final int MAX_BREAKS_OF_A_BLOB = 16;
 
   interface Request {
-    Answer send(Map<String, String> moreHeaders) throws IOException;
+    Answer send(Map<String, String> moreHeaders, Retries retries) throws IOException;
   }
 
   private final Request request;
+  private final Retries retries;
   private final Answer first;
-  private Answer current;
+  private final byte[] buffer = new byte[64 << 10];
+  private volatile Answer current;
   private @Nullable InputStream body;
   private long sizeBytes;
   private long position;
+  private long end;
+  private int breaksLeft = Integer.MAX_VALUE;
 
   /** The ETag or time of the file that the bytes so far are from; may be empty. */
   private String version = "";
@@ -37,11 +43,37 @@ public final class WebResponse extends InputStream {
   /** Of the bytes so far; null if the caller verifies them. */
   private @Nullable MessageDigest digest = Hashing.newSha256();
 
-  WebResponse(Request request) throws IOException {
+  private WebResponse(Request request, Retries retries, long offset, long end) throws IOException {
     this.request = request;
-    this.first = request.send(Map.of());
+    this.retries = retries;
+    this.position = offset;
+    this.end = end;
+    this.first =
+        request.send(
+            offset == 0 && end == Long.MAX_VALUE ? Map.of() : Map.of("Range", range()), retries);
     this.current = first;
-    this.sizeBytes = length();
+    this.sizeBytes = HttpVersion.size(first).orElse(-1);
+  }
+
+  /** Requests a whole file. The response may have any status, and need not tell its length. */
+  static WebResponse of(Request request) throws IOException {
+    return new WebResponse(request, new Retries(/* patient= */ true), 0, Long.MAX_VALUE);
+  }
+
+  /** Requests the bytes from an offset to just before {@code end}. The caller verifies them. */
+  static WebResponse ofBlob(BlobRequests requests, long offset, long end) throws IOException {
+    WebResponse blob = new WebResponse(requests, new Retries(/* patient= */ false), offset, end);
+    if (blob.status() != 200 && offset < blob.sizeBytes && !blob.isRequestedPart()) {
+      blob.close();
+      throw blob.status() == 206
+          ? new HttpSourceException(
+              Kind.REFUSED, blob.first.location(), "sends another range than requested", null)
+          : blob.failure();
+    }
+    blob.digest = null;
+    blob.end = Math.min(end, blob.sizeBytes);
+    blob.breaksLeft = MAX_BREAKS_OF_A_BLOB;
+    return blob;
   }
 
   /**
@@ -80,54 +112,73 @@ public final class WebResponse extends InputStream {
   }
 
   @Override
+  public int read(ByteBuffer target) throws IOException {
+    int bytes = read(buffer, 0, Math.min(buffer.length, target.remaining()));
+    target.put(buffer, 0, Math.max(0, bytes));
+    return bytes;
+  }
+
+  @Override
   public int read(byte[] target, int offset, int length) throws IOException {
     for (int resumes = 0; ; resumes++) {
+      requireOpen();
       try {
-        if (body == null) {
-          body = openAtPosition();
-          version = current.status() == 200 ? version(current) : version;
-        }
-        int bytes = body.read(target, offset, length);
-        if (bytes < 0 && position < sizeBytes) {
-          throw new EOFException("it should have " + sizeBytes);
-        }
-        position += Math.max(0, bytes);
-        if (digest != null && bytes > 0) {
-          digest.update(target, offset, bytes);
-        }
-        return bytes;
+        return position >= end
+            ? -1
+            : readOnce(target, offset, (int) Math.min(length, end - position));
       } catch (HttpSourceException e) {
         throw e;
       } catch (IOException e) {
-        if (status() != 200
-            || resumes == MAX_RESUMES_WITHOUT_PROGRESS
-            || Thread.currentThread().isInterrupted()) {
+        current.close();
+        requireOpen();
+        // Servers may send a shorter range than was requested.
+        boolean broken = position != HttpVersion.to(current).orElse(-1) + 1;
+        if ((status() != 200 && status() != 206)
+            || resumes == Retries.MAX_IN_A_ROW
+            || (broken && breaksLeft-- == 0)) {
           throw HttpExchanges.unavailable(
               first.location(), "broke off after " + position + " bytes: " + e.getMessage(), e);
         }
+        retries.sleep(resumes == 0 ? 0 : retries.pauseNanos(resumes));
         resume();
       }
     }
   }
 
-  private void resume() throws IOException {
+  private int readOnce(byte[] target, int offset, int length) throws IOException {
+    if (body == null) {
+      body = openAtPosition();
+      version = current.status() == 200 ? version(current) : version;
+    }
+    int bytes = body.read(target, offset, length);
+    if (bytes < 0 && position < sizeBytes) {
+      throw new EOFException("it should have " + sizeBytes);
+    }
+    position += Math.max(0, bytes);
+    if (digest != null && bytes > 0) {
+      digest.update(target, offset, bytes);
+    }
+    if (position == end && current.status() == 206) {
+      try {
+        var unused = body.read(); // Only the end of a response frees its connection for reuse.
+      } catch (IOException e) {
+        // All requested bytes have arrived.
+      }
+    }
+    return bytes;
+  }
 
-    String range = "bytes=" + position + "-";
-    close();
-    body = null;
-    current =
-        request.send(
-            digest == null
-                ? Map.of("Range", range)
-                : version.isEmpty() ? Map.of() : Map.of("Range", range, "If-Range", version));
+  private void resume() throws IOException {
+    send(
+        digest == null
+            ? Map.of("Range", range())
+            : version.isEmpty() ? Map.of() : Map.of("Range", range(), "If-Range", version));
     // Some servers refuse ranges, ignore If-Range, or send another range.
     boolean usable =
-        current.status() == 206
-            && start(current) == position
+        isRequestedPart()
             && (digest == null || version(current).isEmpty() || version(current).equals(version));
     if (current.status() != 200 && !usable) {
-      close();
-      current = request.send(Map.of());
+      send(Map.of());
       if (current.status() != 200) {
         throw HttpExchanges.failure(current);
       }
@@ -137,13 +188,31 @@ public final class WebResponse extends InputStream {
     }
   }
 
-  private static String version(Answer answer) {
-    return answer.header(answer.header("ETag").startsWith("\"") ? "ETag" : "Last-Modified");
+  private void send(Map<String, String> headers) throws IOException {
+    current.close();
+    current = request.send(headers, retries);
+    body = null;
+    requireOpen();
   }
 
-  private static long start(Answer answer) {
-    Matcher range = RANGE.matcher(answer.header("Content-Range"));
-    return range.matches() ? Long.parseLong(range.group(1)) : -1;
+  private void requireOpen() throws ClosedChannelException {
+    if (!isOpen()) {
+      current.close(); // It may have arrived since.
+      throw new ClosedChannelException();
+    }
+  }
+
+  /** For an empty range, this requests one byte, to learn whether the file exists. */
+  private String range() {
+    return "bytes=" + position + "-" + (end == Long.MAX_VALUE ? "" : Math.max(position, end - 1));
+  }
+
+  private boolean isRequestedPart() {
+    return current.status() == 206 && HttpVersion.from(current).orElse(-1) == position;
+  }
+
+  private static String version(Answer answer) {
+    return answer.header(answer.header("ETag").startsWith("\"") ? "ETag" : "Last-Modified");
   }
 
   private InputStream openAtPosition() throws IOException {
@@ -153,13 +222,12 @@ public final class WebResponse extends InputStream {
       return in;
     }
     MessageDigest again = Hashing.newSha256();
-    byte[] buffer = new byte[64 << 10];
     for (long left = position; left > 0; ) {
       int bytes = in.read(buffer, 0, (int) Math.min(left, buffer.length));
       if (bytes < 0) {
         throw new EOFException("the file is shorter now");
       }
-      again.update(buffer, 0, bytes);
+      again.update(buffer, 0, digest == null ? 0 : bytes);
       left -= bytes;
     }
     if (digest != null && !MessageDigest.isEqual(again.digest(), copy(digest).digest())) {
@@ -177,7 +245,13 @@ public final class WebResponse extends InputStream {
   }
 
   @Override
+  public boolean isOpen() {
+    return !retries.isCancelled();
+  }
+
+  @Override
   public void close() {
+    retries.cancel();
     current.close();
   }
 }

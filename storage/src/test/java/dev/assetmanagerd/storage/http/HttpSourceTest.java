@@ -18,6 +18,7 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
+import java.nio.channels.ClosedChannelException;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.NoSuchFileException;
@@ -181,6 +182,48 @@ class HttpSourceTest {
     handle("/broken", exchange -> cutAfter(exchange, 0, "\"1\""));
     assertKind(() -> read("/broken", 0), Kind.UNAVAILABLE);
     assertThat(requests).hasValue(4);
+  }
+
+  @Test
+  void transferThatBreaksOffTooOftenFails() {
+    handle("/crumbs", exchange -> cutAfter(exchange, 10, "\"1\""));
+
+    assertKind(() -> read("/crumbs", 0), Kind.UNAVAILABLE);
+    assertThat(requests).hasValue(17);
+  }
+
+  @Test
+  void busyServerIsAskedAgainSoonWhateverItWants() throws Exception {
+    handle(
+        "/busy",
+        exchange -> {
+          if (requests.get() == 1) {
+            exchange.getResponseHeaders().set("Retry-After", "3600");
+            exchange.sendResponseHeaders(503, -1);
+          } else {
+            whole(exchange, BYTES);
+          }
+        });
+
+    assertThat(read("/busy", 0)).isEqualTo(BYTES);
+  }
+
+  @Test
+  void closingFromAnotherThreadEndsARead() throws Exception {
+    AtomicReference<ReadableByteChannel> channel = new AtomicReference<>();
+    handle(
+        "/closed",
+        exchange -> {
+          if (requests.get() == 2) {
+            channel.get().close();
+          }
+          cutAfter(exchange, 0, "");
+        });
+    channel.set(source.open(url("/closed"), 0));
+
+    assertThatThrownBy(() -> channel.get().read(ByteBuffer.allocate(1)))
+        .isInstanceOf(ClosedChannelException.class);
+    assertThat(requests).hasValue(2);
   }
 
   @Test

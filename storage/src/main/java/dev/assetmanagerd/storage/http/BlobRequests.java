@@ -1,0 +1,51 @@
+package dev.assetmanagerd.storage.http;
+
+import dev.assetmanagerd.storage.http.HttpExchanges.Answer;
+import dev.assetmanagerd.storage.http.HttpSourceException.Kind;
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The requests of one read of a blob. Each answer must tell the size, and have the same version.
+ */
+final class BlobRequests implements WebResponse.Request {
+  private final HttpExchanges exchanges;
+  private final HttpLocation location;
+  private @Nullable HttpVersion version;
+
+  BlobRequests(HttpExchanges exchanges, HttpLocation location) {
+    this.exchanges = exchanges;
+    this.location = location;
+  }
+
+  @Override
+  public Answer send(Map<String, String> headers, Retries retries) throws IOException {
+    Map<String, String> all = new HashMap<>(headers);
+    if (all.containsKey("Range") && version != null && !version.etag().isEmpty()) {
+      all.put("If-Range", version.etag());
+    }
+    Answer answer = retries.send(() -> exchanges.send("GET", location, all));
+    try {
+      check(answer);
+      return answer;
+    } catch (IOException e) {
+      answer.close();
+      throw e;
+    }
+  }
+
+  private void check(Answer answer) throws IOException {
+    HttpVersion found = HttpVersion.of(answer);
+    if (answer.status() != 416 && !answer.header("Content-Encoding").matches("(?i)(identity)?")) {
+      throw new HttpSourceException(
+          Kind.REFUSED, location, "sends the bytes in another encoding", null);
+    }
+    if (version == null) {
+      version = found;
+    } else if (!version.agreesWith(found)) {
+      throw HttpExchanges.changed(location);
+    }
+  }
+}

@@ -1,0 +1,89 @@
+package dev.assetmanagerd.storage.http;
+
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.base.Backoff;
+import dev.assetmanagerd.storage.http.HttpExchanges.Answer;
+import dev.assetmanagerd.storage.http.HttpSourceException.Kind;
+import java.io.IOException;
+import java.nio.channels.ClosedChannelException;
+import java.time.Duration;
+import java.util.Random;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+
+/** Repeats the requests for one response while the server is busy or cannot be reached. */
+final class Retries {
+  static final int MAX_IN_A_ROW = 3;
+
+  /** No request is repeated later than this after the first. */
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
+
+  interface Attempt {
+    Answer send() throws IOException;
+  }
+
+  private final boolean patient;
+  private final CountDownLatch cancelled = new CountDownLatch(1);
+
+  /** Spreads the retries of many readers over time. */
+  private final Random jitter = new Random();
+
+  /**
+   * @param patient whether to pause longer, and to obey Retry-After. Not if a VM may be waiting
+   */
+  Retries(boolean patient) {
+    this.patient = patient;
+  }
+
+  /** Returns the last answer, whatever its status is. */
+  Answer send(Attempt attempt) throws IOException {
+    long end = System.nanoTime() + TIMEOUT.toNanos();
+    for (int retries = 0; ; retries++) {
+      boolean last = retries == MAX_IN_A_ROW;
+      long pause = pauseNanos(retries);
+      try {
+        Answer answer = attempt.send();
+        String wanted = answer.header("Retry-After");
+        if (patient && wanted.matches("\\d{1,9}")) {
+          pause = Math.max(pause, TimeUnit.SECONDS.toNanos(Long.parseLong(wanted)));
+        }
+        if (!answer.isBusy() || last || end - System.nanoTime() < pause) {
+          return answer;
+        }
+        answer.close();
+      } catch (HttpSourceException e) {
+        if (e.kind() != Kind.UNAVAILABLE
+            || WebClient.lacksTls(e)
+            || last
+            || end - System.nanoTime() < pause) {
+          throw e;
+        }
+      }
+      sleep(pause);
+    }
+  }
+
+  long pauseNanos(int earlier) {
+    long mean = Backoff.ofMillis(patient ? 500 : 200, 4000).pause(earlier).toNanos();
+    return mean / 2 + jitter.nextLong(mean);
+  }
+
+  void sleep(long nanos) throws IOException {
+    try {
+      if (cancelled.await(nanos, TimeUnit.NANOSECONDS)) {
+        throw new ClosedChannelException();
+      }
+    } catch (InterruptedException e) {
+      throw Await.interrupted("to repeat a request", e);
+    }
+  }
+
+  /** Makes this pause and all later ones fail. For any thread. */
+  void cancel() {
+    cancelled.countDown();
+  }
+
+  boolean isCancelled() {
+    return cancelled.getCount() == 0;
+  }
+}
