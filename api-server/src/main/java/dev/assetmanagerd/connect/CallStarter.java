@@ -93,14 +93,25 @@ final class CallStarter {
       ServiceRequestContext ctx,
       HttpRequest request,
       BiConsumer<RpcServerCall, HttpResponse> started) {
-    // The call has its own deadline and limits.
-    ctx.clearRequestTimeout();
-    ctx.setMaxRequestLength(0);
     // If both sides stream, a handler that cannot send stops reading.
     boolean bidirectional = method.requestStreaming() && method.responseStreaming();
     SendBudget.Account account =
         unsent.open(
             ctx, bidirectional ? ctx.config().server().config().http2InitialStreamWindowSize() : 0);
+    return start(method, form, ctx, request, account, started);
+  }
+
+  /** Starts one of several calls that share the account of an HTTP response. */
+  HttpResponse start(
+      RpcMethod method,
+      RequestForm form,
+      ServiceRequestContext ctx,
+      HttpRequest request,
+      SendBudget.Account account,
+      BiConsumer<RpcServerCall, HttpResponse> started) {
+    // The call has its own deadline and limits.
+    ctx.clearRequestTimeout();
+    ctx.setMaxRequestLength(0);
     Negotiated negotiated;
     byte @Nullable [] queryMessage;
     try {

@@ -10,7 +10,8 @@ import org.jspecify.annotations.Nullable;
  * <p>It holds at most one message and the data that {@link #next} has not read yet. To limit
  * memory, callers ask for more data only after {@link #next} has returned null.
  */
-sealed interface MessageReader permits WholeBodyReader, EnvelopeReader, Base64Reader {
+sealed interface MessageReader
+    permits WholeBodyReader, EnvelopeReader, Base64Reader, PlainBodyReader {
 
   /** Adds data, which this reader then releases. */
   void add(HttpData data) throws StatusException;

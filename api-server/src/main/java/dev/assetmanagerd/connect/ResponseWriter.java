@@ -10,7 +10,7 @@ import io.grpc.Status;
  * <p>Thread-safe, because a deadline may end the response on the event loop while the handler
  * writes. Everything written after the end is dropped.
  */
-sealed interface ResponseWriter permits ConnectUnaryWriter, StreamWriter {
+sealed interface ResponseWriter permits ConnectUnaryWriter, StreamWriter, PlainBodyWriter {
 
   /** The response for the HTTP server; always the same object. */
   HttpResponse response();

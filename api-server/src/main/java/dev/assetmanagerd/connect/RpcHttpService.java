@@ -34,7 +34,7 @@ import java.util.concurrent.ConcurrentHashMap;
 public final class RpcHttpService implements HttpService {
   /**
    * The protocol of a call, in its attributes: {@code connect}, {@code connect-get}, {@code grpc},
-   * {@code grpc-web} or {@code grpc-web-text}.
+   * {@code grpc-web}, {@code grpc-web-text} or {@code http}.
    */
   public static final Attributes.Key<String> PROTOCOL =
       Attributes.Key.create("dev.assetmanagerd.connect.protocol");
@@ -121,6 +121,11 @@ public final class RpcHttpService implements HttpService {
     }
     ctx.logBuilder().name(method.schema().getService().getFullName(), method.schema().getName());
     return starter.start(method, form, ctx, request, this::track);
+  }
+
+  /** Prepares the calls of a plain request. Call this while Armeria passes it to its service. */
+  public PlainCalls plainCalls(ServiceRequestContext ctx, HttpRequest request) {
+    return new PlainCalls(methods, starter, errors, this::track, ctx, request, unsent.open(ctx, 0));
   }
 
   private void track(RpcServerCall call, HttpResponse response) {

@@ -45,7 +45,8 @@ record UnsentResponses(SendBudget budget) {
   /** Counts the response of a service that is no RPC. */
   HttpResponse servePage(HttpService page, ServiceRequestContext ctx, HttpRequest request)
       throws Exception {
-    if (ctx.config().service().as(RpcHttpService.class) != null) {
+    if (ctx.config().service().as(RpcHttpService.class) != null
+        || ctx.config().service().as(PlainCalls.Service.class) != null) {
       return page.serve(ctx, request);
     }
     SendBudget.Account account = open(ctx, 0);

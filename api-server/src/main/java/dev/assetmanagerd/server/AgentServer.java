@@ -20,7 +20,9 @@ import dev.assetmanagerd.config.HostPort;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.connect.RpcServer;
 import dev.assetmanagerd.host.files.SignatureCheck;
+import dev.assetmanagerd.http.AssetRoutes;
 import dev.assetmanagerd.node.v1.NodeStatus;
+import dev.assetmanagerd.packing.v1.Packing;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.process.ProgramVersion;
 import dev.assetmanagerd.server.health.Health;
@@ -199,6 +201,7 @@ final class AgentServer implements DaemonCommand.Running {
             .decorator(HttpServers.closingConnections(() -> quiescing || checks.isStopping()));
     HttpServers.limit(builder, config.limits(), refusals);
     rpc.bindTo(builder);
+    new AssetRoutes(rpc.httpService(), Packing.PACKING_ZEROS).bindTo(builder);
     pages.bindTo(builder);
     if (inherits) {
       connections = new KeptConnections(builder);

@@ -9,7 +9,9 @@ import dev.assetmanagerd.cluster.peer.LeaderForwarding;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.connect.RpcServer;
 import dev.assetmanagerd.console.ConsolePages;
+import dev.assetmanagerd.http.AssetRoutes;
 import dev.assetmanagerd.node.v1.NodeServiceGrpc;
+import dev.assetmanagerd.packing.v1.Packing;
 import dev.assetmanagerd.raft.PeerSpec;
 import dev.assetmanagerd.server.health.HealthPages;
 import dev.assetmanagerd.setup.Closing;
@@ -100,6 +102,7 @@ final class NodeApi {
             .gracefulShutdownTimeout(QUIET_PERIOD, FLUSH_TIMEOUT);
     HttpServers.limit(builder, config.limits(), refusals);
     rpc.bindTo(builder);
+    new AssetRoutes(rpc.httpService(), Packing.PACKING_UNSPECIFIED).bindTo(builder);
     if (config.security().access().console()) {
       ConsolePages.bindTo(builder);
     }

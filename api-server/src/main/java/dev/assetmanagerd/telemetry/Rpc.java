@@ -35,7 +35,7 @@ final class Rpc {
 
   static String system(ServerCall<?, ?> call) {
     String protocol = call.getAttributes().get(RpcHttpService.PROTOCOL);
-    return protocol != null && protocol.startsWith("connect") ? CONNECT : GRPC;
+    return protocol == null || protocol.startsWith("grpc") ? GRPC : CONNECT;
   }
 
   static boolean isServerFailure(Status.Code code) {
