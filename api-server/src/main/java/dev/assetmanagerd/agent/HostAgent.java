@@ -121,7 +121,9 @@ public final class HostAgent {
         new AssetFiles(
             cache,
             asset -> sources.of(asset, () -> isAwaited(asset)),
-            asset -> sources.versionsOf(asset, catalog.channels()));
+            asset -> sources.versionsOf(asset, catalog.channels()),
+            catalog::sparseDigest,
+            with.signatures());
     this.offline = new OfflineAnswers(cluster, catalog, file, files, settings.offlineStarts());
     ClusterAssets assets = new ClusterAssets(cluster, catalog, offline);
     this.images =

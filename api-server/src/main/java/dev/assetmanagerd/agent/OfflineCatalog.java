@@ -294,6 +294,14 @@ final class OfflineCatalog {
     return stale.contains(id) ? Optional.empty() : Optional.ofNullable(assets.get(id));
   }
 
+  /** Empty if it is not known. It stays true for the bytes of a stale asset. */
+  synchronized String sparseDigest(Asset asset) {
+    KnownAsset known = assets.getOrDefault(asset.getId(), KnownAsset.getDefaultInstance());
+    return known.getAsset().getChecksum().equals(asset.getChecksum())
+        ? known.getSparseDigest()
+        : "";
+  }
+
   private String target(String channel) {
     return channels.getOrDefault(channel, Channel.getDefaultInstance()).getCurrent().getAssetId();
   }

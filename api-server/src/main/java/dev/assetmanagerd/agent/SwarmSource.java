@@ -8,6 +8,7 @@ import dev.assetmanagerd.host.blob.PeerBlobStream;
 import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
 import dev.assetmanagerd.storage.cache.BlobPart;
 import dev.assetmanagerd.storage.cache.BlobSource;
+import dev.assetmanagerd.storage.file.SparseChannel;
 import io.grpc.Deadline;
 import java.io.EOFException;
 import java.io.IOException;
@@ -165,7 +166,7 @@ final class SwarmSource implements BlobSource {
     }
   }
 
-  private final class Range implements ReadableByteChannel {
+  private final class Range implements SparseChannel {
     private final BlobPart part;
     private final long end;
     private long position;
@@ -291,6 +292,15 @@ final class SwarmSource implements BlobSource {
           connect();
         }
       }
+    }
+
+    @Override
+    public long skipZeros(long maxBytes) throws IOException {
+      PeerBlobStream current = stream;
+      long count = current == null ? 0 : current.skipZeros(maxBytes);
+      position += count;
+      bytesOfPeer += count;
+      return count;
     }
 
     private int readPeer(String from, PeerBlobStream current, ByteBuffer target)

@@ -3,6 +3,7 @@ package dev.assetmanagerd.asset;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.IncomingBlob;
 import dev.assetmanagerd.storage.cache.LocalBlobs;
+import dev.assetmanagerd.storage.file.ByteSink;
 import dev.assetmanagerd.storage.file.SparseAppender;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -18,7 +19,7 @@ import org.slf4j.LoggerFactory;
  * its disk fails, the bytes are not kept, and the reader continues. For one thread. If closed
  * without {@link #finish}, it leaves nothing behind.
  */
-final class CacheFill implements AutoCloseable {
+final class CacheFill implements ByteSink, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(CacheFill.class);
 
   private @Nullable IncomingBlob blob;
@@ -58,14 +59,21 @@ final class CacheFill implements AutoCloseable {
     }
   }
 
-  /** Writes the remaining bytes of a buffer. */
-  void write(ByteBuffer bytes) {
+  @Override
+  public void writeZeros(long count) {
+    if (appender != null) {
+      appender.writeZeros(count);
+    }
+  }
+
+  @Override
+  public void write(ByteBuffer bytes) {
     SparseAppender out = appender;
     if (out == null) {
       return;
     }
     try {
-      out.append(bytes);
+      out.write(bytes);
     } catch (IOException e) {
       log.warn("a blob is not cached: {}", e.toString());
       close();

@@ -94,7 +94,11 @@ public final class Registration {
     signatures.complete(asset, given);
     List<ByteString> toStore = slots.toStore(asset, given, deadline);
     Command.Builder command =
-        Command.newBuilder().setRegisterAsset(SignatureSlots.registering(toStore).setAsset(asset));
+        Command.newBuilder()
+            .setRegisterAsset(
+                SignatureSlots.registering(toStore)
+                    .setAsset(asset)
+                    .setSparseDigest(content.sparseDigest(asset.getChecksum())));
     onlyInTerm.ifPresent(command::setOnlyInTerm);
     AssetRegistered registered =
         registry.proposeAndWait(scope, scope.keyed(command), deadline).getAssetRegistered();

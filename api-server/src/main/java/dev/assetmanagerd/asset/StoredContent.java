@@ -11,10 +11,11 @@ import dev.assetmanagerd.image.ImageCheck;
 import dev.assetmanagerd.image.ImageContent;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStat;
-import dev.assetmanagerd.storage.blob.Hashing;
 import dev.assetmanagerd.storage.blob.InvalidLocationException;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.LocalBlobs;
+import dev.assetmanagerd.storage.file.ByteSink;
+import dev.assetmanagerd.storage.stream.Digests;
 import io.grpc.Deadline;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -85,6 +86,8 @@ public final class StoredContent {
   private final Cache<Version, Sha256> uncollected =
       CacheBuilder.newBuilder().expireAfterWrite(Duration.ofSeconds(10)).build();
 
+  private final Cache<String, String> sparseDigests =
+      CacheBuilder.newBuilder().maximumSize(1000).build();
   private final Map<BlobStat, Duration> timeLeft = new ConcurrentHashMap<>();
   private final Semaphore admitted = new Semaphore(MAX_ADMITTED);
 
@@ -113,6 +116,11 @@ public final class StoredContent {
     Sha256 digest = await(version, store, deadline);
     uncollected.invalidate(version);
     return digest;
+  }
+
+  /** Returns the sparse digest of bytes that were read lately, or an empty text. */
+  String sparseDigest(String checksum) {
+    return sparseDigests.asMap().getOrDefault(checksum, "");
   }
 
   /** Tells what the bytes of an asset are. Their digest has often left them in the cache. */
@@ -220,7 +228,7 @@ public final class StoredContent {
 
   private Sha256 read(ReadableByteChannel channel, CacheFill fill, BlobStat stat)
       throws IOException {
-    Hashing.Digester digest = Hashing.newDigester();
+    Digests digests = Digests.all(stat.sizeBytes());
     long begin = System.nanoTime();
     AtomicLong done = new AtomicLong();
     long bytes =
@@ -229,14 +237,17 @@ public final class StoredContent {
             channel,
             stat.sizeBytes(),
             Deadline.after(timeout.toNanos(), TimeUnit.NANOSECONDS),
-            buffer -> {
-              double rest =
-                  (double) stat.sizeBytes() / Math.max(1, done.addAndGet(buffer.remaining())) - 1;
-              timeLeft.put(
-                  stat, Duration.ofNanos((long) ((System.nanoTime() - begin) * Math.max(0, rest))));
-              digest.update(buffer);
-              fill.write(buffer.rewind());
-            });
+            ByteSink.counting(
+                    more -> {
+                      double rest =
+                          (double) stat.sizeBytes() / Math.max(1, done.addAndGet(more)) - 1;
+                      timeLeft.put(
+                          stat,
+                          Duration.ofNanos(
+                              (long) ((System.nanoTime() - begin) * Math.max(0, rest))));
+                    })
+                .andThen(digests)
+                .andThen(fill));
     if (bytes != stat.sizeBytes()) {
       throw ApiErrors.failedPrecondition(
           "location: its size changed from "
@@ -245,7 +256,9 @@ public final class StoredContent {
               + (bytes > stat.sizeBytes() ? "more than that" : bytes + " bytes")
               + " while it was read");
     }
-    Sha256 found = digest.finish();
+    Digests.Result result = digests.finish();
+    sparseDigests.put(result.sha256(), result.sparse());
+    Sha256 found = new Sha256(result.sha256());
     fill.finish(found);
     return found;
   }

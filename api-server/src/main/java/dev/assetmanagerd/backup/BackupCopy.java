@@ -6,6 +6,7 @@ import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.LogPosition;
 import dev.assetmanagerd.registry.model.RegistryCounts;
 import dev.assetmanagerd.storage.blob.Hashing;
+import dev.assetmanagerd.storage.stream.Digests;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
@@ -102,7 +103,7 @@ final class BackupCopy {
 
   /** Writes the backup. Flushes the stream and leaves it open. */
   Written write(OutputStream target) throws IOException {
-    MessageDigest digest = Hashing.newSha256();
+    MessageDigest digest = Digests.newSha256();
     CountingOutputStream counting =
         new CountingOutputStream(new DigestOutputStream(target, digest));
     GzipParameters gzip = new GzipParameters();
@@ -128,7 +129,7 @@ final class BackupCopy {
   }
 
   static String sha256(byte[] bytes) {
-    MessageDigest digest = Hashing.newSha256();
+    MessageDigest digest = Digests.newSha256();
     digest.update(bytes);
     return Hashing.finish(digest).hex();
   }

@@ -8,6 +8,7 @@ import dev.assetmanagerd.log.v1.CompleteBackup;
 import dev.assetmanagerd.registry.model.LogPosition;
 import dev.assetmanagerd.registry.model.RegistryBusyException;
 import dev.assetmanagerd.storage.blob.Hashing;
+import dev.assetmanagerd.storage.stream.Digests;
 import dev.assetmanagerd.telemetry.Meters;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
@@ -161,7 +162,7 @@ final class BackupMaker {
 
   /** Reads a backup from its place as a restore would, and compares it with its record. */
   UnpackedBackup verify(BackupPlace place, Backup backup, Path work) throws IOException {
-    MessageDigest digest = Hashing.newSha256();
+    MessageDigest digest = Digests.newSha256();
     UnpackedBackup unpacked;
     try (InputStream in = place.open(backup.getLocation());
         DigestInputStream digested = new DigestInputStream(in, digest)) {

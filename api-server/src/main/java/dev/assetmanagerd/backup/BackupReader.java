@@ -1,6 +1,7 @@
 package dev.assetmanagerd.backup;
 
 import dev.assetmanagerd.storage.blob.Hashing;
+import dev.assetmanagerd.storage.stream.Digests;
 import java.io.BufferedInputStream;
 import java.io.EOFException;
 import java.io.FilterInputStream;
@@ -157,7 +158,7 @@ public final class BackupReader {
     }
     requireRoom(name, expected.sizeBytes());
     Path file = work.resolve(name);
-    MessageDigest digest = Hashing.newSha256();
+    MessageDigest digest = Digests.newSha256();
     try (OutputStream out = Files.newOutputStream(file)) {
       byte[] buffer = new byte[BUFFER_BYTES];
       for (int n = tar.read(buffer); n >= 0; n = tar.read(buffer)) {

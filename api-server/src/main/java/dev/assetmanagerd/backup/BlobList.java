@@ -9,6 +9,7 @@ import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.BlobRef;
 import dev.assetmanagerd.registry.table.BlobQueries.StoredBlob;
 import dev.assetmanagerd.storage.blob.Hashing;
+import dev.assetmanagerd.storage.stream.Digests;
 import java.io.BufferedReader;
 import java.io.BufferedWriter;
 import java.io.IOException;
@@ -41,7 +42,7 @@ final class BlobList {
   }
 
   static Written write(RegistryView view, OutputStream out) throws IOException {
-    MessageDigest digest = Hashing.newSha256();
+    MessageDigest digest = Digests.newSha256();
     CountingOutputStream counting = new CountingOutputStream(new DigestOutputStream(out, digest));
     BufferedWriter writer =
         new BufferedWriter(new OutputStreamWriter(counting, StandardCharsets.UTF_8), 64 << 10);

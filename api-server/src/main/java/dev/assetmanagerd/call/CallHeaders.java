@@ -17,6 +17,7 @@ import org.jspecify.annotations.Nullable;
  * @param minIndex log index that a read must include
  * @param expectedChecksum checksum that an upload must have, 64 lower-case hexadecimal digits; may
  *     be empty
+ * @param expectedSparseDigest the same for its sparse digest
  * @param idempotencyKey key for making the change at most once
  * @param sessionId session that new leases belong to
  * @param leaseTtl how long the caller wants to keep the leases of the call; zero has the same
@@ -28,6 +29,7 @@ public record CallHeaders(
     Freshness freshness,
     OptionalLong minIndex,
     String expectedChecksum,
+    String expectedSparseDigest,
     Optional<String> idempotencyKey,
     Optional<String> sessionId,
     Optional<Duration> leaseTtl,
@@ -43,6 +45,8 @@ public record CallHeaders(
 
   /** SHA-256 that the bytes of an upload must have. */
   static final Metadata.Key<String> CHECKSUM = header("assetmanager-checksum");
+
+  private static final Metadata.Key<String> SPARSE_DIGEST = header("assetmanager-sparse-digest");
 
   /** Chosen by the client, and the same in all attempts at one change. */
   public static final Metadata.Key<String> IDEMPOTENCY_KEY = header("idempotency-key");
@@ -104,7 +108,8 @@ public record CallHeaders(
         new CallHeaders(
             freshness(headers.get(CONSISTENCY), minIndex.isPresent()),
             minIndex,
-            checksum(headers.get(CHECKSUM)),
+            digest("header Assetmanager-Checksum", headers.get(CHECKSUM)),
+            digest("header Assetmanager-Sparse-Digest", headers.get(SPARSE_DIGEST)),
             Optional.ofNullable(headers.get(IDEMPOTENCY_KEY)).map(CallHeaders::key),
             Optional.ofNullable(headers.get(SESSION)).map(id -> Fields.id(SESSION_NAME, id.trim())),
             Optional.ofNullable(headers.get(LEASE_TTL)).map(CallHeaders::ttl),
@@ -126,8 +131,8 @@ public record CallHeaders(
     return value != null && Boolean.parseBoolean(value.trim());
   }
 
-  private static String checksum(@Nullable String value) {
-    return value == null ? "" : Fields.optionalChecksum("header Assetmanager-Checksum", value);
+  private static String digest(String field, @Nullable String value) {
+    return value == null ? "" : Fields.optionalChecksum(field, value);
   }
 
   private static OptionalLong minIndex(@Nullable String value) {

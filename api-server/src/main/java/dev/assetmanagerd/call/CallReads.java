@@ -1,12 +1,13 @@
 package dev.assetmanagerd.call;
 
 import com.google.common.util.concurrent.MoreExecutors;
+import dev.assetmanagerd.storage.file.ByteSink;
+import dev.assetmanagerd.storage.file.SparseChannel;
 import io.grpc.Context;
 import io.grpc.Deadline;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.io.InterruptedIOException;
-import java.nio.ByteBuffer;
 import java.nio.channels.ReadableByteChannel;
 import java.time.Duration;
 import java.util.concurrent.CancellationException;
@@ -15,6 +16,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicLong;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -24,15 +26,8 @@ import org.slf4j.LoggerFactory;
  */
 public final class CallReads {
   private static final Logger log = LoggerFactory.getLogger(CallReads.class);
-  private static final int BUFFER_BYTES = 256 << 10;
 
   private final Executor closers;
-
-  /** Receives the bytes. */
-  public interface Taker {
-    /** Must read the whole buffer, which is then used again. */
-    void take(ByteBuffer bytes) throws IOException;
-  }
 
   /**
    * @param closers closes channels while another thread reads them, which may block for seconds.
@@ -62,7 +57,7 @@ public final class CallReads {
    * @return the number of bytes read; if it exceeds the expected size, there may be more
    */
   public long read(
-      String field, ReadableByteChannel channel, long sizeBytes, Deadline deadline, Taker taker)
+      String field, ReadableByteChannel channel, long sizeBytes, Deadline deadline, ByteSink taker)
       throws IOException {
     Context call = Context.current();
     Context.CancellationListener cut = ended -> cut(channel);
@@ -84,20 +79,19 @@ public final class CallReads {
    * ended.
    */
   public static long readUncut(
-      String field, ReadableByteChannel channel, long sizeBytes, Deadline deadline, Taker taker)
+      String field, ReadableByteChannel channel, long sizeBytes, Deadline deadline, ByteSink taker)
       throws IOException {
-    ByteBuffer buffer = ByteBuffer.allocate(BUFFER_BYTES);
-    long bytes = 0;
-    while (bytes <= sizeBytes && channel.read(buffer.clear()) >= 0) {
-      if (isOver(deadline)) {
-        throw ended(field, bytes, sizeBytes, deadline);
-      }
-      bytes += buffer.position();
-      if (bytes <= sizeBytes) {
-        taker.take(buffer.flip());
-      }
-    }
-    return bytes;
+    AtomicLong done = new AtomicLong();
+    ByteSink inTime =
+        ByteSink.counting(
+            more -> {
+              if (isOver(deadline)) {
+                throw ended(field, done.get(), sizeBytes, deadline);
+              }
+              done.addAndGet(more);
+            });
+    long bytes = SparseChannel.copy(channel, sizeBytes, inTime.andThen(taker));
+    return bytes < sizeBytes ? bytes : bytes + SparseChannel.copy(channel, 1, inTime);
   }
 
   /**

@@ -150,6 +150,11 @@ public final class CallScope {
     return headers.expectedChecksum();
   }
 
+  /** Like {@link #expectedChecksum}. It is only compared, never recorded. */
+  public String expectedSparseDigest() {
+    return headers.expectedSparseDigest();
+  }
+
   /** The session that new leases of this call belong to. */
   public Optional<String> sessionId() {
     return headers.sessionId();

@@ -2,6 +2,7 @@ package dev.assetmanagerd.call;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.grpc.stub.ServerCallStreamObserver;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
@@ -21,6 +22,11 @@ public final class PacedStream<S> {
 
   @GuardedBy("lock")
   private boolean cancelled;
+
+  /** Sends all messages of a stream. */
+  public interface Work<S> {
+    void send(PacedStream<S> stream) throws IOException;
+  }
 
   /**
    * Takes over a call. Must be created before the call's handler returns.
@@ -78,6 +84,23 @@ public final class PacedStream<S> {
     } finally {
       lock.unlock();
     }
+  }
+
+  /**
+   * Does the work, and ends the call with its outcome.
+   *
+   * @param beforeEnd runs before the client can hear of the end, and call again
+   */
+  public void run(Work<S> work, Runnable beforeEnd) {
+    Runnable end = this::complete;
+    try {
+      work.send(this);
+    } catch (IOException | RuntimeException e) {
+      end = () -> fail(e);
+    } finally {
+      beforeEnd.run();
+    }
+    end.run();
   }
 
   /** Ends the call successfully. */

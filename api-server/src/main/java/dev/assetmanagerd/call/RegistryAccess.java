@@ -115,6 +115,11 @@ public final class RegistryAccess {
     return committed;
   }
 
+  /** Proposes housekeeping whose outcome nobody needs. */
+  public void proposeAndForget(Command.Builder command) {
+    var unused = registry.propose(withRequestId(command), Deadlines.after(STEP_TIMEOUT));
+  }
+
   /** Waits until this node has proved that it leads, or has caught up with the leader. */
   public void awaitLinearizable() {
     Deadline deadline = Deadlines.after(STEP_TIMEOUT);

@@ -45,6 +45,9 @@ public final class NodeClient implements AutoCloseable {
   private static final Duration KEEP_ALIVE = Duration.ofSeconds(30);
   private static final int MAX_RESPONSE_BYTES = 16 << 20;
 
+  /** Keeps several chunks of an upload in flight. */
+  private static final int UNSENT_BYTES = 1 << 20;
+
   private final List<Endpoint> endpoints;
   private final Deadline deadline;
   private final ChannelSecurity security;
@@ -237,7 +240,8 @@ public final class NodeClient implements AutoCloseable {
   /** Every channel of a command begins here. */
   public static NettyChannelBuilder builder(Endpoint endpoint, ChannelSecurity security) {
     return security
-        .secure(NettyChannelBuilder.forAddress(endpoint.host(), endpoint.port()))
+        .secure(LargeFrames.allow(NettyChannelBuilder.forAddress(endpoint.host(), endpoint.port())))
+        .disableRetry() // it would keep chunks, whose buffer is used again
         .keepAliveTime(KEEP_ALIVE.toMillis(), TimeUnit.MILLISECONDS)
         .maxInboundMessageSize(MAX_RESPONSE_BYTES);
   }
@@ -308,7 +312,10 @@ public final class NodeClient implements AutoCloseable {
         MethodDescriptor<Q, S> method, CallOptions options, Channel next) {
       Deadline own = options.getDeadline();
       return next.newCall(
-          method, options.withDeadline(own == null ? deadline : own.minimum(deadline)));
+          method,
+          options
+              .withDeadline(own == null ? deadline : own.minimum(deadline))
+              .withOnReadyThreshold(UNSENT_BYTES));
     }
   }
 }

@@ -75,10 +75,10 @@ public final class StorageOptions {
           .help("How long fetching one blob may take.");
 
   public static final Option<Long> MAX_ASSET_SIZE =
-      ALL.add("MAX_ASSET_SIZE", OptionTypes.size("bytes", 1, AssetSize.MAX_BYTES), "10737418240")
+      ALL.add("MAX_ASSET_SIZE", OptionTypes.size("bytes", 1, AssetSize.MAX_BYTES), "107374182400")
           .help(
               "Size of the largest asset that is accepted, in bytes, up to 17592186044416 (16"
-                  + " TiB).");
+                  + " TiB). If assets come through the cache, the default is at most MAX_CACHE_SIZE.");
 
   public static final Option<Duration> UPLOAD_TTL =
       ALL.add("UPLOAD_TTL", OptionTypes.WHOLE_SECONDS, "24h")
@@ -144,13 +144,20 @@ public final class StorageOptions {
         new NodeConfig.Scrub(values.get(SCRUB_RATE), values.get(SCRUB_INTERVAL)),
         new AssetSettings(
             backend(values),
-            values.get(MAX_ASSET_SIZE),
+            isCached(values)
+                ? Math.min(values.get(MAX_ASSET_SIZE), values.get(MAX_CACHE_SIZE))
+                : values.get(MAX_ASSET_SIZE),
             values.get(DOWNLOAD_TIMEOUT),
             values.get(PullOptions.IMAGE_CHECK)),
         values.get(UPLOAD_TTL),
         values.get(UPLOAD_PART_SIZE),
         values.get(DEFAULT_KERNEL),
         new NodeConfig.OldDaemon(values.get(DATABASE_PATH), values.get(LOCAL_STORAGE_PATH)));
+  }
+
+  private static boolean isCached(Values values) {
+    return values.get(STORAGE_BACKEND) != StorageKind.LOCAL
+        || !values.get(HTTP_SOURCE_HOSTS).isEmpty();
   }
 
   private static StorageBackend backend(Values values) {
@@ -184,8 +191,9 @@ public final class StorageOptions {
     }
     S3Options.check(values);
     if (values.valid(HTTP_SOURCE_HOSTS, MAX_ASSET_SIZE, MAX_CACHE_SIZE)) {
-      boolean cached = kind != StorageKind.LOCAL || !values.get(HTTP_SOURCE_HOSTS).isEmpty();
-      if (cached && values.get(MAX_ASSET_SIZE) > values.get(MAX_CACHE_SIZE)) {
+      if (isCached(values)
+          && values.origin(MAX_ASSET_SIZE).isPresent()
+          && values.get(MAX_ASSET_SIZE) > values.get(MAX_CACHE_SIZE)) {
         values.refuse(
             "%s has to be at most %s, or the largest assets could not be used",
             values.describe(MAX_ASSET_SIZE), values.describe(MAX_CACHE_SIZE));

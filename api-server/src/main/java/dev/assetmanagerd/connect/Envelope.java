@@ -1,6 +1,7 @@
 package dev.assetmanagerd.connect;
 
 import com.linecorp.armeria.common.HttpData;
+import io.netty.buffer.ByteBufAllocator;
 import java.nio.ByteBuffer;
 
 /**
@@ -18,6 +19,9 @@ final class Envelope {
 
   /** gRPC-Web: the payload is the trailers, as header lines. */
   static final int WEB_TRAILERS = 0x80;
+
+  /** A larger message goes straight to the memory that the socket reads, which saves a copy. */
+  private static final int POOLED_BYTES = 64 << 10;
 
   private final int flags;
   private final byte[] payload;
@@ -53,6 +57,14 @@ final class Envelope {
   }
 
   HttpData toHttpData() {
-    return HttpData.wrap(toBytes());
+    if (payload.length < POOLED_BYTES) {
+      return HttpData.wrap(toBytes());
+    }
+    return HttpData.wrap(
+        ByteBufAllocator.DEFAULT
+            .directBuffer(PREFIX_BYTES + payload.length)
+            .writeByte(flags)
+            .writeInt(payload.length)
+            .writeBytes(payload));
   }
 }

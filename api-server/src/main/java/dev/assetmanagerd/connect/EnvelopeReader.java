@@ -1,5 +1,6 @@
 package dev.assetmanagerd.connect;
 
+import com.google.common.primitives.Ints;
 import com.linecorp.armeria.common.HttpData;
 import io.grpc.Status;
 import io.grpc.StatusException;
@@ -14,9 +15,11 @@ import org.jspecify.annotations.Nullable;
 final class EnvelopeReader implements MessageReader {
   /**
    * A client could announce a large message and never send it. So the buffer starts with at most
-   * this size and grows as bytes arrive.
+   * this size, or that of the message before, and grows as bytes arrive.
    */
   private static final int FIRST_ALLOCATION_BYTES = 8 * 1024;
+
+  private static final int MAX_ALLOCATION_BYTES = 260 << 10;
 
   private final int maxBytes;
   private final Queue<ByteBuf> queue = new ArrayDeque<>();
@@ -24,6 +27,7 @@ final class EnvelopeReader implements MessageReader {
   private byte[] payload = new byte[0];
   private int payloadLength;
   private int received;
+  private int allocationBytes = FIRST_ALLOCATION_BYTES;
   private boolean ended;
 
   /**
@@ -69,6 +73,8 @@ final class EnvelopeReader implements MessageReader {
         bytes.release();
       }
     }
+    allocationBytes =
+        Ints.constrainToRange(2 * payloadLength, FIRST_ALLOCATION_BYTES, MAX_ALLOCATION_BYTES);
     Envelope whole = new Envelope(prefix.get(0) & 0xff, payload);
     prefix.clear();
     payload = new byte[0];
@@ -92,7 +98,7 @@ final class EnvelopeReader implements MessageReader {
           .asException();
     }
     payloadLength = (int) length;
-    payload = new byte[Math.min(payloadLength, FIRST_ALLOCATION_BYTES)];
+    payload = new byte[Math.min(payloadLength, allocationBytes)];
   }
 
   private void readPayload(ByteBuf bytes) {

@@ -15,6 +15,7 @@ import dev.assetmanagerd.agent.v1.ReportResponse;
 import dev.assetmanagerd.agent.v1.ResolveAssetsRequest;
 import dev.assetmanagerd.agent.v1.ResolveAssetsResponse;
 import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.asset.RecordedDigests;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
@@ -198,6 +199,7 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
   private void judge(KnownAsset.Builder known) {
     known
         .setLineage(lineage())
+        .setSparseDigest(new RecordedDigests(registry).of(known.getAsset()))
         .setRefusal(
             signatures.policy().refusal(known.getAsset(), known.getSignaturesList()).orElse(""));
   }

@@ -80,7 +80,7 @@ public record NodeBlobs(
   private static CachedBlob opened(Asset asset, LocalBlob file, long offset) throws IOException {
     try {
       return new CachedBlob(
-          asset.getSizeBytes(), SparseReader.open(file.path(), offset), file::close);
+          asset.getSizeBytes(), SparseReader.openToSend(file.path(), offset), file::close);
     } catch (IOException e) {
       file.close();
       throw e;

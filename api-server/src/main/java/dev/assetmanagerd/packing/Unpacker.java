@@ -1,8 +1,10 @@
 package dev.assetmanagerd.packing;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.packing.v1.PackedChunk;
 import dev.assetmanagerd.packing.v1.PackedChunk.Run;
+import dev.assetmanagerd.storage.file.ByteSink;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -13,13 +15,10 @@ public final class Unpacker {
   private static final long LENGTH_MAX = 64 << 20;
   private static final int DATA_MAX = 4 << 20;
 
-  /** Not read-only, because digests copy such buffers. Nobody writes to pieces. */
-  private static final ByteBuffer ZEROS = ByteBuffer.allocate(256 << 10);
-
   /** The asset that an upload takes blocks from. */
   public interface Base {
-    /** Returns at least one byte, and at most this many. They are valid until the next call. */
-    ByteBuffer read(long offset, long mostBytes) throws IOException;
+    /** Passes on a range of its bytes. */
+    void copy(long offset, long length, ByteSink sink) throws IOException;
   }
 
   private final PackedChunk chunk;
@@ -109,26 +108,38 @@ public final class Unpacker {
     return run < runs.size();
   }
 
-  /** Returns the next bytes. The caller must not change them, or keep them beyond the next call. */
-  public ByteBuffer next() throws IOException {
+  /** Passes on all bytes. */
+  public void copyTo(ByteSink sink) throws IOException {
+    while (hasNext()) {
+      copyNext(Long.MAX_VALUE, sink);
+    }
+  }
+
+  /** Whether zeros come next. */
+  public boolean isAtZeros() {
+    return hasNext() && runs.get(run).hasZeros();
+  }
+
+  /** Passes on some bytes of one run, and returns their number. */
+  @CanIgnoreReturnValue
+  public long copyNext(long maxBytes, ByteSink sink) throws IOException {
     Run current = runs.get(run);
-    long left = current.getLength() - doneOfRun;
-    ByteBuffer piece;
+    long count = Math.min(maxBytes, current.getLength() - doneOfRun);
     if (current.hasZeros()) {
-      piece = ZEROS.slice(0, (int) Math.min(left, ZEROS.capacity()));
+      sink.writeZeros(count);
     } else if (current.hasBaseOffset() && base != null) {
-      piece = base.read(current.getBaseOffset() + doneOfRun, left);
+      base.copy(current.getBaseOffset() + doneOfRun, count, sink);
     } else {
       ByteBuffer all = data();
-      piece = all.slice(all.position(), (int) left);
-      all.position(all.position() + piece.remaining());
+      sink.write(all.slice(all.position(), (int) count));
+      all.position(all.position() + (int) count);
     }
-    doneOfRun += piece.remaining();
+    doneOfRun += count;
     if (doneOfRun == current.getLength()) {
       run++;
       doneOfRun = 0;
     }
-    return piece;
+    return count;
   }
 
   private ByteBuffer data() throws BadChunkException {

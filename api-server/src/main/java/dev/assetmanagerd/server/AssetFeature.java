@@ -6,6 +6,7 @@ import dev.assetmanagerd.asset.AssetQueries;
 import dev.assetmanagerd.asset.AssetReads;
 import dev.assetmanagerd.asset.AssetSettings;
 import dev.assetmanagerd.asset.Deletion;
+import dev.assetmanagerd.asset.RecordedDigests;
 import dev.assetmanagerd.asset.Registration;
 import dev.assetmanagerd.asset.StoredContent;
 import dev.assetmanagerd.base.Threads;
@@ -93,7 +94,9 @@ record AssetFeature(
             assets.backend(),
             blobs,
             in.copies(),
-            asset -> calls.readLocal(view -> view.channels().otherTargets(asset.getId())));
+            asset -> calls.readLocal(view -> view.channels().otherTargets(asset.getId())),
+            new RecordedDigests(calls),
+            in.signatures());
     AssetIndexes indexes = new AssetIndexes(files);
     StoredContent content = new StoredContent(in.copies().cache(), assets.fetchTimeout());
     Optional<ReadyCopies> ready = in.placement().copies();

@@ -10,7 +10,10 @@ import io.grpc.netty.NettyServerBuilder;
 import io.grpc.protobuf.ProtoUtils;
 import io.grpc.stub.ServerCalls;
 import java.io.IOException;
+import java.io.RandomAccessFile;
 import java.net.InetSocketAddress;
+import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -37,12 +40,19 @@ public final class CommandRehearsal {
           "cluster status",
           "cluster status -o json",
           "cluster members",
+          "asset upload FILE --type rootfs",
+          "asset download a --to FILE.copy",
           "asset upload --help");
 
   private CommandRehearsal() {}
 
-  /** Takes no arguments. */
-  public static void main(String[] unused) throws IOException {
+  /** Takes a directory for its files. */
+  public static void main(String[] directory) throws IOException {
+    Path file = Path.of(directory[0], "image");
+    try (RandomAccessFile image = new RandomAccessFile(file.toFile(), "rw")) {
+      image.writeBytes("data".repeat(1 << 18));
+      image.setLength(32 << 20);
+    }
     Server server =
         NettyServerBuilder.forAddress(
                 new InetSocketAddress(InetAddresses.forString("127.0.0.1"), 0))
@@ -51,6 +61,7 @@ public final class CommandRehearsal {
             .start();
     for (String command : COMMANDS) {
       String[] arguments = (command + " --endpoint 127.0.0.1:" + server.getPort()).split(" ", -1);
+      Arrays.setAll(arguments, i -> arguments[i].replace("FILE", file.toString()));
       Main.commandLineFor(arguments).execute(arguments);
     }
     System.exit(0);

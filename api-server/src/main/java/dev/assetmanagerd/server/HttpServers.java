@@ -28,6 +28,7 @@ import dev.assetmanagerd.access.ClientConnections;
 import dev.assetmanagerd.access.Limit;
 import dev.assetmanagerd.access.Refusals;
 import dev.assetmanagerd.access.RefusedCertificates;
+import dev.assetmanagerd.client.LargeFrames;
 import dev.assetmanagerd.config.ConfigText;
 import dev.assetmanagerd.config.HostPort;
 import dev.assetmanagerd.config.NodeConfig;
@@ -38,6 +39,8 @@ import dev.assetmanagerd.setup.NodeSecurity;
 import dev.assetmanagerd.setup.StartException;
 import dev.assetmanagerd.telemetry.Metrics;
 import dev.assetmanagerd.tls.NodeTls;
+import io.netty.channel.AdaptiveRecvByteBufAllocator;
+import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.epoll.EpollIoHandler;
@@ -164,6 +167,10 @@ final class HttpServers {
         .http2MaxStreamsPerConnection(MAX_STREAMS_PER_CONNECTION)
         .http2InitialConnectionWindowSize(WINDOW_BYTES)
         .http2InitialStreamWindowSize(WINDOW_BYTES)
+        .http2MaxFrameSize(Math.min(WINDOW_BYTES, LargeFrames.FRAME_BYTES))
+        .childChannelOption(
+            ChannelOption.RECVBUF_ALLOCATOR,
+            new AdaptiveRecvByteBufAllocator(64, 2048, WINDOW_BYTES / 4))
         .http2MaxResetFramesPerWindow(MAX_RESETS, RESET_WINDOW_SECONDS)
         .http1MaxInitialLineLength(MAX_REQUEST_LINE_BYTES)
         .http1MaxHeaderSize(MAX_HEADER_BYTES)

@@ -22,6 +22,7 @@ import dev.assetmanagerd.config.ProcessEnvironment;
 import dev.assetmanagerd.config.StorageOptions;
 import dev.assetmanagerd.storage.blob.Hashing;
 import dev.assetmanagerd.storage.bounded.BoundedSteps;
+import dev.assetmanagerd.storage.stream.Digests;
 import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -109,7 +110,7 @@ public final class Backups {
       throws IOException {
     NodeConfig config = checkBlobs ? withStore() : null;
     Path work = Files.createTempDirectory("assetmanagerd-backup");
-    MessageDigest digest = Hashing.newSha256();
+    MessageDigest digest = Digests.newSha256();
     try (InputStream in = openAnywhere(location);
         var counted = new CountingInputStream(new DigestInputStream(in, digest))) {
       UnpackedBackup found = BackupReader.read(counted, work);

@@ -1,7 +1,6 @@
 package dev.assetmanagerd.telemetry;
 
 import dev.assetmanagerd.storage.blob.BlobParts;
-import dev.assetmanagerd.storage.blob.Sha256;
 import java.io.IOException;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.file.Path;
@@ -18,12 +17,12 @@ final class TimedBlobParts implements BlobParts {
   }
 
   @Override
-  public void putPart(String uploadId, String partId, Path staged, Sha256 digest, long sizeBytes)
+  public void putPart(String uploadId, String partId, Path staged, long sizeBytes)
       throws IOException {
     timers.time(
         "put_part",
         () -> {
-          parts.putPart(uploadId, partId, staged, digest, sizeBytes);
+          parts.putPart(uploadId, partId, staged, sizeBytes);
           return partId;
         });
     timers.written(sizeBytes);

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.telemetry;
 
+import dev.assetmanagerd.storage.file.SparseChannel;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ReadableByteChannel;
@@ -8,7 +9,18 @@ import java.nio.channels.ReadableByteChannel;
  * Counts the bytes that are read from a blob store, and measures each read: the time to open a blob
  * does not show whether the store is slow.
  */
-record TimedChannel(ReadableByteChannel channel, BlobTimers timers) implements ReadableByteChannel {
+record TimedChannel(ReadableByteChannel channel, BlobTimers timers) implements SparseChannel {
+  @Override
+  public long skipZeros(long maxBytes) throws IOException {
+    // Looking for zeros may read ahead.
+    long count =
+        channel instanceof SparseChannel sparse
+            ? timers.time("read", () -> sparse.skipZeros(maxBytes))
+            : 0;
+    timers.read(count);
+    return count;
+  }
+
   @Override
   public int read(ByteBuffer target) throws IOException {
     int count = timers.time("read", () -> channel.read(target));

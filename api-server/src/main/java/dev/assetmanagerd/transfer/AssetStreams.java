@@ -1,10 +1,15 @@
 package dev.assetmanagerd.transfer;
 
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStat;
+import dev.assetmanagerd.storage.cache.CacheBusyException;
+import dev.assetmanagerd.storage.cache.CacheDiskException;
+import dev.assetmanagerd.storage.cache.CacheFullException;
 import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.storage.file.SparseChannel;
 import dev.assetmanagerd.storage.file.SparseReader;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -23,7 +28,8 @@ import org.slf4j.LoggerFactory;
  *   <li>the store, if the whole asset is downloaded. The bytes are not cached: a download does not
  *       show that VMs on this host need them, and they could evict bytes that VMs do need. Large
  *       assets can also be sent before all their bytes have arrived. The reader hashes the bytes,
- *       and sends the last chunk only if all are right;
+ *       and sends the last chunk only if all are right. But an object that is mostly zeros comes
+ *       through the cache, which fetches only its data;
  *   <li>a verified file, if a range is downloaded. A range cannot be verified alone, even if the
  *       store has a digest of the whole: the transmission may damage it. The file is in the local
  *       store, and verified when a range of it is first downloaded, or it is fetched into the
@@ -58,6 +64,13 @@ final class AssetStreams {
       }
       BlobReader store = files.reader(asset);
       checkAttested(AssetFiles.stat(store, asset), asset);
+      if (isMostlyZeros(asset)) {
+        try {
+          return ofFile(files.hold(asset, timeout), offset);
+        } catch (CacheFullException | CacheBusyException | CacheDiskException e) {
+          log.debug("asset {} is read with its zeros: {}", asset.getId(), e.toString());
+        }
+      }
       if (length == asset.getSizeBytes() || asset.getChecksum().isEmpty()) {
         return store.open(asset.getLocation(), offset, length);
       }
@@ -65,6 +78,13 @@ final class AssetStreams {
     } catch (NoSuchFileException e) {
       throw AssetFiles.missing(asset);
     }
+  }
+
+  private boolean isMostlyZeros(Asset asset) {
+    return asset.getBackend() == StorageBackend.STORAGE_BACKEND_S3
+        && !asset.getChecksum().isEmpty()
+        && files.isCached(asset)
+        && files.dataBytes(asset).filter(data -> data < asset.getSizeBytes() / 4).isPresent();
   }
 
   /** Checks this host's file of an asset whose download had wrong bytes, so that no VM gets it. */
@@ -104,7 +124,12 @@ final class AssetStreams {
   }
 
   /** An open file that is not evicted until this is closed. */
-  private record HeldFile(SparseReader channel, LocalBlob file) implements ReadableByteChannel {
+  private record HeldFile(SparseReader channel, LocalBlob file) implements SparseChannel {
+    @Override
+    public long skipZeros(long maxBytes) throws IOException {
+      return channel.skipZeros(maxBytes);
+    }
+
     @Override
     public int read(ByteBuffer target) throws IOException {
       return channel.read(target);

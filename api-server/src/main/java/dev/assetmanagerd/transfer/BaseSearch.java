@@ -9,6 +9,8 @@ import dev.assetmanagerd.call.PacedStream;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.packing.Packer;
+import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.index.BlockIndex;
 import dev.assetmanagerd.transfer.v1.FindBaseRequest;
@@ -24,28 +26,34 @@ import java.util.Optional;
 record BaseSearch(
     RegistryAccess registry, AssetFiles files, AssetIndexes indexes, Duration fetchTimeout) {
   void answer(FindBaseRequest request, PacedStream<FindBaseResponse> stream) throws IOException {
-    String checksum = Fields.optionalChecksum("checksum", request.getChecksum());
+    String given = Fields.optionalChecksum("checksum", request.getChecksum());
+    String sparse = Fields.optionalChecksum("sparse_digest", request.getSparseDigest());
     String reference =
         request.getBase().isEmpty() ? "" : Fields.idOrChannel("base", request.getBase());
-    Optional<Asset> found =
+    FindBaseResponse first =
         registry.readLinearizableAndWait(
-            registry.deadline(),
-            view -> {
-              Optional<Asset> named =
-                  Optional.of(reference)
-                      .filter(given -> !given.isEmpty())
-                      .map(
-                          given ->
-                              AssetReads.found(
-                                  view, "base", AssetReads.resolved(view, "base", given)));
-              return checksum.isEmpty() ? named : view.availableWith(checksum).or(() -> named);
-            });
-    if (found.isPresent()) {
-      stream.send(FindBaseResponse.newBuilder().setAsset(found.get()).build());
-      if (!found.get().getChecksum().equals(checksum)) {
-        sendIndex(found.get(), stream);
-      }
+            registry.deadline(), view -> find(view, given, sparse, reference));
+    if (first.hasAsset() || first.hasSparseDigestFound()) {
+      stream.send(first);
     }
+    if (first.hasAsset()
+        && !first.getSparseDigestFound()
+        && !first.getAsset().getChecksum().equals(given)) {
+      sendIndex(first.getAsset(), stream);
+    }
+  }
+
+  private static FindBaseResponse find(
+      RegistryView view, String checksum, String sparse, String reference) {
+    FindBaseResponse.Builder first = FindBaseResponse.newBuilder();
+    if (!reference.isEmpty()) {
+      first.setAsset(AssetReads.found(view, "base", AssetReads.resolved(view, "base", reference)));
+    }
+    boolean bySparse = !sparse.isEmpty() && view.has(Feature.SPARSE_DIGESTS);
+    String wanted = bySparse ? view.digests().checksumOf(sparse) : checksum;
+    Optional<Asset> same = wanted.isEmpty() ? Optional.empty() : view.availableWith(wanted);
+    same.ifPresent(first::setAsset);
+    return (bySparse ? first.setSparseDigestFound(same.isPresent()) : first).build();
   }
 
   @SuppressWarnings("try") // holding the file is all that is needed

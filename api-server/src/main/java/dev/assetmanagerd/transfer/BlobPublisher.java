@@ -25,9 +25,10 @@ import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.BlobStore;
-import dev.assetmanagerd.storage.blob.Hashing;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.blob.SpooledFile;
+import dev.assetmanagerd.storage.file.SparseChannel;
+import dev.assetmanagerd.storage.stream.Digests;
 import io.grpc.Context;
 import io.grpc.Deadline;
 import java.io.IOException;
@@ -98,6 +99,11 @@ final class BlobPublisher {
 
     Sha256 digest();
 
+    /** Empty unless this node has computed it. */
+    default String sparseDigest() {
+      return "";
+    }
+
     ImageContent inspect() throws IOException;
 
     /**
@@ -129,6 +135,11 @@ final class BlobPublisher {
     }
 
     @Override
+    public String sparseDigest() {
+      return bytes.sparseDigest();
+    }
+
+    @Override
     public ImageContent inspect() throws IOException {
       return bytes.inspect();
     }
@@ -136,7 +147,7 @@ final class BlobPublisher {
     @Override
     public void put(String location) throws IOException {
       if (!location.equals(done) || !isThere(location, sizeBytes())) {
-        setAsideIfDamaged(location, digest());
+        setAsideIfDamaged(location, bytes);
         bytes.put(location);
         done = location;
       }
@@ -154,6 +165,11 @@ final class BlobPublisher {
       @Override
       public Sha256 digest() {
         return file.digest();
+      }
+
+      @Override
+      public String sparseDigest() {
+        return file.sparseDigest();
       }
 
       @Override
@@ -290,6 +306,7 @@ final class BlobPublisher {
                     .setAsset(asset.toBuilder().setLocation(reserved.getLocation()))
                     .setReservationId(reserved.getReservationId())
                     .setUploadId(uploadId)
+                    .setSparseDigest(bytes.sparseDigest())
                     .setQuotaReservationId(room.id()));
     Outcome outcome =
         registry.proposeRawAndWait(scope, scope.keyed(command), registry.deadlineAfterTransfer());
@@ -320,14 +337,16 @@ final class BlobPublisher {
   }
 
   /** A directory keeps any file of the right size, so an upload would not repair it. */
-  private void setAsideIfDamaged(String location, Sha256 digest) throws IOException {
+  private void setAsideIfDamaged(String location, Content right) throws IOException {
     try {
       if (reader.localFile(location).isEmpty()) {
         return;
       }
       BlobStat stored = reader.stat(location).orElseThrow(() -> new NoSuchFileException(location));
       try (ReadableByteChannel bytes = reader.open(location, 0)) {
-        if (Hashing.sha256(bytes).digest().equals(digest)) {
+        Digests found = Digests.toVerify(right.sparseDigest());
+        SparseChannel.copy(bytes, Long.MAX_VALUE, found);
+        if (found.finish().matches(right.digest().hex(), right.sparseDigest())) {
           return;
         }
       }

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.transfer;
 
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.asset.RecordedDigests;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
@@ -10,8 +11,9 @@ import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.lease.WorkingLeases;
 import dev.assetmanagerd.packing.Packer;
 import dev.assetmanagerd.packing.v1.PackedChunk;
-import dev.assetmanagerd.storage.blob.Hashing;
+import dev.assetmanagerd.storage.file.ByteSink;
 import dev.assetmanagerd.storage.index.ByteCounts;
+import dev.assetmanagerd.storage.stream.Digests;
 import dev.assetmanagerd.transfer.v1.DownloadAssetRequest;
 import dev.assetmanagerd.transfer.v1.DownloadAssetResponse;
 import dev.assetmanagerd.transfer.v1.DownloadHeader;
@@ -19,11 +21,9 @@ import io.grpc.Context;
 import io.grpc.Deadline;
 import io.grpc.stub.ServerCallStreamObserver;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.channels.ReadableByteChannel;
 import java.time.Duration;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.Semaphore;
@@ -34,14 +34,11 @@ import java.util.concurrent.TimeUnit;
  * so that the asset is not deleted before its last byte is sent. Thread-safe.
  */
 final class Downloads {
-  /** Sends all messages of a stream. */
-  interface Work<S> {
-    void send(PacedStream<S> stream) throws IOException;
-  }
 
   private final RegistryAccess registry;
   private final WorkingLeases working;
   private final AssetStreams streams;
+  private final RecordedDigests recorded;
   private final ByteCounts counts;
   private final Executor threads;
   private final int maxRunning;
@@ -68,6 +65,7 @@ final class Downloads {
     this.registry = registry;
     this.working = working;
     this.streams = streams;
+    this.recorded = new RecordedDigests(registry);
     this.counts = counts;
     this.threads = threads;
     this.maxRunning = maxRunning;
@@ -106,7 +104,7 @@ final class Downloads {
   }
 
   /** Runs any stream with the threads and limits of a download. */
-  <S> void start(ServerCallStreamObserver<S> response, Work<S> work) {
+  <S> void start(ServerCallStreamObserver<S> response, PacedStream.Work<S> work) {
     if (!permits.tryAcquire()) {
       throw ApiErrors.resourceExhausted(
           maxRunning + " downloads run on this node already; try another one, or later");
@@ -114,7 +112,7 @@ final class Downloads {
     boolean started = false;
     try {
       PacedStream<S> stream = new PacedStream<>(response, idleTimeout);
-      threads.execute(Context.current().wrap(() -> run(work, stream)));
+      threads.execute(Context.current().wrap(() -> stream.run(work, permits::release)));
       started = true;
     } catch (RejectedExecutionException e) {
       throw ApiErrors.unavailable("this node is stopping; ask another one");
@@ -136,22 +134,6 @@ final class Downloads {
     }
   }
 
-  private <S> void run(Work<S> work, PacedStream<S> stream) {
-    Optional<Exception> failure = Optional.empty();
-    try {
-      work.send(stream);
-    } catch (IOException | RuntimeException e) {
-      failure = Optional.of(e);
-    } finally {
-      permits.release();
-    }
-    if (failure.isPresent()) {
-      stream.fail(failure.get());
-    } else {
-      stream.complete();
-    }
-  }
-
   /**
    * Releases the lease before the call completes, so that the client can delete the asset
    * afterwards.
@@ -168,15 +150,34 @@ final class Downloads {
       Range range = Range.of(request, asset);
       try (ReadableByteChannel bytes =
           streams.open(asset, range.offset(), range.length(), fetchTimeout())) {
-        stream.send(header(asset, range));
+        String sparse = recorded.of(asset);
+        stream.send(header(asset, range, sparse));
         Packer packer =
             new Packer(
+                bytes,
                 request.getAccept(),
                 range.offset(),
+                range.length(),
                 Packer.CHUNK_BYTES,
-                (position, block) -> Packer.Sources.DATA,
+                Packer.Sources.NONE,
                 counts);
-        copy(asset, range, bytes, packer, stream);
+        // A blob that lacks its sparse digest gets it now.
+        boolean verifies =
+            range.isAllOf(asset)
+                && !asset.getChecksum().isEmpty()
+                && (sparse.isEmpty() || !request.getClientVerifies());
+        Digests digests = sparse.isEmpty() ? Digests.all(range.length()) : Digests.toVerify(sparse);
+        for (long end = range.offset() + range.length(); packer.position() < end; ) {
+          PackedChunk chunk = packer.next(verifies ? digests : ByteSink.NONE);
+          if (chunk == null) {
+            throw ApiErrors.dataLoss(
+                "asset " + asset.getId() + ": storage has fewer bytes of it than were registered");
+          }
+          if (verifies && packer.position() == end) {
+            verify(asset, sparse, digests.finish()); // before the last chunk leaves
+          }
+          stream.send(message(chunk));
+        }
       }
     }
   }
@@ -193,51 +194,33 @@ final class Downloads {
   }
 
   /** Does not count the download's own lease. */
-  private static DownloadAssetResponse header(Asset leased, Range range) {
+  private static DownloadAssetResponse header(Asset leased, Range range, String sparseDigest) {
     Asset asset = leased.toBuilder().setReferenceCount(leased.getReferenceCount() - 1).build();
     return DownloadAssetResponse.newBuilder()
         .setHeader(
             DownloadHeader.newBuilder()
                 .setAsset(asset)
                 .setOffset(range.offset())
-                .setLength(range.length()))
+                .setLength(range.length())
+                .setSparseDigest(sparseDigest))
         .build();
   }
 
-  /** Sends the last chunk of a whole asset only after all its bytes are verified. */
-  private void copy(
-      Asset asset,
-      Range range,
-      ReadableByteChannel bytes,
-      Packer packer,
-      PacedStream<DownloadAssetResponse> stream)
-      throws IOException {
-    Hashing.Digester digest = Hashing.newDigester();
-    boolean hashed = range.isAllOf(asset) && !asset.getChecksum().isEmpty();
-    long left = range.length();
-    while (left > 0) {
-      ByteBuffer buffer = packer.read(bytes, left);
-      if (!buffer.hasRemaining()) {
-        throw ApiErrors.dataLoss(
-            "asset " + asset.getId() + ": storage has fewer bytes of it than were registered");
-      }
-      left -= buffer.remaining();
-      if (hashed) {
-        digest.update(buffer);
-        if (left == 0 && !digest.finish().hex().equals(asset.getChecksum())) {
-          streams.recheck(asset, fetchTimeout());
-          throw AssetFiles.wrong(asset);
-        }
-      }
-      PackedChunk chunk = packer.pack(left == 0);
-      if (chunk != null) {
-        DownloadAssetResponse.Builder message = DownloadAssetResponse.newBuilder();
-        stream.send(
-            (chunk.getRunsCount() == 0
-                    ? message.setChunk(chunk.getData())
-                    : message.setPacked(chunk))
-                .build());
-      }
+  private void verify(Asset asset, String sparseDigest, Digests.Result found) throws IOException {
+    if (!found.matches(asset.getChecksum(), sparseDigest)) {
+      streams.recheck(asset, fetchTimeout());
+      throw AssetFiles.wrong(asset);
     }
+    if (sparseDigest.isEmpty()) {
+      recorded.put(found.sha256(), found.sparse());
+    }
+  }
+
+  private static DownloadAssetResponse message(PackedChunk chunk) {
+    DownloadAssetResponse.Builder message = DownloadAssetResponse.newBuilder();
+    return (chunk.getRunsCount() == 0
+            ? message.setChunk(chunk.getData())
+            : message.setPacked(chunk))
+        .build();
   }
 }

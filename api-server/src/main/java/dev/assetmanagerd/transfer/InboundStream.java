@@ -1,6 +1,7 @@
 package dev.assetmanagerd.transfer;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import com.google.protobuf.MessageLite;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.packing.BadChunkException;
@@ -9,6 +10,7 @@ import io.grpc.stub.StreamObserver;
 import java.io.IOException;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
+import java.util.function.IntSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -20,12 +22,16 @@ import org.slf4j.LoggerFactory;
  *       └──────────┴── bad message, idle, cancelled, disk failure ──► failed
  * </pre>
  *
- * <p>The next message is requested only after the last one was handled. So the client cannot send
- * faster than messages are handled, and memory use does not depend on their number. The call ends
- * only once, even if several events end it at the same time.
+ * <p>A message is requested for each that was handled. So the client cannot send faster than
+ * messages are handled, and memory use does not depend on their number. The call ends only once,
+ * even if several events end it at the same time.
  */
 final class InboundStream<Q, S> implements StreamObserver<Q> {
   private static final Logger log = LoggerFactory.getLogger(InboundStream.class);
+
+  private static final int AHEAD = 4;
+  private static final int SMALL_BYTES = 16 << 10;
+  private static final int LARGE_BYTES = 512 << 10;
 
   /** Handles the messages of one call. Its methods are never called at the same time. */
   interface Handler<Q, S> {
@@ -49,10 +55,14 @@ final class InboundStream<Q, S> implements StreamObserver<Q> {
   private final ServerCallStreamObserver<S> response;
   private final Consumer<InboundStream<?, ?>> ending;
   private final ReentrantLock lock = new ReentrantLock();
+  private final IntSupplier runningStreams;
   private volatile long lastMessageNanos = System.nanoTime();
 
   @GuardedBy("lock")
   private boolean ended;
+
+  @GuardedBy("lock")
+  private int requested = 1;
 
   /**
    * @param ending called once, when the call has ended
@@ -60,7 +70,9 @@ final class InboundStream<Q, S> implements StreamObserver<Q> {
   InboundStream(
       Handler<Q, S> handler,
       ServerCallStreamObserver<S> response,
-      Consumer<InboundStream<?, ?>> ending) {
+      Consumer<InboundStream<?, ?>> ending,
+      IntSupplier runningStreams) {
+    this.runningStreams = runningStreams;
     this.handler = handler;
     this.response = response;
     this.ending = ending;
@@ -82,12 +94,22 @@ final class InboundStream<Q, S> implements StreamObserver<Q> {
       }
       handler.take(message);
       lastMessageNanos = System.nanoTime();
-      response.request(1);
+      for (requested--; requested < inFlight(message); requested++) {
+        response.request(1);
+      }
     } catch (IOException | RuntimeException e) {
       fail(e);
     } finally {
       lock.unlock();
     }
+  }
+
+  /** Messages that wait count against the memory for requests, so only a few streams read ahead. */
+  private int inFlight(Q last) {
+    int bytes = ((MessageLite) last).getSerializedSize();
+    return bytes >= SMALL_BYTES && bytes <= LARGE_BYTES && runningStreams.getAsInt() <= AHEAD
+        ? AHEAD
+        : 1;
   }
 
   @Override

@@ -54,7 +54,7 @@ final class InboundStreams implements AutoCloseable {
       throw ApiErrors.resourceExhausted(
           maxRunning + " " + kind + " run on this node already; try another one, or later");
     }
-    InboundStream<Q, S> stream = new InboundStream<>(handler, response, this::ended);
+    InboundStream<Q, S> stream = new InboundStream<>(handler, response, this::ended, this::running);
     running.add(stream);
     stream.start();
     return stream;

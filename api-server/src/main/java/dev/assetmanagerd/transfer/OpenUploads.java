@@ -21,6 +21,7 @@ import dev.assetmanagerd.log.v1.OpenUpload;
 import dev.assetmanagerd.log.v1.UploadPart;
 import dev.assetmanagerd.log.v1.UploadState;
 import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.storage.blob.BlobParts;
 import dev.assetmanagerd.storage.blob.DirectUploads;
 import dev.assetmanagerd.storage.blob.Sha256;
@@ -125,6 +126,9 @@ final class OpenUploads {
                 view.uploads().openIds(checksum).stream()
                     .map(id -> listed(view, id))
                     .filter(upload -> upload.getDirect() == request.getDirect())
+                    .filter(
+                        upload ->
+                            request.getOmitChecksumSoFar() || !upload.getChecksumSoFar().isEmpty())
                     .filter(upload -> upload.getExpiresInSeconds() >= leastSeconds)
                     .filter(upload -> content(upload.getMetadata()).equals(content(metadata)))
                     .toList());
@@ -147,6 +151,10 @@ final class OpenUploads {
       CallScope scope, OpenUploadRequest request, Asset wanted, boolean exists, Deadline deadline) {
     UploadAssetMetadata metadata = request.getMetadata();
     long maxBytes = metadata.getSizeBytes() > 0 ? metadata.getSizeBytes() : assets.maxBytes();
+    boolean unhashed =
+        request.getOmitChecksumSoFar()
+            && !wanted.getChecksum().isEmpty()
+            && registry.readLocal(view -> view.has(Feature.SPARSE_DIGESTS));
     OpenUpload.Builder open =
         OpenUpload.newBuilder()
             .setMetadata(metadata.toByteString())
@@ -154,7 +162,7 @@ final class OpenUploads {
             .setDirect(request.getDirect())
             .setMaxBytes(maxBytes)
             .setTtlMillis(settings.uploadTtl().toMillis())
-            .setDigestState(RunningDigest.begin().state());
+            .setDigestState(unhashed ? ByteString.EMPTY : RunningDigest.begin().state());
     if (!exists) {
       quotas.claim(scope, wanted, metadata.getSizeBytes()).ifPresent(open::setQuota);
     }
@@ -326,7 +334,7 @@ final class OpenUploads {
     return Upload.newBuilder()
         .setId(upload.getId())
         .setOffset(upload.getOffset())
-        .setChecksumSoFar(RunningDigest.goOn(upload.getDigestState()).hex())
+        .setChecksumSoFar(RunningDigest.resume(upload.getDigestState()).hex())
         .setMetadata(metadata(upload))
         .setChecksum(upload.getChecksum())
         .setDirect(upload.getDirect())

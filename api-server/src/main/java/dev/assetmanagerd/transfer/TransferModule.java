@@ -35,6 +35,9 @@ import java.util.concurrent.ScheduledExecutorService;
 public final class TransferModule implements AutoCloseable {
   private static final int MAX_DOWNLOADS = 64;
 
+  /** Threads beyond one for each upload, whose write may hang. */
+  private static final int SPOOL_HASHERS = 2;
+
   private final ExecutorService spoolWriters;
   private final ExecutorService partThreads;
   private final ExecutorService downloadThreads;
@@ -69,7 +72,7 @@ public final class TransferModule implements AutoCloseable {
       FailPoints failPoints) {
     UploadLimits limits = settings.limits();
     this.chunks = new UploadChunks.Shared(registry, files, assets.fetchTimeout(), new ByteCounts());
-    this.spoolWriters = Threads.pool("asset-spool-%d", limits.maxRunning());
+    this.spoolWriters = Threads.pool("asset-spool-%d", SPOOL_HASHERS + limits.maxRunning());
     this.partThreads = Threads.pool("asset-part-%d", limits.maxRunning());
     this.downloadThreads = Threads.pool("asset-download-%d", MAX_DOWNLOADS);
     this.completing = Threads.unqueued("asset-complete-%d", limits.maxRunning());
@@ -82,7 +85,7 @@ public final class TransferModule implements AutoCloseable {
         new Uploads(
             assets, limits, nodeId, blobs, publisher, quotas, signatures, spoolWriters, timer);
     OpenUploads openUploads = new OpenUploads(registry, assets, settings, quotas, signatures);
-    UploadCompletion.Spools spools = limit -> Spool.open(blobs, nodeId, limit, spoolWriters);
+    UploadCompletion.Spools spools = limit -> Spool.openPart(blobs, nodeId, limit, spoolWriters);
     this.writes =
         new UploadWrites(
             registry, settings, openUploads, spools, limits, partThreads, timer, clock, failPoints);
@@ -103,7 +106,7 @@ public final class TransferModule implements AutoCloseable {
             settings,
             openUploads,
             publisher,
-            limit -> Spool.openIndexing(blobs, nodeId, limit, spoolWriters),
+            limit -> Spool.open(blobs, nodeId, limit, spoolWriters),
             reads,
             failPoints);
     this.services =

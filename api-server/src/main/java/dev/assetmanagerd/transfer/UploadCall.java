@@ -45,7 +45,11 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
     switch (message.getDataCase()) {
       case METADATA -> begin(message.getMetadata());
       case CHUNK -> append(chunks.plain(message.getChunk()));
-      case PACKED -> append(chunks.packed(message.getPacked(), scope.expectedChecksum()));
+      case PACKED ->
+          append(
+              chunks.packed(
+                  message.getPacked(),
+                  !scope.expectedChecksum().isEmpty() || !scope.expectedSparseDigest().isEmpty()));
       case DATA_NOT_SET -> throw ApiErrors.invalid("data", "has neither metadata nor a chunk");
     }
   }
@@ -92,9 +96,7 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
     }
     room.extendTo(spool.sizeBytes() + chunk.length());
     spool.requireRoom(chunk.length());
-    while (chunk.hasNext()) {
-      spool.write(chunk.next());
-    }
+    chunk.copyTo(spool);
   }
 
   @Override
@@ -109,17 +111,22 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
           "is " + announced + ", but the stream has only " + spool.sizeBytes() + " bytes");
     }
     SpooledFile bytes = spool.finish();
-    String checksum = bytes.digest().hex();
-    String expectedChecksum = scope.expectedChecksum();
-    if (!expectedChecksum.isEmpty() && !expectedChecksum.equals(checksum)) {
-      throw ErrorReason.CHECKSUM_MISMATCH.addTo(
-          ApiErrors.invalid(
-              "header Assetmanager-Checksum",
-              "is " + expectedChecksum + ", but the bytes of the stream have " + checksum));
-    }
+    requireSame("header Assetmanager-Checksum", scope.expectedChecksum(), bytes.digest().hex());
+    requireSame(
+        "header Assetmanager-Sparse-Digest",
+        scope.expectedSparseDigest(),
+        bytes.sparseDigest().isEmpty() ? "none, because they are too few" : bytes.sparseDigest());
     return UploadAssetResponse.newBuilder()
         .setAsset(uploads.publish(scope, wanted, signatures, bytes, room))
         .build();
+  }
+
+  private static void requireSame(String field, String expected, String found) {
+    if (!expected.isEmpty() && !expected.equals(found)) {
+      throw ErrorReason.CHECKSUM_MISMATCH.addTo(
+          ApiErrors.invalid(
+              field, "is " + expected + ", but the bytes of the stream have " + found));
+    }
   }
 
   @Override

@@ -11,11 +11,12 @@ import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.packing.Unpacker;
 import dev.assetmanagerd.packing.v1.PackedChunk;
 import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.storage.file.ByteSink;
+import dev.assetmanagerd.storage.file.SparseChannel;
 import dev.assetmanagerd.storage.file.SparseReader;
 import dev.assetmanagerd.storage.index.ByteCounts;
 import io.grpc.StatusRuntimeException;
 import java.io.Closeable;
-import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -26,24 +27,44 @@ import org.jspecify.annotations.Nullable;
  * may download, so a base tells the caller nothing new. For one thread at a time.
  */
 final class UploadChunks implements Closeable {
-  private static final int BUFFER_BYTES = 256 << 10;
 
   /** What all uploads of a node share. */
   record Shared(
       RegistryAccess registry, AssetFiles files, Duration fetchTimeout, ByteCounts counts) {}
 
-  private record Base(String id, SparseReader file, ByteBuffer buffer) implements Unpacker.Base {
+  private record Base(String id, SparseReader file) implements Unpacker.Base, SparseChannel {
     @Override
-    public ByteBuffer read(long offset, long mostBytes) {
+    public void copy(long offset, long length, ByteSink sink) throws IOException {
+      file.seek(offset);
+      long copied = SparseChannel.copy(this, length, sink);
+      if (copied < length) {
+        throw unreadable(id, "it has no byte at offset " + (offset + copied));
+      }
+    }
+
+    /** Tells failures of the base from those of the sink. */
+    @Override
+    public int read(ByteBuffer target) {
       try {
-        file.seek(offset);
-        if (file.read(buffer.clear().limit((int) Math.min(mostBytes, BUFFER_BYTES))) < 0) {
-          throw new EOFException("it has no byte at offset " + offset);
-        }
-        return buffer.flip();
+        return file.read(target);
       } catch (IOException e) {
         throw unreadable(id, e.getMessage());
       }
+    }
+
+    @Override
+    public long skipZeros(long maxBytes) throws IOException {
+      return file.skipZeros(maxBytes);
+    }
+
+    @Override
+    public boolean isOpen() {
+      return file.isOpen();
+    }
+
+    @Override
+    public void close() throws IOException {
+      file.close();
     }
   }
 
@@ -59,14 +80,14 @@ final class UploadChunks implements Closeable {
   }
 
   /**
-   * @param checksum the one that the client has announced; may be empty
+   * @param verified whether the client has announced a digest
    */
-  Unpacker packed(PackedChunk chunk, String checksum) throws IOException {
+  Unpacker packed(PackedChunk chunk, boolean verified) throws IOException {
     String id = chunk.getBaseId();
     if (id.isEmpty()) {
       return counted(new Unpacker(chunk, null));
     }
-    if (checksum.isEmpty()) {
+    if (!verified) {
       throw ApiErrors.invalid(
           "packed.base_id", id, "needs an upload that has announced its checksum");
     }
@@ -93,7 +114,7 @@ final class UploadChunks implements Closeable {
             .filter(found -> found.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE)
             .orElseThrow(() -> unreadable(id, "there is no such available asset"));
     try (LocalBlob file = shared.files().hold(asset, shared.fetchTimeout())) {
-      return new Base(id, SparseReader.open(file.path(), 0), ByteBuffer.allocate(BUFFER_BYTES));
+      return new Base(id, SparseReader.open(file.path(), 0));
     } catch (IOException | RuntimeException e) {
       throw unreadable(id, ApiErrors.of(e).getStatus().getDescription());
     }
@@ -108,7 +129,7 @@ final class UploadChunks implements Closeable {
   @Override
   public void close() throws IOException {
     if (base != null) {
-      base.file().close();
+      base.close();
     }
   }
 }

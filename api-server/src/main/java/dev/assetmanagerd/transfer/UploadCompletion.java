@@ -19,10 +19,10 @@ import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.DirectUploads;
-import dev.assetmanagerd.storage.blob.Hashing;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.blob.Spool;
 import dev.assetmanagerd.storage.blob.SpooledFile;
+import dev.assetmanagerd.storage.stream.Digests;
 import dev.assetmanagerd.transfer.v1.CompleteUploadRequest;
 import dev.assetmanagerd.transfer.v1.CompleteUploadResponse;
 import io.grpc.Deadline;
@@ -159,21 +159,34 @@ final class UploadCompletion {
           "upload_id: the upload has %d of its %d bytes; write the rest first"
               .formatted(upload.getOffset(), metadata.getSizeBytes()));
     }
-    String checksum = RunningDigest.goOn(upload.getDigestState()).hex();
+    String received = RunningDigest.resume(upload.getDigestState()).hex();
+    String checksum = received.isEmpty() ? upload.getChecksum() : received;
     if (!upload.getChecksum().isEmpty() && !upload.getChecksum().equals(checksum)) {
       throw otherBytes(upload.getChecksum(), checksum);
     }
     Deadline deadline = readingDeadline();
-    try (Spool spool = spools.open(upload.getOffset())) {
-      for (UploadPart part : found.parts()) {
-        copy(upload.getId(), part, spool, deadline);
+    String foundBefore = "";
+    while (true) {
+      try (Spool spool = spools.open(upload.getOffset())) {
+        for (UploadPart part : found.parts()) {
+          copy(upload.getId(), part, spool, deadline);
+        }
+        SpooledFile bytes = spool.finish();
+        String stored = bytes.digest().hex();
+        if (stored.equals(checksum)) {
+          return publisher.publish(scope, wanted(upload), publisher.spooled(bytes), upload);
+        }
+        // Without a digest of what arrived, only a second reading tells wrong bytes from a wrong
+        // reading.
+        if (stored.equals(foundBefore)) {
+          throw otherBytes(checksum, stored);
+        }
+        if (!received.isEmpty() || !foundBefore.isEmpty()) {
+          throw ApiErrors.dataLoss(
+              "upload_id: the store returned bytes that differ from those written; retry CompleteUpload; if it fails again, abort the upload");
+        }
+        foundBefore = stored;
       }
-      SpooledFile bytes = spool.finish();
-      if (bytes.sizeBytes() != upload.getOffset() || !bytes.digest().hex().equals(checksum)) {
-        throw ApiErrors.dataLoss(
-            "upload_id: the store returned bytes that differ from those written; retry CompleteUpload; if it fails again, abort the upload");
-      }
-      return publisher.publish(scope, wanted(upload), publisher.spooled(bytes), upload);
     }
   }
 
@@ -186,7 +199,7 @@ final class UploadCompletion {
       throws IOException {
     long size = part.getSizeBytes();
     try (ReadableByteChannel channel = settings.parts().openPart(uploadId, part.getPartId())) {
-      if (reads.read("upload_id", channel, size, deadline, spool::write) != size) {
+      if (reads.read("upload_id", channel, size, deadline, spool) != size) {
         throw partGone(part);
       }
     } catch (NoSuchFileException e) {
@@ -279,17 +292,17 @@ final class UploadCompletion {
 
   private Sha256 digest(DirectUploads.Taken taken, Deadline deadline) throws IOException {
     long size = taken.stat().sizeBytes();
-    Hashing.Digester digest = Hashing.newDigester();
+    Digests digest = Digests.sha256();
     long bytes;
     try (ReadableByteChannel channel = taken.open()) {
-      bytes = reads.read("upload_id", channel, size, deadline, digest::update);
+      bytes = reads.read("upload_id", channel, size, deadline, digest);
     }
     if (bytes != size) {
       throw ApiErrors.unchanged(
           "upload_id: the store has %d bytes of the upload, and gave %s"
               .formatted(size, bytes > size ? "more" : "only " + bytes));
     }
-    return digest.finish();
+    return new Sha256(digest.finish().sha256());
   }
 
   private static RuntimeException otherBytes(String announced, String found) {

@@ -13,7 +13,6 @@ import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.raft.Ulids;
 import dev.assetmanagerd.storage.blob.Spool;
-import dev.assetmanagerd.storage.blob.SpooledFile;
 import dev.assetmanagerd.transfer.v1.WriteUploadHeader;
 import dev.assetmanagerd.transfer.v1.WriteUploadRequest;
 import dev.assetmanagerd.transfer.v1.WriteUploadResponse;
@@ -115,10 +114,10 @@ final class UploadWrites implements AutoCloseable {
    *
    * @param digestState state of the digest at the end of the part
    */
-  UploadState append(CallScope scope, UploadState upload, SpooledFile part, ByteString digestState)
+  UploadState append(CallScope scope, UploadState upload, Spool part, ByteString digestState)
       throws IOException {
     String partId = ids.next(clock.millis());
-    settings.parts().putPart(upload.getId(), partId, part.path(), part.digest(), part.sizeBytes());
+    settings.parts().putPart(upload.getId(), partId, part.finishFile(), part.sizeBytes());
     failPoints.hit(FailPoint.UPLOAD_AFTER_PART_PUT);
     Command.Builder command =
         Command.newBuilder()

@@ -81,7 +81,7 @@ final class Uploads implements AutoCloseable {
   }
 
   Spool openSpool() throws IOException {
-    return Spool.openIndexing(blobs, nodeId, settings.maxBytes(), executor);
+    return Spool.open(blobs, nodeId, settings.maxBytes(), executor);
   }
 
   /** Stores complete, verified bytes as a blob and registers the asset. Blocks. */

@@ -6,12 +6,10 @@ import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.log.v1.UploadState;
 import dev.assetmanagerd.packing.Unpacker;
 import dev.assetmanagerd.storage.blob.Spool;
-import dev.assetmanagerd.storage.blob.SpooledFile;
 import dev.assetmanagerd.transfer.v1.WriteUploadHeader;
 import dev.assetmanagerd.transfer.v1.WriteUploadRequest;
 import dev.assetmanagerd.transfer.v1.WriteUploadResponse;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.util.concurrent.Future;
 import org.jspecify.annotations.Nullable;
 
@@ -60,7 +58,9 @@ final class WriteCall implements InboundStream.Handler<WriteUploadRequest, Write
       case HEADER -> begin(message.getHeader());
       case CHUNK -> take(chunks.plain(message.getChunk()));
       case PACKED ->
-          take(chunks.packed(message.getPacked(), upload == null ? "" : upload.getChecksum()));
+          take(
+              chunks.packed(
+                  message.getPacked(), upload != null && !upload.getChecksum().isEmpty()));
       case DATA_NOT_SET -> throw ApiErrors.invalid("data", "has neither a header nor a chunk");
     }
   }
@@ -71,7 +71,7 @@ final class WriteCall implements InboundStream.Handler<WriteUploadRequest, Write
     }
     UploadState begun = writes.begin(header);
     upload = begun;
-    digest = RunningDigest.goOn(begun.getDigestState());
+    digest = RunningDigest.resume(begun.getDigestState());
     taken = begun.getOffset();
     partBytes = Math.max(partBytes, begun.getMaxBytes() / WHOLE_PARTS_MAX + 1);
   }
@@ -87,21 +87,11 @@ final class WriteCall implements InboundStream.Handler<WriteUploadRequest, Write
               .formatted(upload.getMaxBytes(), taken + chunk.length()));
     }
     while (chunk.hasNext()) {
-      append(chunk.next(), digest);
-    }
-  }
-
-  private void append(ByteBuffer bytes, RunningDigest running) throws IOException {
-    while (bytes.hasRemaining()) {
       Spool part = spool == null ? writes.openSpool(partBytes) : spool;
       spool = part;
-      int length = (int) Math.min(bytes.remaining(), partBytes - part.sizeBytes());
-      part.write(bytes.slice(bytes.position(), length));
-      running.update(bytes.slice(bytes.position(), length));
-      bytes.position(bytes.position() + length);
-      taken += length;
+      taken += chunk.copyNext(partBytes - part.sizeBytes(), part.andThen(digest));
       if (part.sizeBytes() == partBytes) {
-        keep(part, running.state());
+        keep(part, digest.state());
       }
     }
   }
@@ -109,13 +99,13 @@ final class WriteCall implements InboundStream.Handler<WriteUploadRequest, Write
   /** Waits until the part before is stored, then starts storing this one. */
   private void keep(Spool part, ByteString digestState) throws IOException {
     UploadState before = awaitPending();
-    SpooledFile bytes = part.finish();
+
     spool = null;
     pending =
         writes.submit(
             () -> {
               try (part) {
-                return writes.append(scope, before, bytes, digestState);
+                return writes.append(scope, before, part, digestState);
               }
             });
   }

@@ -180,6 +180,7 @@ class BoundariesTest {
             "packing",
             "storage.file",
             "storage.index",
+            "storage.stream",
             "text",
             "tls");
     check(

@@ -49,7 +49,7 @@ class NodeConfigTest {
     assertThat(config.api()).isEqualTo(new HostPort("0.0.0.0", 8083));
     assertThat(config.storage().kind()).isEqualTo(StorageKind.LOCAL);
     assertThat(config.storage().root()).contains(Path.of("/opt/vm-assets"));
-    assertThat(config.storage().assets().maxBytes()).isEqualTo(10_737_418_240L);
+    assertThat(config.storage().assets().maxBytes()).isEqualTo(100L << 30);
     assertThat(config.cluster().dataDirectory()).isEqualTo(Path.of("/opt/assetmanagerd/node"));
     assertThat(config.cluster().members())
         .containsExactly(
@@ -566,7 +566,7 @@ class NodeConfigTest {
         "STORAGE_BACKEND=s3;S3_ACCESS_KEY_ID=x|S3_ACCESS_KEY_ID, or its file, is set, which needs",
         "STORAGE_BACKEND=s3;S3_ACCESS_KEY_ID=x;S3_ACCESS_KEY_ID_FILE=/x|_FILE are both set",
         "STORAGE_BACKEND=s3;S3_SECRET_ACCESS_KEY_FILE=/no|S3_SECRET_ACCESS_KEY_FILE (/no) cannot",
-        "STORAGE_BACKEND=s3;MAX_CACHE_SIZE=9|MAX_ASSET_SIZE (10737418240) has to be at most",
+        "STORAGE_BACKEND=s3;MAX_CACHE_SIZE=9;MAX_ASSET_SIZE=10|MAX_ASSET_SIZE (10) has to be at most",
         "STORAGE_BACKEND=nfs|which needs UNKEY_ASSETMANAGERD_NFS_PATH",
         "NODE_ID=n9;CLUSTER_PEERS=n1=h:1/h:8083|NODE_ID is n9, which is not one of the members",
         "CLUSTER_PEERS=n1=h:1/h:8083,n1=i:1/i:2|names n1 twice",

@@ -62,6 +62,9 @@ class FuzzingTest {
     Path corpus = Files.createDirectories(work.resolve("corpus"));
     List<String> command = new ArrayList<>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
+    if (SECONDS < 30) { // the optimising compiler would take longer than the run
+      command.addAll(List.of("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"));
+    }
     command.addAll(List.of("-Xmx512m", "-XX:-UsePerfData", "-cp"));
     command.add(
         System.getProperty("surefire.test.class.path", System.getProperty("java.class.path")));

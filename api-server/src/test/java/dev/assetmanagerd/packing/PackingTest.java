@@ -8,6 +8,7 @@ import com.google.protobuf.ByteString;
 import dev.assetmanagerd.packing.v1.PackedChunk;
 import dev.assetmanagerd.packing.v1.PackedChunk.Run;
 import dev.assetmanagerd.packing.v1.Packing;
+import dev.assetmanagerd.storage.file.ByteSink;
 import dev.assetmanagerd.storage.index.ByteCounts;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -29,16 +30,14 @@ class PackingTest {
   private List<PackedChunk> pack(
       Packing packing, byte[] blob, int offset, int chunkBytes, Packer.Sources sources)
       throws IOException {
-    Packer packer = new Packer(packing, offset, chunkBytes, sources, counts);
+
     ReadableByteChannel in =
         Channels.newChannel(new ByteArrayInputStream(blob, offset, blob.length));
     List<PackedChunk> chunks = new ArrayList<>();
-    for (boolean last = false; !last; ) {
-      last = !packer.read(in, Long.MAX_VALUE).hasRemaining();
-      PackedChunk chunk = packer.pack(last);
-      if (chunk != null) {
-        chunks.add(chunk);
-      }
+    Packer packer = new Packer(in, packing, offset, Long.MAX_VALUE, chunkBytes, sources, counts);
+    PackedChunk chunk;
+    while ((chunk = packer.next(ByteSink.NONE)) != null) {
+      chunks.add(PackedChunk.parseFrom(chunk.toByteArray()));
     }
     return chunks;
   }
@@ -51,11 +50,9 @@ class PackingTest {
               ? new Unpacker(chunk.getData())
               : new Unpacker(
                   chunk,
-                  (offset, most) ->
-                      ByteBuffer.wrap(base, (int) offset, (int) Math.min(most, 5000)));
-      while (pieces.hasNext()) {
-        all.put(pieces.next());
-      }
+                  (offset, length, sink) ->
+                      sink.write(ByteBuffer.wrap(base, (int) offset, (int) length)));
+      pieces.copyTo(all::put);
     }
     return all.flip();
   }
@@ -138,7 +135,7 @@ class PackingTest {
     bad.forEach(
         (chunk, rule) ->
             assertThatExceptionOfType(BadChunkException.class)
-                .isThrownBy(() -> new Unpacker(chunk.build(), null).next())
+                .isThrownBy(() -> new Unpacker(chunk.build(), null).copyTo(ByteSink.NONE))
                 .withMessageContaining(rule));
   }
 

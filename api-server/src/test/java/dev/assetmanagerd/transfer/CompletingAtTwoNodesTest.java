@@ -23,7 +23,6 @@ import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.raft.Ulids;
 import dev.assetmanagerd.server.ServiceFixture;
 import dev.assetmanagerd.storage.blob.BlobParts;
-import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.blob.Spool;
 import dev.assetmanagerd.transfer.v1.CompleteUploadRequest;
 import dev.assetmanagerd.transfer.v1.GetUploadRequest;
@@ -161,9 +160,9 @@ class CompletingAtTwoNodesTest {
    */
   private record WatchedParts(BlobParts parts, Runnable beforeReading) implements BlobParts {
     @Override
-    public void putPart(String uploadId, String partId, Path staged, Sha256 digest, long sizeBytes)
+    public void putPart(String uploadId, String partId, Path staged, long sizeBytes)
         throws IOException {
-      parts.putPart(uploadId, partId, staged, digest, sizeBytes);
+      parts.putPart(uploadId, partId, staged, sizeBytes);
     }
 
     @Override

@@ -63,6 +63,9 @@ public final class FormatLevels {
     if (!command.getOrigin().getHost().isEmpty() || command.getOrigin().getConfined()) {
       kind = Math.max(kind, Feature.HOSTS.level());
     }
+    if (!command.getRegisterAsset().getSparseDigest().isEmpty()) {
+      kind = Math.max(kind, Feature.SPARSE_DIGESTS.level());
+    }
     return command.hasRaiseFormatLevel()
         ? Math.max(kind, command.getRaiseFormatLevel().getLevel())
         : kind;
@@ -89,6 +92,9 @@ public final class FormatLevels {
     Command.Builder fitted = command.toBuilder();
     if (command.hasOrigin()) {
       fitted.getOriginBuilder().clearHost().clearConfined();
+    }
+    if (command.hasRegisterAsset()) {
+      fitted.getRegisterAssetBuilder().clearSparseDigest();
     }
     if (command.hasMarkDeleting() && !Feature.COLLECTIONS.isIn(level)) {
       fitted.getMarkDeletingBuilder().clearCollection();

@@ -33,6 +33,7 @@ import dev.assetmanagerd.registry.table.BuildRows;
 import dev.assetmanagerd.registry.table.ChannelRows;
 import dev.assetmanagerd.registry.table.Collectable;
 import dev.assetmanagerd.registry.table.DeletedRows;
+import dev.assetmanagerd.registry.table.DigestRows;
 import dev.assetmanagerd.registry.table.LabelRows;
 import dev.assetmanagerd.registry.table.LeaseHosts;
 import dev.assetmanagerd.registry.table.LeaseQueries;
@@ -125,6 +126,10 @@ public final class RegistryView {
 
   public BlobQueries blobs() {
     return new BlobQueries(context());
+  }
+
+  public DigestRows digests() {
+    return new DigestRows(open(), formatLevel());
   }
 
   public UploadQueries uploads() {

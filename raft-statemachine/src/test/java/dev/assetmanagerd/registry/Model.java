@@ -107,6 +107,7 @@ final class Model {
     return switch (command.getKindCase()) {
       case REGISTER_ASSET ->
           assets.register(command.getRegisterAsset(), command.getOrigin().getCaller());
+      case RECORD_DIGEST -> "digest recorded";
       case TOUCH_ASSETS -> assets.touch(command.getTouchAssets());
       case MARK_DELETING -> assets.mark(command.getMarkDeleting());
       case PURGE_ASSETS -> assets.purge(command.getPurgeAssets());

@@ -66,6 +66,7 @@ final class ModelAudit {
           case KEEP_SESSION,
               RENEW_LEASES,
               TOUCH_ASSETS,
+              RECORD_DIGEST,
               RESERVE_BLOB,
               APPEND_UPLOAD,
               RELEASE_QUOTA ->

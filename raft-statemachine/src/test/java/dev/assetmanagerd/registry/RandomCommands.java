@@ -24,6 +24,7 @@ import dev.assetmanagerd.log.v1.NoteMember;
 import dev.assetmanagerd.log.v1.OpenSession;
 import dev.assetmanagerd.log.v1.OpenUpload;
 import dev.assetmanagerd.log.v1.Origin;
+import dev.assetmanagerd.log.v1.RecordDigest;
 import dev.assetmanagerd.log.v1.RegisterAsset;
 import dev.assetmanagerd.log.v1.ReleaseLeases;
 import dev.assetmanagerd.log.v1.RenewLeases;
@@ -65,6 +66,14 @@ final class RandomCommands {
     often(3, () -> Commands.purge(assetId(), assetId(), assetId()).toBuilder());
     often(3, () -> Commands.expire(random.nextInt(6)).toBuilder());
     often(2, () -> Commands.touch(assetId(), assetId()).toBuilder());
+    often(
+        1,
+        () ->
+            Command.newBuilder()
+                .setRecordDigest(
+                    RecordDigest.newBuilder()
+                        .setChecksum(checksum(random.nextInt(CONTENTS)))
+                        .setSparseDigest(checksum(0))));
     often(8, this::acquireLeases);
     often(4, this::renew);
     often(4, this::releaseLeases);

@@ -39,7 +39,7 @@ final class DirectUpload {
   }
 
   Asset upload(UploadAssetMetadata metadata, UploadedFile file, Progress progress) {
-    OpenUploadResponse opened = calls.open(metadata, file.sha256(), true);
+    OpenUploadResponse opened = calls.open(metadata, file.digest(), true);
     String id = opened.getUpload().getId();
     return calls.finish(
         id,

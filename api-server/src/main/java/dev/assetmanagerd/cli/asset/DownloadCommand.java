@@ -13,6 +13,7 @@ import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.packing.BadChunkException;
 import dev.assetmanagerd.packing.Packer;
 import dev.assetmanagerd.packing.Unpacker;
+import dev.assetmanagerd.storage.file.ByteSink;
 import dev.assetmanagerd.text.FileText;
 import dev.assetmanagerd.transfer.v1.DownloadAssetRequest;
 import dev.assetmanagerd.transfer.v1.DownloadAssetResponse;
@@ -37,8 +38,8 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "download",
     description = {
-      "Writes the bytes of an asset to a file. The file appears when it is complete and its SHA-256"
-          + " is right. If the SHA-256 is wrong, the exit code is 8.",
+      "Writes the bytes of an asset to a file. The file appears when it is complete and its digest"
+          + " is right. If the digest is wrong, the exit code is 8.",
       "An interrupted download continues at the next node, or when the command is run again."
     })
 final class DownloadCommand extends RemoteCommand {
@@ -69,7 +70,7 @@ final class DownloadCommand extends RemoteCommand {
       paramLabel = "BYTES",
       converter = Values.Sizes.class,
       description =
-          "Number of bytes. Default: all up to the end. The SHA-256 is checked only for a whole"
+          "Number of bytes. Default: all up to the end. The digest is checked only for a whole"
               + " asset.")
   private long length;
 
@@ -85,15 +86,17 @@ final class DownloadCommand extends RemoteCommand {
     require(offset >= 0, "--offset: must not be negative, not %d", offset);
     require(length >= 0, "--length: must not be negative, not %d", length);
     OutputFile target = target();
-    try (DownloadSink sink = sink(target)) {
-      Asset asset = client.read(new Transfer(sink, target)::run);
+    try (DownloadSink sink = new DownloadSink(target, isWhole())) {
+      Asset asset = client.read(new Transfer(sink, target, target.isRegular())::run);
       boolean right = isRight(sink, asset);
-      if (!right && sink.restartIfResumed()) { // an earlier run left bytes of another asset
-        asset = client.read(new Transfer(sink, target)::run);
+      // An earlier run may have left bytes of another asset. Otherwise the node must learn of the
+      // damage.
+      if (!right && sink.restart()) {
+        asset = client.read(new Transfer(sink, target, false)::run);
         right = isRight(sink, asset);
       }
       if (!right) {
-        sink.discard();
+        sink.restart();
         throw new CallFailedException(
             Status.Code.DATA_LOSS, "the bytes do not have checksum " + asset.getChecksum());
       }
@@ -125,10 +128,8 @@ final class DownloadCommand extends RemoteCommand {
     }
   }
 
-  private boolean isRight(DownloadSink sink, Asset asset) {
-    return !isWhole()
-        || asset.getChecksum().isEmpty()
-        || sink.checksum().equals(asset.getChecksum());
+  private boolean isRight(DownloadSink sink, Asset asset) throws IOException {
+    return !isWhole() || asset.getChecksum().isEmpty() || sink.has(asset);
   }
 
   private boolean isWhole() {
@@ -149,19 +150,15 @@ final class DownloadCommand extends RemoteCommand {
     return OutputFile.of(target);
   }
 
-  private DownloadSink sink(OutputFile target) throws IOException {
-    return target.isRegular()
-        ? DownloadSink.PartialFile.open(target, isWhole())
-        : new DownloadSink.InPlace(target.openInPlace());
-  }
-
   /** Receives an asset, or a range of it, into a sink. The next node continues after a failure. */
   private final class Transfer {
     private final DownloadSink sink;
     private final OutputFile target;
+    private final boolean verifiesAlone;
     private @Nullable Asset asset;
 
-    Transfer(DownloadSink sink, OutputFile target) {
+    Transfer(DownloadSink sink, OutputFile target, boolean verifiesAlone) {
+      this.verifiesAlone = verifiesAlone;
       this.target = target;
       this.sink = sink;
     }
@@ -183,9 +180,10 @@ final class DownloadCommand extends RemoteCommand {
       } catch (StatusRuntimeException e) {
         try {
           // An earlier run may have left more bytes than the asset has now.
-          if (e.getStatus().getCode() != Status.Code.OUT_OF_RANGE || !sink.restartIfResumed()) {
+          if (e.getStatus().getCode() != Status.Code.OUT_OF_RANGE || !sink.isResumed()) {
             throw e;
           }
+          sink.restart();
         } catch (IOException failure) {
           throw cannotWrite(failure);
         }
@@ -197,6 +195,7 @@ final class DownloadCommand extends RemoteCommand {
       var request =
           DownloadAssetRequest.newBuilder()
               .setId(asset == null ? id : asset.getId()) // a channel may have moved since
+              .setClientVerifies(verifiesAlone && isWhole())
               .setAccept(Packer.accepted())
               .setOffset(offset + sink.receivedBytes())
               .setLength(length == 0 ? 0 : length - sink.receivedBytes())
@@ -208,6 +207,7 @@ final class DownloadCommand extends RemoteCommand {
       try (Progress shown =
           progress.start(header.getAsset().getName(), done + header.getLength(), err())) {
         shown.restart(done);
+        ByteSink bytes = sink.begin(header.getSparseDigest());
         while (messages.hasNext()) {
           DownloadAssetResponse message = messages.next();
           Unpacker chunk =
@@ -221,8 +221,9 @@ final class DownloadCommand extends RemoteCommand {
                     + header.getLength()
                     + " bytes that it has announced");
           }
-          while (chunk.hasNext()) {
-            sink.write(chunk.next());
+          chunk.copyTo(bytes);
+          if (sink.receivedBytes() == done + header.getLength()) {
+            sink.flush();
           }
           shown.counts().add(chunk.movedBytes(), chunk.zeroBytes(), 0);
           shown.sent(chunk.length());

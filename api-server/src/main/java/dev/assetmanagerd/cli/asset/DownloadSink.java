@@ -1,206 +1,160 @@
 package dev.assetmanagerd.cli.asset;
 
-import com.google.common.hash.Hasher;
-import com.google.common.hash.Hashing;
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.cli.base.OutputFile;
-import dev.assetmanagerd.storage.file.EarlyFlush;
-import dev.assetmanagerd.storage.file.SparseAppender;
+import dev.assetmanagerd.storage.file.ByteSink;
+import dev.assetmanagerd.storage.file.IoSteps;
+import dev.assetmanagerd.storage.file.SparseChannel;
+import dev.assetmanagerd.storage.stream.Digests;
+import dev.assetmanagerd.storage.stream.Pipeline;
+import dev.assetmanagerd.storage.stream.SteppedFile;
 import java.io.Closeable;
 import java.io.IOException;
-import java.io.OutputStream;
 import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.channels.OverlappingFileLockException;
+import java.nio.channels.WritableByteChannel;
 import java.nio.file.Files;
-import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.ExecutorService;
 import org.jspecify.annotations.Nullable;
 
-/** Takes the bytes of a download in order. For one thread. */
-abstract sealed class DownloadSink implements Closeable {
-  private Hasher digest = Hashing.sha256().newHasher();
+/**
+ * Where the bytes of a download go. A regular file is written beside the target, and renamed when
+ * it is complete and right. After an interruption it stays, and the next download continues it. A
+ * pipe or a device is written in place, with its zeros. For one thread.
+ */
+final class DownloadSink implements Closeable {
+  private final OutputFile target;
+  private final WritableByteChannel output;
+
+  /** The same as the output; null if that is written in place. */
+  private final @Nullable FileChannel partial;
+
+  private final ExecutorService threads = Threads.pool("download-%d", 2);
   private long receivedBytes;
+  private boolean resumed;
+  private @Nullable Running running;
+
+  private record Running(
+      Pipeline pipeline, Digests digests, String sparseDigest, @Nullable SteppedFile file) {}
+
+  /**
+   * Opens the target, unless another download has it open.
+   *
+   * @param resume whether to keep the bytes that an earlier run left
+   */
+  DownloadSink(OutputFile target, boolean resume) throws IOException {
+    this.target = target;
+    this.partial = target.isRegular() ? locked(target) : null;
+    this.output = partial != null ? partial : Channels.newChannel(target.openInPlace());
+    if (partial != null) {
+      receivedBytes = resume ? partial.size() : partial.truncate(0).size();
+      resumed = receivedBytes > 0;
+    }
+  }
+
+  private static FileChannel locked(OutputFile target) throws IOException {
+    FileChannel file = target.openResumablePart();
+    try {
+      if (file.tryLock() != null) {
+        return file;
+      }
+    } catch (OverlappingFileLockException e) {
+      // The other download runs in this process.
+    }
+    file.close();
+    throw new IOException(target.resumablePart() + " is in use by another download");
+  }
 
   /** Number of bytes in the sink, including those of an earlier run. */
-  final long receivedBytes() {
+  long receivedBytes() {
     return receivedBytes;
   }
 
-  final void write(ByteBuffer bytes) throws IOException {
-    store(bytes.duplicate());
-    count(bytes); // not if writing failed: the next run continues here
+  /** Whether an earlier run has left some of the bytes. */
+  boolean isResumed() {
+    return resumed;
   }
 
-  /** SHA-256 of all bytes in the sink, in lower-case hexadecimal. Call it once. */
-  final String checksum() {
-    return digest.hash().toString();
-  }
-
-  final void count(ByteBuffer bytes) {
-    receivedBytes += bytes.remaining();
-    digest.putBytes(bytes);
-  }
-
-  final void resetCount() {
-    digest = Hashing.sha256().newHasher();
-    receivedBytes = 0;
-  }
-
-  abstract void store(ByteBuffer bytes) throws IOException;
-
-  /** Deletes all bytes if an earlier run left some of them. Returns whether it did. */
-  boolean restartIfResumed() throws IOException {
-    return false;
-  }
-
-  /** Call it when all bytes are there and right. */
-  abstract void publish() throws IOException;
-
-  /** Call it when the bytes are wrong. */
-  void discard() throws IOException {}
-
-  /** A pipe or a device, where written bytes cannot be taken back, and zeros must be written. */
-  static final class InPlace extends DownloadSink {
-    private final OutputStream output;
-
-    InPlace(OutputStream output) {
-      this.output = output;
+  /** Returns what takes the next bytes. The first answer decides which digest is computed. */
+  ByteSink begin(String sparseDigest) throws IOException {
+    if (running == null) {
+      Digests digests = Digests.toVerify(sparseDigest);
+      SteppedFile file = null;
+      if (partial != null) {
+        // Closing a second descriptor of the file would release its lock.
+        SparseChannel.copy(partial.position(0), receivedBytes, digests);
+        file = new SteppedFile(IoSteps.DIRECT, target.resumablePart(), partial);
+      }
+      ByteSink writer = file != null ? file : this::writeInPlace;
+      running =
+          new Running(new Pipeline(threads, List.of(writer, digests)), digests, sparseDigest, file);
     }
+    return running.pipeline().andThen(ByteSink.counting(count -> receivedBytes += count));
+  }
 
-    @Override
-    void store(ByteBuffer bytes) throws IOException {
-      byte[] chunk = new byte[bytes.remaining()];
-      bytes.get(chunk);
-      output.write(chunk);
-    }
-
-    @Override
-    void publish() throws IOException {
-      output.close();
-    }
-
-    @Override
-    public void close() throws IOException {
-      output.close();
+  private void writeInPlace(ByteBuffer bytes) throws IOException {
+    while (bytes.hasRemaining()) {
+      output.write(bytes);
     }
   }
 
-  /**
-   * A file beside the target, which is renamed to the target when it is complete and right. After
-   * an interruption it stays, and the next download continues it.
-   */
-  static final class PartialFile extends DownloadSink {
-    private static final int BUFFER_BYTES = 1 << 20;
-
-    /** A smaller file is flushed sooner than the C library is loaded. */
-    private static final long EARLY_FLUSH_BYTES = 64 << 20;
-
-    private final OutputFile target;
-    private final Path partial;
-    private final FileChannel channel;
-    private SparseAppender appender;
-    private boolean resumed;
-    private @Nullable EarlyFlush flush;
-
-    private PartialFile(OutputFile target, FileChannel channel) {
-      this.target = target;
-      this.partial = target.resumablePart();
-      this.channel = channel;
-      this.appender = new SparseAppender(channel, 0);
-    }
-
-    /**
-     * Opens the file, unless another process has it open.
-     *
-     * @param resume whether to keep the bytes that an earlier run left
-     */
-    static PartialFile open(OutputFile target, boolean resume) throws IOException {
-      FileChannel channel = target.openResumablePart();
-      boolean opened = false;
-      try {
-        PartialFile file = new PartialFile(target, channel);
-        file.lock();
-        if (resume) {
-          file.readEarlier();
-        } else {
-          channel.truncate(0);
-        }
-        opened = true;
-        return file;
-      } finally {
-        if (!opened) {
-          channel.close();
-        }
+  /** Waits until all bytes are written. */
+  void flush() throws IOException {
+    if (running != null) {
+      running.pipeline().drain();
+      if (running.file() != null) {
+        running.file().flush();
       }
     }
+  }
 
-    private void lock() throws IOException {
-      try {
-        if (channel.tryLock() == null) {
-          throw new IOException(partial + " is in use by another download");
-        }
-      } catch (OverlappingFileLockException e) {
-        throw new IOException(partial + " is in use by another download", e);
-      }
-    }
+  /** Whether the sink has all of this asset. Call it once, after {@link #flush}. */
+  boolean has(Asset asset) throws IOException {
+    return running != null
+        && running.digests().finish().matches(asset.getChecksum(), running.sparseDigest());
+  }
 
-    private void readEarlier() throws IOException {
-      ByteBuffer buffer = ByteBuffer.allocate(BUFFER_BYTES);
-      while (channel.read(buffer.clear()) >= 0) {
-        count(buffer.flip());
-      }
-      resumed = receivedBytes() > 0;
-      appender = new SparseAppender(channel, receivedBytes());
-    }
-
-    @Override
-    void store(ByteBuffer bytes) throws IOException {
-      int length = bytes.remaining();
-      appender.append(bytes);
-      if (flush == null && receivedBytes() >= EARLY_FLUSH_BYTES) {
-        flush = new EarlyFlush(partial);
-      }
-      if (flush != null) {
-        flush.wrote(receivedBytes(), length);
-      }
-    }
-
-    @Override
-    boolean restartIfResumed() throws IOException {
-      if (!resumed) {
-        return false;
-      }
-      channel.truncate(0);
-      appender = new SparseAppender(channel, 0);
-      resetCount();
+  /** Deletes all bytes. Returns false if they cannot be taken back. */
+  @CanIgnoreReturnValue
+  boolean restart() throws IOException {
+    if (partial != null) {
+      flush();
+      partial.truncate(0);
+      running = null;
+      receivedBytes = 0;
       resumed = false;
-      return true;
     }
+    return partial != null;
+  }
 
-    @Override
-    void publish() throws IOException {
-      appender.finish();
-      channel.force(true);
-      target.publish(partial);
+  /** Call it when all bytes are flushed and right. */
+  void publish() throws IOException {
+    flush();
+    if (partial != null) {
+      target.publish(target.resumablePart());
     }
+    output.close();
+  }
 
-    @Override
-    void discard() throws IOException {
-      Files.deleteIfExists(partial);
-    }
-
-    /** Keeps the bytes for the next run, if there are any. */
-    @Override
-    public void close() throws IOException {
-      try (channel) {
-        if (receivedBytes() == 0) {
-          Files.deleteIfExists(partial);
-        } else if (channel.isOpen()) {
-          appender.finish();
+  /** Keeps the bytes for the next run, if there are any. */
+  @Override
+  public void close() throws IOException {
+    try (output) {
+      if (output.isOpen()) {
+        flush();
+        if (partial != null && receivedBytes == 0) {
+          Files.deleteIfExists(target.resumablePart());
         }
-      } finally {
-        if (flush != null) {
-          flush.close();
-        }
+      }
+    } finally {
+      threads.shutdownNow();
+      if (running != null && running.file() != null) {
+        running.file().close();
       }
     }
   }

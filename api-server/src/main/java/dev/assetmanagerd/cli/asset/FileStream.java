@@ -6,17 +6,16 @@ import dev.assetmanagerd.cli.base.Progress;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.packing.Packer;
 import dev.assetmanagerd.packing.v1.PackedChunk;
+import dev.assetmanagerd.storage.file.ByteSink;
 import dev.assetmanagerd.storage.file.SparseReader;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.ClientCallStreamObserver;
 import io.grpc.stub.ClientResponseObserver;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.zip.CRC32C;
 
 /**
  * Streams a file, or the rest of it, to one node. Reads the file as fast as the node takes it.
@@ -44,19 +43,19 @@ final class FileStream<Q, S> implements ClientResponseObserver<Q, S> {
       int chunkBytes) {}
 
   private final Source<Q> source;
-  private final SparseReader input;
+
   private final Packer packer;
   private final Progress progress;
 
-  private final CRC32C crc = new CRC32C();
   private final CompletableFuture<S> response = new CompletableFuture<>();
   private boolean firstSent;
   private boolean allSent;
 
   private FileStream(Source<Q> source, SparseReader input, Progress progress) {
-    this.packer = source.packing().packer(source.offset(), source.chunkBytes(), progress.counts());
+    this.packer =
+        source.packing().packer(input, source.offset(), source.chunkBytes(), progress.counts());
     this.source = source;
-    this.input = input;
+
     this.progress = progress;
   }
 
@@ -112,11 +111,8 @@ final class FileStream<Q, S> implements ClientResponseObserver<Q, S> {
       requests.onNext(source.first());
       return;
     }
-    ByteBuffer bytes = packer.read(input, Long.MAX_VALUE);
-    int length = bytes.remaining();
-    crc.update(bytes);
-    allSent = length == 0;
-    PackedChunk chunk = packer.pack(allSent);
+    PackedChunk chunk = packer.next(ByteSink.counting(progress::sent));
+    allSent = chunk == null;
     if (chunk != null) {
       requests.onNext(
           chunk.getRunsCount() == 0
@@ -127,15 +123,12 @@ final class FileStream<Q, S> implements ClientResponseObserver<Q, S> {
     }
     if (allSent) {
       end(requests);
-    } else {
-      progress.sent(length);
     }
   }
 
-  /** The node makes an asset of a stream that ends, so that of a changed file is cancelled. */
+  /** Cancels the stream if the file has changed: closing it would create the asset. */
   private void end(ClientCallStreamObserver<Q> requests) {
-    if (source.file().wasWritten()
-        || (source.offset() == 0 && source.file().crc32c() != crc.getValue())) {
+    if (source.file().wasWritten()) {
       response.completeExceptionally(source.file().changed());
       requests.cancel("the file has changed", null);
     } else {

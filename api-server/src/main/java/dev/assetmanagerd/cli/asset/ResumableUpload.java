@@ -57,7 +57,7 @@ final class ResumableUpload {
   }
 
   Asset upload(UploadAssetMetadata metadata) throws IOException {
-    String id = open(metadata, file.sha256());
+    String id = open(metadata, file.digest());
     // May be repeated at the next node, because bytes are written at an offset.
     Asset asset =
         calls.finish(

@@ -50,7 +50,7 @@ final class TemporaryCopy {
         reading = true;
         length = in.readNBytes(buffer, 0, BUFFER_BYTES);
         reading = false;
-        out.append(ByteBuffer.wrap(buffer, 0, length));
+        out.write(ByteBuffer.wrap(buffer, 0, length));
       }
       out.finish();
     } catch (IOException e) {

@@ -36,6 +36,7 @@ final class UploadCalls {
             .setChecksum(checksum)
             .setDirect(direct)
             .setResume(true)
+            .setOmitChecksumSoFar(!direct)
             .build();
     return client.change(TransferServiceGrpc.getOpenUploadMethod(), request);
   }

@@ -12,9 +12,9 @@ import dev.assetmanagerd.cli.base.Structs;
 import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.client.CallFailedException;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.packing.Decompression;
-import io.grpc.Channel;
 import io.grpc.Status;
 import java.io.FileInputStream;
 import java.io.IOException;
@@ -155,20 +155,22 @@ final class UploadCommand extends BulkCommand {
 
   private void store(NodeClient client, Path regular, String assetName) throws IOException {
     UploadAssetMetadata.Builder details = metadata().setName(assetName);
-    UploadedFile source = UploadedFile.read(regular);
+    UploadedFile source = UploadedFile.read(regular, resumable || direct);
     UploadAssetMetadata metadata = details.setSizeBytes(source.before().size()).build();
-    String checksum = source.sha256();
+
     Asset stored;
     try (UploadPacking packing = new UploadPacking(err());
         Progress shown = progress.start(metadata.getName(), metadata.getSizeBytes(), err())) {
-      packing.ask(client, base, checksum, metadata.getSizeBytes());
+      while (!packing.ask(client, base, source)) {
+        source = UploadedFile.read(regular, true);
+      }
       stored = upload(client, source, metadata, packing, shown);
     }
-    if (!stored.getChecksum().equals(checksum)) {
+    if (!source.sparse() && !stored.getChecksum().equals(source.digest())) {
       throw new CallFailedException(
           Status.Code.DATA_LOSS,
           "the node stored %s, but the checksum of the file is %s"
-              .formatted(stored.getChecksum(), checksum));
+              .formatted(stored.getChecksum(), source.digest()));
     }
     printAsset(UploadAssetResponse.newBuilder().setAsset(stored).build(), stored, "uploaded");
   }
@@ -191,12 +193,18 @@ final class UploadCommand extends BulkCommand {
             ? new DirectUpload(client).upload(metadata, source, shown)
             : stream(client, source, metadata, packing, shown);
       } catch (CallFailedException e) {
+        boolean mismatch = e.reason() == ErrorReason.CHECKSUM_MISMATCH;
         // The node refuses a file that has grown before the stream ends.
-        if (e.code() == Status.Code.INVALID_ARGUMENT && source.wasWritten()) {
+        if (e.code() == Status.Code.INVALID_ARGUMENT
+            && (source.wasWritten() || (mismatch && source.hasOtherBytes()))) {
           throw source.changed();
         }
         if (!packing.fallBack(e)) {
-          throw e;
+          throw mismatch && !resumable && !direct
+              ? new CallFailedException(
+                  Status.Code.DATA_LOSS,
+                  "the node has received other bytes than the file has: " + e.getMessage())
+              : e;
         }
       }
     }
@@ -276,14 +284,11 @@ final class UploadCommand extends BulkCommand {
     UploadAssetResponse response =
         change(
             client,
-            channel -> {
-              Channel checked =
-                  packing.baseId().isEmpty()
-                      ? channel
-                      : NodeClient.withHeader(channel, "assetmanager-checksum", uploaded.sha256());
-              return FileStream.send(
-                  source, shown, AssetManagerServiceGrpc.newStub(checked)::uploadAsset);
-            });
+            channel ->
+                FileStream.send(
+                    source,
+                    shown,
+                    AssetManagerServiceGrpc.newStub(uploaded.announcedOn(channel))::uploadAsset));
     return response.getAsset();
   }
 }

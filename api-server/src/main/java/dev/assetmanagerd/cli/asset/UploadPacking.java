@@ -8,6 +8,7 @@ import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.packing.Packer;
 import dev.assetmanagerd.packing.v1.Packing;
 import dev.assetmanagerd.storage.file.SparseFiles;
+import dev.assetmanagerd.storage.file.SparseReader;
 import dev.assetmanagerd.storage.index.BlockIndex;
 import dev.assetmanagerd.storage.index.ByteCounts;
 import dev.assetmanagerd.storage.index.IndexReader;
@@ -50,37 +51,55 @@ final class UploadPacking implements Closeable {
    * Asks the cluster what it has.
    *
    * @param base an id or a channel; may be empty
+   * @return false if the cluster needs the file's SHA-256 instead of its sparse digest
    */
-  void ask(NodeClient client, String base, String checksum, long sizeBytes) {
-    if (sizeBytes < MIN_FILE_BYTES && base.isEmpty()) {
-      return;
+  boolean ask(NodeClient client, String base, UploadedFile file) {
+    if (file.before().size() < MIN_FILE_BYTES && base.isEmpty()) {
+      return true;
     }
-    var request = FindBaseRequest.newBuilder().setChecksum(checksum).setBase(base).build();
     try {
-      baseId = client.read(channel -> find(channel, request));
       packing = Packing.PACKING_ZSTD;
+      return client.read(channel -> find(channel, base, file));
     } catch (CallFailedException e) {
-      if (e.code() != Status.Code.UNIMPLEMENTED) {
-        if (!base.isEmpty()) {
-          throw e;
-        }
-        packing = Packing.PACKING_ZSTD; // if the failure lasts, the upload reports it
-      } else if (!base.isEmpty()) {
+      boolean tooOld = e.code() == Status.Code.UNIMPLEMENTED;
+      if (!tooOld && !base.isEmpty()) {
+        throw e;
+      }
+      if (!base.isEmpty() && !file.sparse()) {
         warn("the node is too old for --base");
       }
+      packing = tooOld ? Packing.PACKING_UNSPECIFIED : packing;
+      return !file.sparse(); // if the failure lasts, the upload reports it
     }
   }
 
-  private String find(Channel channel, FindBaseRequest request) {
+  private boolean find(Channel channel, String base, UploadedFile file) {
+    var request = FindBaseRequest.newBuilder().setBase(base);
     Iterator<FindBaseResponse> messages =
-        TransferServiceGrpc.newBlockingStub(channel).findBase(request);
-    Asset base = messages.hasNext() ? messages.next().getAsset() : null;
-    if (base == null || base.getChecksum().equals(request.getChecksum())) {
-      messages.forEachRemaining(none -> {}); // lets the call end
-      return base == null ? "" : base.getId();
+        TransferServiceGrpc.newBlockingStub(channel)
+            .findBase(
+                (file.sparse()
+                        ? request.setSparseDigest(file.digest())
+                        : request.setChecksum(file.digest()))
+                    .build());
+    FindBaseResponse first =
+        messages.hasNext() ? messages.next() : FindBaseResponse.getDefaultInstance();
+    boolean understood = file.sparse() == first.hasSparseDigestFound();
+    if (understood) {
+      boolean same =
+          file.sparse()
+              ? first.getSparseDigestFound()
+              : first.getAsset().getChecksum().equals(file.digest());
+      baseId = same ? first.getAsset().getId() : readIndex(first.getAsset(), messages);
     }
+    messages.forEachRemaining(rest -> {}); // lets the call end
+    return understood;
+  }
+
+  /** Returns the id of the base, if it can be used. */
+  private String readIndex(Asset base, Iterator<FindBaseResponse> messages) {
     if (!messages.hasNext()) {
-      return ""; // it is too small to have an index
+      return ""; // there is none, or it is too small to have an index
     }
     try (InputStream in =
         new SequenceInputStream(
@@ -103,9 +122,9 @@ final class UploadPacking implements Closeable {
     return baseId;
   }
 
-  Packer packer(long offset, int chunkBytes, ByteCounts counts) {
+  Packer packer(SparseReader file, long offset, int chunkBytes, ByteCounts counts) {
     int bytes = baseId.isEmpty() ? chunkBytes : Math.max(chunkBytes, SparseFiles.BLOCK_BYTES);
-    return new Packer(packing, offset, bytes, this::source, counts);
+    return new Packer(file, packing, offset, Long.MAX_VALUE, bytes, this::source, counts);
   }
 
   private long source(long position, ByteBuffer block) throws IOException {

@@ -1,42 +1,68 @@
 package dev.assetmanagerd.cli.asset;
 
-import com.google.common.hash.Hasher;
-import com.google.common.hash.Hashing;
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.ErrorReason;
+import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.storage.file.SparseReader;
+import dev.assetmanagerd.storage.stream.Digests;
+import dev.assetmanagerd.storage.stream.SparseDigest;
+import io.grpc.Channel;
 import io.grpc.Status;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.Objects;
-import java.util.zip.CRC32C;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
 
 /**
  * A file that must not be written while it is uploaded. Writes through a mapping may leave its time
- * as it is, so every upload also compares what it sends with a first reading of the file.
+ * as it is, so the node also compares what arrives with the digest of a first reading.
  *
  * @param before its attributes before that reading
- * @param sha256 of that reading, in lower-case hexadecimal
- * @param crc32c of that reading; many times faster to compute again, and enough to notice a change
+ * @param sparse whether the digest is the sparse one, and not the SHA-256
+ * @param reading runs while the command connects
  */
-record UploadedFile(Path path, BasicFileAttributes before, String sha256, long crc32c) {
-  private static final int BUFFER_BYTES = 256 << 10;
-
-  static UploadedFile read(Path path) throws IOException {
+record UploadedFile(Path path, BasicFileAttributes before, boolean sparse, Future<String> reading) {
+  /**
+   * @param needsChecksum whether only the SHA-256 will do
+   */
+  static UploadedFile read(Path path, boolean needsChecksum) throws IOException {
     BasicFileAttributes before = Files.readAttributes(path, BasicFileAttributes.class);
-    Hasher digest = Hashing.sha256().newHasher();
-    CRC32C crc = new CRC32C();
-    ByteBuffer buffer = ByteBuffer.allocate(BUFFER_BYTES);
-    try (SparseReader channel = SparseReader.open(path, 0)) {
-      while (channel.read(buffer.clear()) >= 0) {
-        digest.putBytes(buffer.array(), 0, buffer.position());
-        crc.update(buffer.flip());
-      }
-    }
-    return new UploadedFile(path, before, digest.hash().toString(), crc.getValue());
+    boolean sparse = !needsChecksum && before.size() >= SparseDigest.MIN_BLOB_BYTES;
+    FutureTask<String> reading =
+        new FutureTask<>(() -> sparse ? SparseDigest.of(path) : sha256(path));
+    Threads.start("digest", reading);
+    return new UploadedFile(path, before, sparse, reading);
+  }
+
+  private static String sha256(Path path) throws IOException {
+    Digests digests = Digests.sha256();
+    SparseReader.copy(path, 0, Long.MAX_VALUE, digests);
+    return digests.finish().sha256();
+  }
+
+  /** Waits for the digest, in lower-case hexadecimal. */
+  String digest() {
+    return Await.result(
+        reading,
+        Await.FOREVER,
+        failure ->
+            new CallFailedException(Status.Code.INTERNAL, "cannot read the file: " + failure));
+  }
+
+  /** Returns a channel whose uploads fail unless they have the digest. */
+  Channel announcedOn(Channel channel) {
+    return NodeClient.withHeader(
+        channel, sparse ? "assetmanager-sparse-digest" : "assetmanager-checksum", digest());
+  }
+
+  /** Reads the file again. */
+  boolean hasOtherBytes() throws IOException {
+    return !read(path, !sparse).digest().equals(digest());
   }
 
   /** False if the file was deleted or replaced: that changes nothing for those who have it open. */

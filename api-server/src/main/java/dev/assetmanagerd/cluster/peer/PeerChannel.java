@@ -1,6 +1,7 @@
 package dev.assetmanagerd.cluster.peer;
 
 import com.google.common.net.UrlEscapers;
+import dev.assetmanagerd.client.LargeFrames;
 import dev.assetmanagerd.raft.PeerSpec;
 import dev.assetmanagerd.tls.ChannelSecurity;
 import io.grpc.ConnectivityState;
@@ -78,7 +79,7 @@ public final class PeerChannel implements AutoCloseable {
     String target = "dns:///" + UrlEscapers.urlPathSegmentEscaper().escape(peer.apiAddress());
     ManagedChannel opened =
         security
-            .secure(NettyChannelBuilder.forTarget(target))
+            .secure(LargeFrames.allow(NettyChannelBuilder.forTarget(target)))
             .directExecutor()
             .disableRetry()
             .maxInboundMessageSize(MAX_MESSAGE_BYTES)

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.garbage.scrub;
 
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.asset.RecordedDigests;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
@@ -8,10 +9,11 @@ import dev.assetmanagerd.storage.blob.Hashing;
 import dev.assetmanagerd.storage.blob.InvalidLocationException;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.bounded.StoreHangsException;
+import dev.assetmanagerd.storage.file.SparseChannel;
 import dev.assetmanagerd.storage.scrub.ScrubCounters;
 import dev.assetmanagerd.storage.scrub.ScrubRate;
+import dev.assetmanagerd.storage.stream.Digests;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.file.NoSuchFileException;
 import java.util.HashSet;
@@ -28,16 +30,18 @@ import org.slf4j.LoggerFactory;
 final class StoreReading {
   private static final Logger log = LoggerFactory.getLogger(StoreReading.class);
   private static final int RANGE_BYTES = 4 << 20;
-  private static final int BUFFER_BYTES = 256 << 10;
 
   /** A location that is looked up only to see whether the store answers. */
   private static final String NOWHERE = new Sha256("0".repeat(64)).location();
 
   private final BlobReader reader;
+  private final RecordedDigests recorded;
   private final ScrubRate rate;
   private final ScrubCounters counters;
 
-  StoreReading(BlobReader reader, ScrubRate rate, ScrubCounters counters) {
+  StoreReading(
+      BlobReader reader, RecordedDigests recorded, ScrubRate rate, ScrubCounters counters) {
+    this.recorded = recorded;
     this.reader = reader;
     this.rate = rate;
     this.counters = counters;
@@ -117,37 +121,23 @@ final class StoreReading {
     if (expected.stream().noneMatch(content -> content.sizeBytes() == stat.sizeBytes())) {
       return false;
     }
-    Sha256 found = read(stat, check);
-    return expected.contains(new Hashing.Content(stat.sizeBytes(), found));
+    Digests.Result found = read(stat, check);
+    recorded.put(found.sha256(), found.sparse());
+    return expected.contains(new Hashing.Content(stat.sizeBytes(), new Sha256(found.sha256())));
   }
 
   /** Reads in ranges, so that no connection stays open while this waits for the rate limit. */
-  private Sha256 read(BlobStat stat, Runnable check) throws IOException {
-    Hashing.Digester digest = Hashing.newDigester();
-    ByteBuffer buffer = ByteBuffer.allocate(BUFFER_BYTES);
+  private Digests.Result read(BlobStat stat, Runnable check) throws IOException {
+    Digests digest = Digests.all(stat.sizeBytes());
     for (long at = 0; at < stat.sizeBytes(); at += RANGE_BYTES) {
       check.run();
       int length = (int) Math.min(RANGE_BYTES, stat.sizeBytes() - at);
       rate.accept(length);
-      readRange(stat.location(), at, length, buffer, digest);
+      try (ReadableByteChannel in = reader.open(stat.location(), at, length)) {
+        SparseChannel.copy(in, length, digest); // a shorter blob gets another digest
+      }
       counters.bytes.add(length);
     }
     return digest.finish();
-  }
-
-  /** Reads one range. If the blob is shorter than expected, its digest differs. */
-  private void readRange(
-      String location, long at, int length, ByteBuffer buffer, Hashing.Digester digest)
-      throws IOException {
-    try (ReadableByteChannel in = reader.open(location, at, length)) {
-      int left = length;
-      int n = 0;
-      while (left > 0 && n >= 0) {
-        buffer.clear().limit(Math.min(buffer.capacity(), left));
-        n = in.read(buffer);
-        left -= Math.max(0, n);
-        digest.update(buffer.flip());
-      }
-    }
   }
 }

@@ -2,6 +2,7 @@ package dev.assetmanagerd.garbage.scrub;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.asset.RecordedDigests;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.garbage.scrub.ScrubBrake.DistrustedException;
 import dev.assetmanagerd.leader.LeaderJob;
@@ -77,7 +78,7 @@ final class StoreScrub implements LeaderJob {
     this.leader = leader;
     this.backend = backend;
     this.reader = reader;
-    this.reading = new StoreReading(reader, rate, counters);
+    this.reading = new StoreReading(reader, new RecordedDigests(registry), rate, counters);
     this.repair = repair;
     this.counters = counters;
     this.clock = clock;

@@ -2,7 +2,9 @@ package dev.assetmanagerd.host.blob;
 
 import static dev.assetmanagerd.storage.file.SparseFiles.BLOCK_BYTES;
 
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.PacedStream;
 import dev.assetmanagerd.node.v1.ReadCachedBlobChunk;
 import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
 import dev.assetmanagerd.packing.Packer;
@@ -11,6 +13,7 @@ import dev.assetmanagerd.packing.v1.Packing;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.CachedBlob;
+import dev.assetmanagerd.storage.file.ByteSink;
 import dev.assetmanagerd.storage.index.ByteCounts;
 import io.grpc.Context;
 import io.grpc.Deadline;
@@ -20,7 +23,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.BitSet;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
@@ -45,6 +48,7 @@ public final class CachedBlobStreams {
   private final Optional<BlobCache> cache;
   private final Predicate<Sha256> expected;
   private final Duration idle;
+  private final Executor threads = Threads.pool("cache-send-%d", MAX_STREAMS);
   private final AtomicInteger streams = new AtomicInteger();
 
   /**
@@ -136,7 +140,10 @@ public final class CachedBlobStreams {
       }
       return;
     }
-    new Stream(blob.get(), request, response).begin();
+    CachedBlob opened = blob.get();
+    PacedStream<ReadCachedBlobChunk> stream = new PacedStream<>(response, idle);
+    threads.execute(
+        () -> stream.run(paced -> send(opened, request, paced), streams::decrementAndGet));
   }
 
   private boolean isArriving(Sha256 digest) {
@@ -161,109 +168,39 @@ public final class CachedBlobStreams {
     return Optional.of(Status.INVALID_ARGUMENT.withDescription(message));
   }
 
-  /** Sends one file. Called by the call's callbacks and by a timer. Thread-safe. */
-  private final class Stream {
-    private final CachedBlob blob;
-    private final ServerCallStreamObserver<ReadCachedBlobChunk> response;
-    private final boolean isIndex;
-    private final Packer packer;
-    private long left;
-    private boolean ended;
-    private long takenNanos = System.nanoTime();
-
-    Stream(
-        CachedBlob blob,
-        ReadCachedBlobRequest request,
-        ServerCallStreamObserver<ReadCachedBlobChunk> response) {
-      this.blob = blob;
-      this.isIndex = request.getIndex();
-      this.left = isIndex ? Long.MAX_VALUE : request.getLength();
-      BitSet wanted = BitSet.valueOf(request.getWantedBlocks().asReadOnlyByteBuffer());
-      long first = request.getOffset() / BLOCK_BYTES;
-      this.packer =
+  private static void send(
+      CachedBlob blob, ReadCachedBlobRequest request, PacedStream<ReadCachedBlobChunk> stream) {
+    boolean isIndex = request.getIndex();
+    BitSet wanted = BitSet.valueOf(request.getWantedBlocks().asReadOnlyByteBuffer());
+    long first = request.getOffset() / BLOCK_BYTES;
+    try (blob) {
+      Packer packer =
           new Packer(
+              blob.channel(),
               isIndex ? Packing.PACKING_UNSPECIFIED : request.getAccept(),
               request.getOffset(),
+              isIndex ? Long.MAX_VALUE : request.getLength(),
               Packer.CHUNK_BYTES,
               (position, block) ->
                   wanted.isEmpty() || wanted.get((int) (position / BLOCK_BYTES - first))
                       ? Packer.Sources.DATA
                       : Packer.Sources.ZEROS,
               new ByteCounts());
-      this.response = response;
-    }
-
-    void begin() {
-      response.setMessageCompression(false);
-      response.setOnCancelHandler(this::end);
-      response.setOnReadyHandler(this::send);
-      response.setOnCloseHandler(this::end);
-      lookLater(idle.toNanos());
-    }
-
-    private void lookLater(long nanos) {
-      CompletableFuture.delayedExecutor(nanos, TimeUnit.NANOSECONDS).execute(this::look);
-    }
-
-    private synchronized void look() {
-      if (ended) {
-        return;
-      }
-      long remaining = takenNanos + idle.toNanos() - System.nanoTime();
-      if (remaining > 0) {
-        lookLater(remaining);
-        return;
-      }
-      end();
-      response.onError(
-          Status.ABORTED
-              .withDescription("the reader read nothing for " + idle.toMillis() + " ms")
-              .asRuntimeException());
-    }
-
-    private synchronized void send() {
-      try {
-        while (!ended && response.isReady()) {
-          takenNanos = System.nanoTime();
-          int n = packer.read(blob.channel(), left).remaining();
-          left = n == 0 ? 0 : left - n;
-          PackedChunk chunk = packer.pack(left == 0);
-          if (chunk != null) {
-            response.onNext(message(chunk).build());
-          }
-          if (left == 0) {
-            end();
-            response.onCompleted();
-          }
+      PackedChunk chunk;
+      while ((chunk = packer.next(ByteSink.NONE)) != null) {
+        ReadCachedBlobChunk.Builder message = ReadCachedBlobChunk.newBuilder();
+        if (isIndex) {
+          message.setIndex(chunk.getData());
+        } else if (chunk.getRunsCount() == 0) {
+          message.setBytes(chunk.getData());
+        } else {
+          message.setPacked(chunk);
         }
-      } catch (IOException e) {
-        end();
-        log.warn("cannot read from the cache: {}", e.toString());
-        response.onError(Status.UNAVAILABLE.withDescription("reading failed").asRuntimeException());
+        stream.send(message.build());
       }
-    }
-
-    private ReadCachedBlobChunk.Builder message(PackedChunk chunk) {
-      ReadCachedBlobChunk.Builder message = ReadCachedBlobChunk.newBuilder();
-      if (isIndex) {
-        return message.setIndex(chunk.getData());
-      }
-      return chunk.getRunsCount() == 0
-          ? message.setBytes(chunk.getData())
-          : message.setPacked(chunk);
-    }
-
-    private synchronized void end() {
-      if (ended) {
-        return;
-      }
-      ended = true;
-      streams.decrementAndGet();
-      try {
-        blob.close();
-      } catch (IOException e) {
-        log.debug("closing a file of the cache", e);
-      }
+    } catch (IOException e) {
+      log.warn("cannot read from the cache: {}", e.toString());
+      throw Status.UNAVAILABLE.withDescription("reading failed").asRuntimeException();
     }
   }
 }

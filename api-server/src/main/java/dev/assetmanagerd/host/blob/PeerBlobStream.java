@@ -6,6 +6,8 @@ import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
 import dev.assetmanagerd.packing.Packer;
 import dev.assetmanagerd.packing.Unpacker;
 import dev.assetmanagerd.storage.cache.BlobPart;
+import dev.assetmanagerd.storage.file.ByteSink;
+import dev.assetmanagerd.storage.file.SparseChannel;
 import io.grpc.ClientCall;
 import io.grpc.Metadata;
 import io.grpc.Status;
@@ -27,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * A blob that another node sends. Read by one thread; any thread may close it. Buffers a few
  * messages at most.
  */
-public final class PeerBlobStream implements ReadableByteChannel {
+public final class PeerBlobStream implements SparseChannel {
   private static final Duration NEXT_ANSWER = Duration.ofSeconds(20);
   private static final int AHEAD = 4;
   private static final long LENGTH_MAX = 64L << 20;
@@ -43,7 +45,7 @@ public final class PeerBlobStream implements ReadableByteChannel {
   private boolean isIndex;
   private long leftBytes;
   private Unpacker chunk = new Unpacker(ByteString.EMPTY);
-  private ByteBuffer current = ByteBuffer.allocate(0);
+
   private boolean ended;
   private volatile boolean closed;
 
@@ -125,22 +127,21 @@ public final class PeerBlobStream implements ReadableByteChannel {
 
   @Override
   public int read(ByteBuffer target) throws IOException {
-    while (!current.hasRemaining()) {
+    while (!chunk.hasNext()) {
       if (closed) {
         throw new ClosedChannelException();
       }
-      if (chunk.hasNext()) {
-        current = chunk.next();
-      } else if (ended) {
+      if (ended) {
         return -1;
-      } else {
-        next(nextAnswer);
       }
+      next(nextAnswer);
     }
-    int n = Math.min(current.remaining(), target.remaining());
-    target.put(current.slice().limit(n));
-    current.position(current.position() + n);
-    return n;
+    return (int) chunk.copyNext(target.remaining(), target::put);
+  }
+
+  @Override
+  public long skipZeros(long maxBytes) throws IOException {
+    return chunk.isAtZeros() ? chunk.copyNext(maxBytes, ByteSink.NONE) : 0;
   }
 
   private void next(Duration timeout) throws IOException {

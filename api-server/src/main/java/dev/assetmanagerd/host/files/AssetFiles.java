@@ -55,6 +55,8 @@ public final class AssetFiles {
   /** Names the checksums of an asset's other versions, the closest first. */
   private final Function<Asset, List<String>> versions;
 
+  private final SparseDigests digests;
+  private final SignatureCheck signatures;
   private final VerifiedFiles verified = new VerifiedFiles();
 
   /** The checksums of the blobs that calls are waiting for. */
@@ -65,15 +67,19 @@ public final class AssetFiles {
    * @param store the configured store
    */
   public AssetFiles(StorageBackend configured, BlobReader store, LocalCopies copies) {
-    this(configured, store, copies, asset -> List.of());
+    this(configured, store, copies, asset -> List.of(), asset -> "", SignatureCheck.none());
   }
 
-  /** For files whose fetches prefer the blocks of an asset's other versions. */
+  /** For files whose fetches prefer the blocks of an asset's other versions, and hash no zeros. */
   public AssetFiles(
       StorageBackend configured,
       BlobReader store,
       LocalCopies copies,
-      Function<Asset, List<String>> versions) {
+      Function<Asset, List<String>> versions,
+      SparseDigests digests,
+      SignatureCheck signatures) {
+    this.digests = digests;
+    this.signatures = signatures;
     this.versions = versions;
     this.readers = copies.readers(configured, store);
     this.copies = copies;
@@ -84,7 +90,11 @@ public final class AssetFiles {
   public AssetFiles(
       LocalBlobs cache,
       Function<Asset, List<BlobSource>> remote,
-      Function<Asset, List<String>> versions) {
+      Function<Asset, List<String>> versions,
+      SparseDigests digests,
+      SignatureCheck signatures) {
+    this.digests = digests;
+    this.signatures = signatures;
     this.versions = versions;
     this.readers = Map.of();
     this.copies = new LocalCopies(Optional.of(cache), Map.of(), digest -> List.of());
@@ -134,6 +144,18 @@ public final class AssetFiles {
     return sources;
   }
 
+  public SparseDigests digests() {
+    return digests;
+  }
+
+  /**
+   * A signature covers only the SHA-256, so the registry's word is not enough for this host's own
+   * rules.
+   */
+  private String trustedDigest(Asset asset) {
+    return signatures.policy().ruleFor(asset).isPresent() ? "" : digests.of(asset);
+  }
+
   /** Whether a call is waiting for these bytes. */
   public boolean isAwaited(String checksum) {
     return awaited.contains(checksum);
@@ -167,7 +189,8 @@ public final class AssetFiles {
     try {
       right =
           isCached(asset)
-              || verified.isRight(file.path(), new Sha256(asset.getChecksum()), timeout);
+              || verified.isRight(
+                  file.path(), new Sha256(asset.getChecksum()), trustedDigest(asset), timeout);
       if (!right) {
         throw wrong(asset);
       }
@@ -192,7 +215,7 @@ public final class AssetFiles {
       return cache.get().verify(digest);
     }
     verified.forget(digest);
-    return verified.isRight(file.path(), digest, timeout);
+    return verified.isRight(file.path(), digest, "", timeout);
   }
 
   /** Whether a file of a local store with this checksum has failed a check, and is not repaired. */
@@ -316,10 +339,9 @@ public final class AssetFiles {
               asset.getSizeBytes(),
               sources,
               () ->
-                  versions.apply(asset).stream()
-                      .filter(Sha256::isDigest)
-                      .map(Sha256::new)
-                      .toList()),
+                  versions.apply(asset).stream().filter(Sha256::isDigest).map(Sha256::new).toList(),
+              trustedDigest(asset),
+              digests.recorder(asset).orElse(null)),
           timeout,
           Context.current()::isCancelled);
     } catch (NoSuchFileException e) {

@@ -1,15 +1,14 @@
 package dev.assetmanagerd.host.files;
 
 import dev.assetmanagerd.call.CallReads;
-import dev.assetmanagerd.storage.blob.Hashing;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.file.SparseReader;
+import dev.assetmanagerd.storage.stream.Digests;
 import io.grpc.Deadline;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.FileTime;
 import java.time.Duration;
@@ -45,12 +44,12 @@ final class VerifiedFiles {
     }
   }
 
-  private final Map<Sha256, Version> verified =
+  private final Map<Sha256, Reading> verified =
       new LinkedHashMap<>(16, 0.75f, true) {
         private static final long serialVersionUID = 1L;
 
         @Override
-        protected boolean removeEldestEntry(Map.Entry<Sha256, Version> eldest) {
+        protected boolean removeEldestEntry(Map.Entry<Sha256, Reading> eldest) {
           return size() > MAX_REMEMBERED;
         }
       };
@@ -67,7 +66,7 @@ final class VerifiedFiles {
   private final Opener opener;
 
   VerifiedFiles() {
-    this(file -> FileChannel.open(file, StandardOpenOption.READ));
+    this(file -> SparseReader.open(file, 0));
   }
 
   /**
@@ -82,18 +81,20 @@ final class VerifiedFiles {
     ReadableByteChannel open(Path file) throws IOException;
   }
 
-  private record Reading(Path file, Sha256 digest, Version version) {}
+  private record Reading(Path file, Sha256 digest, String sparseDigest, Version version) {}
 
   /**
    * Whether the bytes of the file have this digest. If several callers ask at once, one of them
    * reads the file and the others wait. If its call ends early, the next one reads.
    *
+   * @param sparseDigest is compared instead, unless it is empty
    * @param timeout the longest time that this may take
    */
-  boolean isRight(Path file, Sha256 digest, Duration timeout) throws IOException {
+  boolean isRight(Path file, Sha256 digest, String sparseDigest, Duration timeout)
+      throws IOException {
     Deadline deadline = Deadline.after(timeout.toNanos(), TimeUnit.NANOSECONDS);
     while (true) {
-      Reading reading = new Reading(file, digest, Version.of(file));
+      Reading reading = new Reading(file, digest, sparseDigest, Version.of(file));
       if (isRemembered(reading)) {
         return true;
       }
@@ -148,7 +149,10 @@ final class VerifiedFiles {
 
   private boolean isRemembered(Reading reading) {
     synchronized (verified) {
-      return reading.version().equals(verified.get(reading.digest()));
+      Reading last = verified.get(reading.digest());
+      return last != null
+          && last.version().equals(reading.version())
+          && (last.sparseDigest().isEmpty() || last.sparseDigest().equals(reading.sparseDigest()));
     }
   }
 
@@ -171,12 +175,12 @@ final class VerifiedFiles {
   private boolean isRightNow(Reading reading, Deadline deadline) throws IOException {
     long size = reading.version().sizeBytes();
     Object change = changeOf(reading.file());
-    Hashing.Digester digest = Hashing.newDigester();
+    Digests digest = Digests.toVerify(reading.sparseDigest());
     long bytes;
     try (ReadableByteChannel channel = opener.open(reading.file())) {
-      bytes = CallReads.readUncut(FIELD, channel, size, deadline, digest::update);
+      bytes = CallReads.readUncut(FIELD, channel, size, deadline, digest);
     }
-    if (bytes != size || !digest.finish().equals(reading.digest())) {
+    if (bytes != size || !digest.finish().matches(reading.digest().hex(), reading.sparseDigest())) {
       if (damaged.size() < MAX_REMEMBERED) {
         damaged.put(new Stored(reading.file(), reading.digest()), change);
       }
@@ -184,7 +188,7 @@ final class VerifiedFiles {
     }
     if (reading.version().equals(Version.of(reading.file()))) {
       synchronized (verified) {
-        verified.put(reading.digest(), reading.version());
+        verified.put(reading.digest(), reading);
       }
     }
     return true;

@@ -163,6 +163,7 @@ public final class CopiesAhead implements AutoCloseable {
           count,
           target,
           new PlacementSource.OfFile(file.path(), checksum),
+          files.digests().of(asset),
           () -> assets.exist(checksum));
     } catch (IOException e) {
       if (e instanceof PlacementException refused

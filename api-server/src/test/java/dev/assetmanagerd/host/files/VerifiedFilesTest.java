@@ -72,7 +72,7 @@ class VerifiedFilesTest {
       assertThat(answer.get(20, TimeUnit.SECONDS)).isTrue();
     }
     assertThat(reads).hasValue(1);
-    assertThat(files.isRight(file, digest, LONG)).as("remembered").isTrue();
+    assertThat(files.isRight(file, digest, "", LONG)).as("remembered").isTrue();
     assertThat(reads).hasValue(1);
   }
 
@@ -97,7 +97,8 @@ class VerifiedFilesTest {
 
     StatusRuntimeException late =
         catchThrowableOfType(
-            StatusRuntimeException.class, () -> files.isRight(file, digest, Duration.ofMillis(50)));
+            StatusRuntimeException.class,
+            () -> files.isRight(file, digest, "", Duration.ofMillis(50)));
 
     assertThat(late.getStatus().getCode()).isEqualTo(Status.Code.DEADLINE_EXCEEDED);
     assertThat(late.getStatus().getDescription()).contains("10000 bytes", "deadline");
@@ -110,7 +111,7 @@ class VerifiedFilesTest {
 
     StatusRuntimeException late =
         catchThrowableOfType(
-            StatusRuntimeException.class, () -> files.isRight(file, digest, Duration.ZERO));
+            StatusRuntimeException.class, () -> files.isRight(file, digest, "", Duration.ZERO));
 
     assertThat(late.getStatus().getCode()).isEqualTo(Status.Code.DEADLINE_EXCEEDED);
   }
@@ -152,7 +153,7 @@ class VerifiedFilesTest {
         call.wrap(
             () -> {
               asking.add(Thread.currentThread());
-              return files.isRight(file, digest, timeout);
+              return files.isRight(file, digest, "", timeout);
             }));
   }
 

@@ -2,6 +2,7 @@ package dev.assetmanagerd.clustertests.bench;
 
 import com.google.common.base.Stopwatch;
 import dev.assetmanagerd.clustertests.ChildProcess;
+import dev.assetmanagerd.clustertests.Encryption;
 import dev.assetmanagerd.clustertests.Node;
 import dev.assetmanagerd.clustertests.TestCluster;
 import dev.assetmanagerd.clustertests.network.Host;
@@ -110,19 +111,26 @@ final class Agents implements AutoCloseable {
 
   /** Starts an agent with the launcher, and waits until it is ready. The caller must close it. */
   ChildProcess startReal(Host host) throws IOException {
-    Map<String, String> ports =
-        Map.of(
-            "AGENT_PORT", Integer.toString(host.apiPort()),
-            "OTEL_PROMETHEUS_PORT", Integer.toString(host.metricsPort()));
+    return startReal(host, Encryption.NONE, Map.of());
+  }
+
+  ChildProcess startReal(Host host, Encryption encryption, Map<String, String> settings)
+      throws IOException {
+    Map<String, String> own = new HashMap<>(settings);
+    own.putAll(encryption.settings(host.name()));
+    own.put("AGENT_PORT", Integer.toString(host.apiPort()));
+    own.put("OTEL_PROMETHEUS_PORT", Integer.toString(host.metricsPort()));
     Path log = directory.resolve(host.name() + ".log");
     ChildProcess process =
         ChildProcess.start(
             host.name(),
             List.of(System.getProperty("bench.launcher.new"), "agent"),
-            environment(host.name(), host.raftAddress(), ports),
+            environment(host.name(), host.raftAddress(), own),
             log);
     HttpRequest ready =
-        HttpRequest.newBuilder(URI.create("http://" + host.apiAddress() + "/readyz")).build();
+        HttpRequest.newBuilder(
+                URI.create(encryption.scheme() + "://" + host.apiAddress() + "/readyz"))
+            .build();
     var http = cluster.nodes().get(0).http();
     Awaitility.await(host.name() + " is ready; see " + log)
         .atMost(PATIENCE)
@@ -145,7 +153,7 @@ final class Agents implements AutoCloseable {
     settings.put("AGENT_PEER_ADDRESS", peerAddress);
     settings.put("AGENT_DIR", home.toString());
     settings.put("PREPARE_ROOTS", Files.createDirectories(home.resolve("jails")).toString());
-    settings.put("TLS_MODE", "disabled");
+    settings.putIfAbsent("TLS_MODE", "disabled");
     settings.put("OTEL_ENABLED", "false");
     return settings.entrySet().stream()
         .collect(Collectors.toMap(setting -> PREFIX + setting.getKey(), Map.Entry::getValue));

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.clustertests.bench;
 
+import com.google.common.base.Splitter;
 import dev.assetmanagerd.clustertests.ChildProcess;
 import dev.assetmanagerd.clustertests.ProcessMemory;
 import dev.assetmanagerd.clustertests.ProductProgram;
@@ -34,6 +35,15 @@ final class MeasuredCommand {
     List<String> command = new ArrayList<>(ProductProgram.command(arguments));
     command.addAll(1, LAUNCHER);
     return of(command, environment, log, atMost);
+  }
+
+  /** Runs words that are separated by spaces. */
+  static Result ofLine(String line, Path directory) {
+    return of(
+        Splitter.on(' ').splitToList(line),
+        Map.of(),
+        directory.resolve("command.log"),
+        Duration.ofMinutes(10));
   }
 
   /** Runs any program in the same way. */

@@ -10,8 +10,10 @@ import dev.assetmanagerd.channel.v1.Note;
 import dev.assetmanagerd.log.v1.AssetRegistered;
 import dev.assetmanagerd.log.v1.AssetsTouched;
 import dev.assetmanagerd.log.v1.AuditedChange;
+import dev.assetmanagerd.log.v1.DigestRecorded;
 import dev.assetmanagerd.log.v1.MoveChannel;
 import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.RecordDigest;
 import dev.assetmanagerd.log.v1.RegisterAsset;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.TouchAssets;
@@ -26,6 +28,7 @@ import dev.assetmanagerd.registry.table.AssetUse;
 import dev.assetmanagerd.registry.table.BlobRows;
 import dev.assetmanagerd.registry.table.BlobRows.Reservation;
 import dev.assetmanagerd.registry.table.DeletedRows;
+import dev.assetmanagerd.registry.table.DigestRows;
 import dev.assetmanagerd.registry.table.KeptBlobs;
 import dev.assetmanagerd.registry.table.LabelRows;
 import dev.assetmanagerd.registry.table.PullRows;
@@ -64,7 +67,8 @@ final class AssetHandler {
               "TI",
               // Assets that exist already count as used at this moment.
               "ALTER TABLE assets ADD COLUMN used_at INTEGER NOT NULL DEFAULT " + Table.CLOCK),
-          SearchIndex.TABLE);
+          SearchIndex.TABLE,
+          DigestRows.TABLE);
 
   static final RegistryFeature<AssetHandler> FEATURE =
       new RegistryFeature<>(
@@ -76,6 +80,11 @@ final class AssetHandler {
                   Audit.id((RegisterAsset command) -> command.getAsset().getId())
                       .onSuccess(AssetHandler::event),
                   AssetHandler::register),
+              command(
+                  RecordDigest.class,
+                  Feature.SPARSE_DIGESTS,
+                  Audit.never(),
+                  AssetHandler::recordDigest),
               command(TouchAssets.class, Feature.BASE, Audit.never(), AssetHandler::touch)),
           TABLES);
 
@@ -149,6 +158,7 @@ final class AssetHandler {
                 .build();
       }
       Asset asset = outcome.getAssetRegistered().getAsset();
+      new DigestRows(sql, time.formatLevel()).put(wanted.getChecksum(), command.getSparseDigest());
       PullRows.addMetadata(sql, asset.getId(), command.getBuilt().getMetadata());
       if (!channel.isEmpty()) {
         Note.Builder note = Note.newBuilder().setReason("pulled");
@@ -251,6 +261,11 @@ final class AssetHandler {
     return Outcome.newBuilder()
         .setAssetsTouched(AssetsTouched.newBuilder().setCount(count))
         .build();
+  }
+
+  private Outcome recordDigest(RecordDigest command, EntryTime time) {
+    new DigestRows(sql, time.formatLevel()).put(command.getChecksum(), command.getSparseDigest());
+    return Outcome.newBuilder().setDigestRecorded(DigestRecorded.getDefaultInstance()).build();
   }
 
   /** The reason to reject an invalid asset; null if it is valid. */

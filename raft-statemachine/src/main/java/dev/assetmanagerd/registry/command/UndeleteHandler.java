@@ -20,6 +20,7 @@ import dev.assetmanagerd.registry.model.Outcomes;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.AssetRows;
 import dev.assetmanagerd.registry.table.DeletedRows;
+import dev.assetmanagerd.registry.table.DigestRows;
 import dev.assetmanagerd.registry.table.KeptBlobs;
 import dev.assetmanagerd.registry.table.LabelRows;
 import dev.assetmanagerd.registry.table.PullRows;
@@ -112,6 +113,7 @@ final class UndeleteHandler {
             .addAllSignatures(SignatureHandler.of(sql, asset.getId()))
             .setMetadata(
                 PullRows.metadata(sql, asset.getId(), time.formatLevel()).orElse(ByteString.EMPTY))
+            .setSparseDigest(new DigestRows(sql, time.formatLevel()).of(asset.getChecksum()))
             .setDeletedAt(time.wallSeconds())
             .setDeletedBy(caller)
             .setCollected(command.getReason() == MarkDeleting.Reason.REASON_GARBAGE)
@@ -145,6 +147,7 @@ final class UndeleteHandler {
     rows.remove(deletion.get());
     assets.restore(asset, record.getOwner(), time);
     LabelRows.setRevision(sql, id, record.getLabelRevision());
+    new DigestRows(sql, time.formatLevel()).put(asset.getChecksum(), record.getSparseDigest());
     PullRows.addMetadata(sql, id, record.getMetadata());
     record.getSignaturesList().forEach(signature -> signatures.add(id, signature));
     return Outcome.newBuilder()

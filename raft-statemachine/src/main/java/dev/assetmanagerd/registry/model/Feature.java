@@ -47,7 +47,9 @@ public enum Feature {
   /**
    * Leases and sessions know their host, and the quota of a caller counts uploads through agents.
    */
-  HOSTS(6);
+  HOSTS(6),
+  /** Blobs have a digest that skips zeros. */
+  SPARSE_DIGESTS(6);
 
   private final int level;
 

@@ -28,11 +28,9 @@ public interface BlobParts {
    * @param uploadId a ULID
    * @param partId a ULID, never used before
    * @param staged a complete file in {@link BlobWriter#stagingDirectory()}
-   * @param digest of its content
    * @param sizeBytes its size
    */
-  void putPart(String uploadId, String partId, Path staged, Sha256 digest, long sizeBytes)
-      throws IOException;
+  void putPart(String uploadId, String partId, Path staged, long sizeBytes) throws IOException;
 
   /**
    * Opens a part. The caller closes the channel.

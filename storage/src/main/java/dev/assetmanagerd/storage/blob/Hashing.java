@@ -1,18 +1,17 @@
 package dev.assetmanagerd.storage.blob;
 
+import dev.assetmanagerd.storage.file.ByteSink;
+import dev.assetmanagerd.storage.file.SparseChannel;
+import dev.assetmanagerd.storage.file.SparseReader;
+import dev.assetmanagerd.storage.stream.Digests;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.function.LongConsumer;
 
 /** Computes SHA-256 digests in constant memory. Thread-safe; blocks for I/O. */
 public final class Hashing {
-  private static final int BUFFER_BYTES = 256 * 1024;
 
   private Hashing() {}
 
@@ -24,31 +23,9 @@ public final class Hashing {
    */
   public record Content(long sizeBytes, Sha256 digest) {}
 
-  /** Computes a digest piece by piece. For one thread. */
-  public static final class Digester {
-    private final MessageDigest digest = newSha256();
-
-    private Digester() {}
-
-    /** Adds the remaining bytes of the buffer. */
-    public void update(ByteBuffer bytes) {
-      digest.update(bytes);
-    }
-
-    /** Returns the digest of all bytes. Call it once. */
-    public Sha256 finish() {
-      return Hashing.finish(digest);
-    }
-  }
-
-  /** Starts a new digest. */
-  public static Digester newDigester() {
-    return new Digester();
-  }
-
   /** Digests a file. Follows symbolic links. */
   public static Content sha256(Path file) throws IOException {
-    try (FileChannel channel = FileChannel.open(file, StandardOpenOption.READ)) {
+    try (SparseReader channel = SparseReader.open(file, 0)) {
       return sha256(channel);
     }
   }
@@ -64,26 +41,10 @@ public final class Hashing {
    * @param pace gets the number of bytes after each read, and may wait
    */
   public static Content sha256(ReadableByteChannel channel, LongConsumer pace) throws IOException {
-    MessageDigest digest = newSha256();
-    ByteBuffer buffer = ByteBuffer.allocate(BUFFER_BYTES);
-    long size = 0;
-    for (int n = channel.read(buffer); n >= 0; n = channel.read(buffer.clear())) {
-      if (n > 0) {
-        pace.accept(n);
-      }
-      size += n;
-      digest.update(buffer.flip());
-    }
-    return new Content(size, finish(digest));
-  }
-
-  /** Starts to compute a SHA-256. */
-  public static MessageDigest newSha256() {
-    try {
-      return MessageDigest.getInstance("SHA-256");
-    } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("every Java platform has SHA-256", e);
-    }
+    Digests digest = Digests.sha256();
+    long size =
+        SparseChannel.copy(channel, Long.MAX_VALUE, ByteSink.counting(pace).andThen(digest));
+    return new Content(size, new Sha256(digest.finish().sha256()));
   }
 
   /** Returns the computed digest, and resets the computation. */

@@ -44,7 +44,7 @@ final class SharedDirectoryBlobParts implements BlobParts {
   }
 
   @Override
-  public void putPart(String uploadId, String partId, Path staged, Sha256 digest, long sizeBytes)
+  public void putPart(String uploadId, String partId, Path staged, long sizeBytes)
       throws IOException {
     try {
       Path directory = directory(uploadId);

@@ -183,7 +183,7 @@ public final class SharedDirectoryBlobStore implements BlobStore {
       throw new IllegalArgumentException("offset " + offset);
     }
     return StaleHandles.retrying(
-        () -> SparseReader.open(require(location), offset, LinkOption.NOFOLLOW_LINKS));
+        () -> SparseReader.openToSend(require(location), offset, LinkOption.NOFOLLOW_LINKS));
   }
 
   @Override

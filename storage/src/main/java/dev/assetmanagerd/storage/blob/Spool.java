@@ -1,117 +1,94 @@
 package dev.assetmanagerd.storage.blob;
 
+import dev.assetmanagerd.storage.file.ByteSink;
 import dev.assetmanagerd.storage.file.IoSteps;
 import dev.assetmanagerd.storage.index.BlockIndex;
+import dev.assetmanagerd.storage.stream.Digests;
+import dev.assetmanagerd.storage.stream.Pipeline;
+import dev.assetmanagerd.storage.stream.SparseDigest;
+import dev.assetmanagerd.storage.stream.SteppedFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
-import java.security.MessageDigest;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Executor;
-import org.jspecify.annotations.Nullable;
 
 /**
- * Receives an upload: counts, hashes and writes its bytes to a file in one pass, in constant
- * memory.
- *
- * <p>The caller's thread hashes while a thread of an executor writes, so a large upload takes only
- * as long as the slower of the two. The caller waits if the disk cannot keep up.
- *
- * <p>For one thread at a time. A failed spool stays failed; close it.
+ * Receives an upload: counts, hashes and writes its bytes to a staged file, through a {@link
+ * Pipeline}. For one thread at a time. A failed spool stays failed; close it.
  */
-public final class Spool implements AutoCloseable {
+public final class Spool implements ByteSink, AutoCloseable {
   private final long limitBytes;
   private final SteppedFile file;
-  private final WriteBehind writer;
-  private final MessageDigest digest = Hashing.newSha256();
+  private final Digests sha256 = Digests.sha256();
+  private final SparseDigest sparse = new SparseDigest();
+  private final StagedIndex index;
+  private final Pipeline pipeline;
   private long sizeBytes;
   private boolean finished;
-  private @Nullable StagedIndex index;
 
-  private Spool(SteppedFile file, long limitBytes, Executor executor) {
-    this.file = file;
-    this.limitBytes = limitBytes;
-    this.writer = new WriteBehind(file, executor);
-  }
-
-  /** Opens a spool that does all its work in the caller's thread. */
-  public static Spool open(Path stagingDirectory, String nodeId, long limitBytes)
+  private Spool(
+      IoSteps steps,
+      Path directory,
+      String nodeId,
+      long limitBytes,
+      Executor executor,
+      boolean hashed)
       throws IOException {
-    return open(stagingDirectory, nodeId, limitBytes, Runnable::run);
+    this.limitBytes = limitBytes;
+    this.index = new StagedIndex(steps, directory.resolve(StagedName.next(nodeId)));
+    this.file = SteppedFile.create(steps, directory.resolve(StagedName.next(nodeId)));
+    this.pipeline =
+        new Pipeline(
+            executor, hashed ? List.of(file, sha256, sparse.andThen(index.sink())) : List.of(file));
   }
 
   /**
-   * Opens a spool for files on their way into a store.
+   * Opens a spool for a blob on its way into a store.
    *
-   * @param store the file is created in its staging directory
    * @param nodeId of this node; its next start finds leftovers by it
    * @param limitBytes maximum size of the upload
-   * @param executor runs the writes. Each task ends when there is nothing left to write. If the
-   *     number of threads is limited, they must not call this spool themselves, or they could wait
-   *     for each other
+   * @param executor runs the stages of the pipeline
    */
   public static Spool open(BlobWriter store, String nodeId, long limitBytes, Executor executor)
       throws IOException {
-    return open(store.steps(), store.stagingDirectory(), nodeId, limitBytes, executor);
-  }
-
-  /** Opens such a spool for a whole blob, which also makes its block index. */
-  public static Spool openIndexing(
-      BlobWriter store, String nodeId, long limitBytes, Executor executor) throws IOException {
-    StagedIndex index =
-        new StagedIndex(store.steps(), store.stagingDirectory().resolve(StagedName.next(nodeId)));
-    Spool spool = open(store, nodeId, limitBytes, executor);
-    spool.index = index;
-    return spool;
+    return new Spool(store.steps(), store.stagingDirectory(), nodeId, limitBytes, executor, true);
   }
 
   /** Opens a spool in an existing directory on a local disk. */
-  public static Spool open(Path stagingDirectory, String nodeId, long limitBytes, Executor executor)
+  public static Spool open(Path directory, String nodeId, long limitBytes, Executor executor)
       throws IOException {
-    return open(IoSteps.DIRECT, stagingDirectory, nodeId, limitBytes, executor);
+    return new Spool(IoSteps.DIRECT, directory, nodeId, limitBytes, executor, true);
   }
 
-  private static Spool open(
-      IoSteps steps, Path directory, String nodeId, long limitBytes, Executor executor)
+  /** Opens a spool that hashes nothing. End it with {@link #finishFile}. */
+  public static Spool openPart(BlobWriter store, String nodeId, long limitBytes, Executor executor)
       throws IOException {
-    if (limitBytes < 0) {
-      throw new IllegalArgumentException("limit of " + limitBytes + " bytes");
-    }
-    Path file = directory.resolve(StagedName.next(nodeId));
-    return new Spool(SteppedFile.create(steps, file), limitBytes, executor);
+    return new Spool(store.steps(), store.stagingDirectory(), nodeId, limitBytes, executor, false);
   }
 
-  /**
-   * Appends the remaining bytes of the buffers, which can be reused when this returns.
-   *
-   * @throws BlobTooLargeException if the upload would exceed the limit; nothing is appended then
-   */
-  public void write(ByteBuffer... data) throws IOException {
-    if (finished) {
-      throw new IllegalStateException("the spool is finished");
-    }
-    long more = 0;
-    for (ByteBuffer buffer : data) {
-      more += buffer.remaining();
-    }
-    requireRoom(more);
-    for (ByteBuffer buffer : data) {
-      writer.append(buffer, this::digest);
-    }
-    sizeBytes += more;
+  @Override
+  public void write(ByteBuffer bytes) throws IOException {
+    requireRoom(bytes.remaining());
+    sizeBytes += bytes.remaining();
+    pipeline.write(bytes);
+  }
+
+  @Override
+  public void writeZeros(long count) throws IOException {
+    requireRoom(count);
+    sizeBytes += count;
+    pipeline.writeZeros(count);
   }
 
   /** Throws if this many more bytes would exceed the limit. */
   public void requireRoom(long moreBytes) throws BlobTooLargeException {
+    if (finished) {
+      throw new IllegalStateException("the spool is finished");
+    }
     if (moreBytes > limitBytes - sizeBytes) {
       throw new BlobTooLargeException(limitBytes);
-    }
-  }
-
-  private void digest(ByteBuffer bytes) throws IOException {
-    digest.update(bytes.duplicate());
-    if (index != null) {
-      index.add(bytes);
     }
   }
 
@@ -123,20 +100,28 @@ public final class Spool implements AutoCloseable {
   /**
    * Waits until everything is written and flushed to the disk. Nothing can be written afterwards.
    */
-  public SpooledFile finish() throws IOException {
-    if (finished) {
-      throw new IllegalStateException("the spool is finished");
-    }
+  public Path finishFile() throws IOException {
+    requireRoom(0);
     finished = true;
-    writer.finish();
+    pipeline.drain();
+    file.flush();
     long found = file.finish();
     if (found != sizeBytes) {
       throw new IOException(
           file.path() + " has " + found + " bytes after writing " + sizeBytes + " to it");
     }
-    Path blocks = index != null && sizeBytes >= BlockIndex.MIN_BLOB_BYTES ? index.finish() : null;
+    return file.path();
+  }
+
+  /** Like {@link #finishFile}, with the digests and the block index. */
+  public SpooledFile finish() throws IOException {
+    Path path = finishFile();
     return new SpooledFile(
-        file.path(), sizeBytes, Hashing.finish(digest), Optional.ofNullable(blocks));
+        path,
+        sizeBytes,
+        new Sha256(sha256.finish().sha256()),
+        sizeBytes < SparseDigest.MIN_BLOB_BYTES ? "" : sparse.finish(),
+        sizeBytes < BlockIndex.MIN_BLOB_BYTES ? Optional.empty() : Optional.of(index.finish()));
   }
 
   /**
@@ -146,9 +131,7 @@ public final class Spool implements AutoCloseable {
   @Override
   public void close() {
     finished = true;
-    if (index != null) {
-      index.delete();
-    }
+    index.delete();
     file.delete(); // a write in another thread fails, which nobody notices
   }
 }

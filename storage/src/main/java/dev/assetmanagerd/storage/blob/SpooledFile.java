@@ -15,9 +15,11 @@ import java.util.Optional;
  * @param path where the file is. Closing the {@link Spool} deletes it, unless it was put
  * @param sizeBytes its size
  * @param digest of its content
+ * @param sparseDigest of the same bytes; empty if they are too few to have one
  * @param index its block index, if the spool has made one
  */
-public record SpooledFile(Path path, long sizeBytes, Sha256 digest, Optional<Path> index) {
+public record SpooledFile(
+    Path path, long sizeBytes, Sha256 digest, String sparseDigest, Optional<Path> index) {
   /**
    * Creates a second staged file with the same bytes. Putting that one leaves this file in place,
    * in case the bytes must be put again. It is a hard link if the file system supports them, else a

@@ -1,7 +1,9 @@
 package dev.assetmanagerd.storage.blob;
 
+import dev.assetmanagerd.storage.file.ByteSink;
 import dev.assetmanagerd.storage.file.IoSteps;
 import dev.assetmanagerd.storage.index.IndexWriter;
+import dev.assetmanagerd.storage.stream.SteppedFile;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
@@ -15,6 +17,7 @@ final class StagedIndex {
   private final Path path;
   private final IndexWriter writer;
   private volatile @Nullable SteppedFile file;
+  private volatile boolean deleted;
 
   StagedIndex(IoSteps steps, Path path) throws IOException {
     this.steps = steps;
@@ -38,11 +41,14 @@ final class StagedIndex {
   private SteppedFile file() throws IOException {
     SteppedFile created = file == null ? SteppedFile.create(steps, path) : file;
     file = created;
+    if (deleted) {
+      created.delete(); // the pipeline may still run after the spool was closed
+    }
     return created;
   }
 
-  void add(ByteBuffer bytes) throws IOException {
-    writer.add(bytes);
+  ByteSink sink() {
+    return writer;
   }
 
   Path finish() throws IOException {
@@ -53,6 +59,7 @@ final class StagedIndex {
   }
 
   void delete() {
+    deleted = true;
     SteppedFile created = file;
     if (created != null) {
       created.delete();

@@ -1,7 +1,6 @@
 package dev.assetmanagerd.storage.bounded;
 
 import dev.assetmanagerd.storage.blob.BlobParts;
-import dev.assetmanagerd.storage.blob.Sha256;
 import java.io.IOException;
 import java.nio.channels.Channels;
 import java.nio.channels.ReadableByteChannel;
@@ -20,10 +19,10 @@ final class BoundedBlobParts implements BlobParts {
   }
 
   @Override
-  public void putPart(String uploadId, String partId, Path staged, Sha256 digest, long sizeBytes)
+  public void putPart(String uploadId, String partId, Path staged, long sizeBytes)
       throws IOException {
     new StagedStep(steps, staged)
-        .run("publish a part", () -> parts.putPart(uploadId, partId, staged, digest, sizeBytes));
+        .run("publish a part", () -> parts.putPart(uploadId, partId, staged, sizeBytes));
   }
 
   @Override

@@ -1,7 +1,10 @@
 package dev.assetmanagerd.storage.bounded;
 
+import dev.assetmanagerd.storage.file.Buffers;
 import dev.assetmanagerd.storage.file.DiskFailure;
 import dev.assetmanagerd.storage.file.IoSteps;
+import dev.assetmanagerd.storage.file.SparseChannel;
+import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.file.StepGuard;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -16,8 +19,8 @@ import org.jspecify.annotations.Nullable;
  * <p>If the file handle gets stale, the blob is opened again once, at the same position. That is
  * safe because blobs do not change. For one thread at a time.
  */
-final class BoundedChannel implements ReadableByteChannel {
-  private static final int BUFFER_BYTES = 256 * 1024;
+final class BoundedChannel implements SparseChannel {
+  private static final int BUFFER_BYTES = Buffers.BYTES;
 
   /** Opens the same bytes again. */
   @FunctionalInterface
@@ -33,6 +36,10 @@ final class BoundedChannel implements ReadableByteChannel {
   private ReadableByteChannel source;
 
   private long position;
+
+  /** The zeros that come before the bytes of the buffer. */
+  private long zeros;
+
   private boolean reopened;
 
   private boolean open = true;
@@ -54,18 +61,21 @@ final class BoundedChannel implements ReadableByteChannel {
   }
 
   @Override
+  public long skipZeros(long maxBytes) throws IOException {
+    long count = hasMore() ? Math.min(zeros, maxBytes) : 0;
+    zeros -= count;
+    return count;
+  }
+
+  @Override
   public int read(ByteBuffer target) throws IOException {
-    if (!open) {
-      throw new ClosedChannelException();
-    }
-    if (failure != null) {
-      throw failure;
-    }
-    if (!target.hasRemaining()) {
-      return 0;
-    }
-    if (!buffer.hasRemaining() && !fill()) {
+    if (!hasMore()) {
       return -1;
+    }
+    if (zeros > 0) {
+      int count = (int) skipZeros(target.remaining());
+      SparseFiles.putZeros(target, count);
+      return count;
     }
     int length = Math.min(target.remaining(), buffer.remaining());
     target.put(buffer.slice(buffer.position(), length));
@@ -73,9 +83,18 @@ final class BoundedChannel implements ReadableByteChannel {
     return length;
   }
 
-  private boolean fill() throws IOException {
+  private boolean hasMore() throws IOException {
+    if (!open) {
+      throw new ClosedChannelException();
+    }
+    if (failure != null) {
+      throw failure;
+    }
     try {
-      return guard.step("read", this::readSource) >= 0;
+      return zeros > 0
+          || buffer.hasRemaining()
+          || guard.step("read", this::readSource) >= 0
+          || zeros > 0;
     } catch (IOException e) {
       failure = e; // a step that hangs may still change the buffer
       throw e;
@@ -92,6 +111,8 @@ final class BoundedChannel implements ReadableByteChannel {
 
   private int readOrReopen() throws IOException {
     try {
+      zeros = SparseChannel.skipZeros(source, Long.MAX_VALUE);
+      position += zeros;
       return source.read(buffer);
     } catch (IOException e) {
       if (reopened || DiskFailure.of(e) != DiskFailure.STALE_HANDLE) {

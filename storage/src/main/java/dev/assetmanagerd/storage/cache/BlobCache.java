@@ -105,12 +105,18 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
   @Override
   public LocalBlob hold(WantedBlob wanted, Duration timeout, BooleanSupplier givenUp)
       throws IOException {
-    Optional<CacheEntry> hit = contents.holdVerified(wanted.digest(), true);
+    Optional<CacheEntry> hit = contents.holdVerified(wanted.digest(), wanted.sparseDigest());
     if (hit.isPresent()) {
       counters.hits.increment();
       return checked(hit.get(), wanted.sizeBytes());
     }
-    return checked(flights.fetch(wanted, timeout, givenUp), wanted.sizeBytes());
+    CacheEntry fetched = flights.fetch(wanted, timeout, givenUp);
+    if (!fetched.satisfies(
+        wanted.sparseDigest())) { // the fetch was begun by a caller that trusts more
+      contents.release(fetched);
+      return hold(wanted, timeout, givenUp);
+    }
+    return checked(fetched, wanted.sizeBytes());
   }
 
   @Override

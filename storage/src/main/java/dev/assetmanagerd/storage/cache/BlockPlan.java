@@ -61,7 +61,9 @@ final class BlockPlan implements Closeable {
       long hash = index.next();
       int bytes = (int) Math.min(BLOCK_BYTES, end - indexPosition);
       if (hash == BlockIndex.ZEROS) {
-        zeros += bytes;
+        long more = index.skipZeros((end - indexPosition - bytes) / BLOCK_BYTES) * BLOCK_BYTES;
+        indexPosition += more;
+        zeros += bytes + more;
         continue;
       }
       wanted.set((int) ((indexPosition - start) / BLOCK_BYTES));

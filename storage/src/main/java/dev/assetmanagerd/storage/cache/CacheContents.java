@@ -85,6 +85,7 @@ final class CacheContents {
           new CacheEntry(
               file.digest(), file.sizeBytes(), file.usedBytes(), file.modifiedNanos(), known);
       entry.lastUseMillis = line == null ? 0 : line.lastUseMillis();
+      entry.sparseDigest = line == null ? "" : line.sparseDigest();
       found.add(entry);
     }
     found.sort(Comparator.comparingLong(entry -> entry.lastUseMillis));
@@ -133,6 +134,19 @@ final class CacheContents {
     return Optional.empty();
   }
 
+  /**
+   * Like {@link #holdVerified(Sha256, boolean)}, for a caller that trusts this sparse digest, or
+   * none.
+   */
+  Optional<CacheEntry> holdVerified(Sha256 digest, String sparseDigest) throws IOException {
+    Optional<CacheEntry> held = holdVerified(digest, true);
+    if (held.isPresent() && !held.get().satisfies(sparseDigest)) {
+      release(held.get());
+      return Optional.empty();
+    }
+    return held;
+  }
+
   /** Holds a file, verified or not. */
   synchronized Optional<CacheEntry> hold(Sha256 digest, boolean use) {
     CacheEntry entry = entries.get(digest);
@@ -167,7 +181,8 @@ final class CacheContents {
   }
 
   /** Marks a file as verified. */
-  synchronized void markVerified(CacheEntry entry, long modifiedNanos) {
+  synchronized void markVerified(CacheEntry entry, long modifiedNanos, String sparseDigest) {
+    entry.sparseDigest = sparseDigest;
     entry.modifiedNanos = modifiedNanos;
     entry.verified = true;
     changed = true;
@@ -254,7 +269,8 @@ final class CacheContents {
    * Adds a sealed file to the cache, in its reserved space, and holds it. If the blob is already
    * there, holds that one and discards the file.
    */
-  CacheEntry publish(Path sealed, Sha256 digest, Reservation reservation) throws IOException {
+  CacheEntry publish(Path sealed, Sha256 digest, String sparseDigest, Reservation reservation)
+      throws IOException {
     long usedBytes = CacheFiles.usedBytes(sealed);
     long sizeBytes = CacheFiles.sizeOf(sealed);
     CacheEntry entry;
@@ -266,6 +282,7 @@ final class CacheContents {
           remove(there); // replaced by the rename
         }
         entry = new CacheEntry(digest, sizeBytes, usedBytes, modified, true);
+        entry.sparseDigest = sparseDigest;
         entries.put(digest, entry);
         entryBytes += usedBytes;
       } else {
@@ -377,7 +394,11 @@ final class CacheContents {
         if (entry.verified) {
           lines.add(
               new CacheIndex.Line(
-                  entry.digest, entry.sizeBytes, entry.modifiedNanos, entry.lastUseMillis));
+                  entry.digest,
+                  entry.sizeBytes,
+                  entry.modifiedNanos,
+                  entry.lastUseMillis,
+                  entry.sparseDigest));
         }
       }
     }

@@ -19,6 +19,9 @@ final class CacheEntry {
   /** Whether its bytes were verified as of {@link #modifiedNanos}. */
   boolean verified;
 
+  /** What it was verified by; empty for its SHA-256. */
+  volatile String sparseDigest = "";
+
   long lastUseMillis;
 
   /** False once it was evicted or set aside. */
@@ -30,5 +33,10 @@ final class CacheEntry {
     this.usedBytes = usedBytes;
     this.modifiedNanos = modifiedNanos;
     this.verified = verified;
+  }
+
+  /** Whether its verification is enough for a caller that trusts this sparse digest, or none. */
+  boolean satisfies(String trusted) {
+    return sparseDigest.isEmpty() || sparseDigest.equals(trusted);
   }
 }

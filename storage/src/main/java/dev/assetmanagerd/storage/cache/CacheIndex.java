@@ -21,8 +21,8 @@ import java.util.Map;
  * they are needed. So it is only saved now and then, and an incomplete or unreadable index is
  * ignored.
  *
- * <p>One line per file: digest, size, modification time in nanoseconds, last use in milliseconds;
- * the last line says how many there are.
+ * <p>One line per file: digest, size, modification time in nanoseconds, last use in milliseconds,
+ * and the sparse digest if the SHA-256 was not computed; the last line says how many there are.
  */
 final class CacheIndex {
   private static final String HEADER = "assetmanagerd cache 1";
@@ -35,21 +35,32 @@ final class CacheIndex {
   }
 
   /** The record of one file. */
-  record Line(Sha256 digest, long sizeBytes, long modifiedNanos, long lastUseMillis) {
+  record Line(
+      Sha256 digest, long sizeBytes, long modifiedNanos, long lastUseMillis, String sparseDigest) {
     private String text() {
-      return digest + " " + sizeBytes + " " + modifiedNanos + " " + lastUseMillis;
+      return (digest
+              + " "
+              + sizeBytes
+              + " "
+              + modifiedNanos
+              + " "
+              + lastUseMillis
+              + " "
+              + sparseDigest)
+          .strip();
     }
 
     private static Line parse(String text) {
       String[] words = text.split(" ", -1);
-      if (words.length != 4) {
+      if (words.length != 4 && words.length != 5) {
         throw new IllegalArgumentException("not a line of a cache index: " + text);
       }
       return new Line(
           new Sha256(words[0]),
           Long.parseLong(words[1]),
           Long.parseLong(words[2]),
-          Long.parseLong(words[3]));
+          Long.parseLong(words[3]),
+          words.length == 5 ? words[4] : "");
     }
   }
 

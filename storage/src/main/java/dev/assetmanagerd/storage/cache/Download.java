@@ -1,11 +1,12 @@
 package dev.assetmanagerd.storage.cache;
 
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.CacheFullException.Reason;
 import dev.assetmanagerd.storage.file.DiskFailure;
 import dev.assetmanagerd.storage.file.DiskStat;
 import dev.assetmanagerd.storage.file.SparseFiles;
+import dev.assetmanagerd.storage.stream.Digests;
+import dev.assetmanagerd.storage.stream.SparseDigest;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.channels.FileChannel;
@@ -48,6 +49,9 @@ final class Download {
   private boolean evicted;
   private boolean startedAgain;
   private boolean readTwice;
+
+  /** What the file was verified by; empty for its SHA-256. */
+  private String verifiedBy = "";
 
   /**
    * @param ranges threads that read from sources
@@ -97,7 +101,8 @@ final class Download {
 
   private CacheEntry publish(Path sealed) throws CacheDiskException {
     try {
-      return contents.publish(sealed, flight.digest, Objects.requireNonNull(reservation));
+      return contents.publish(
+          sealed, flight.digest, verifiedBy, Objects.requireNonNull(reservation));
     } catch (IOException e) {
       DurableFiles.discard(sealed);
       throw new CacheDiskException("cannot add a file to the cache", e);
@@ -126,7 +131,7 @@ final class Download {
         Next next = tryOnce(source, flight.isLastSource(number));
         if (next == Next.DONE && partial != null) {
           Path whole = partial.path();
-          partial.finishIndex().ifPresent(hints::keep);
+          partial.index().ifPresent(hints::keep);
           partial.discardIndex();
           partial = null;
           return whole;
@@ -184,7 +189,7 @@ final class Download {
         options.rangeBytes() % SparseFiles.BLOCK_BYTES == 0 ? hints.plan(source) : null) {
       // With a plan, only the blocks that the index calls data are written.
       reserve(plan != null && source.hasRanges() ? hints.dataBytes() : flight.sizeBytes);
-      blob = partial == null ? new PartialBlob(files, flight.sizeBytes) : partial;
+      blob = partial == null ? new PartialBlob(files, flight.sizeBytes, digestsInOrder()) : partial;
       partial = blob;
       flight.partial = blob;
       // Each source writes through its own channel, so that closing it ends all of its writes.
@@ -193,10 +198,17 @@ final class Download {
             .run(plan, deadlineNanos);
       }
     }
-    Sha256 found = blob.finish();
-    if (!found.equals(flight.digest)) {
+    Digests.Result found = blob.finish();
+    if (!found.matches(flight.digest.hex(), flight.sparseDigest)) {
+      String digest =
+          found.sha256().isEmpty() ? "sparse digest " + found.sparse() : "digest " + found.sha256();
       throw new WrongBytesException(
-          source.name() + " sent bytes with digest " + found + " for " + flight.digest);
+          source.name() + " sent bytes with " + digest + " for " + flight.digest);
+    }
+    if (found.sha256().isEmpty()) {
+      verifiedBy = found.sparse();
+    } else if (flight.learned != null) {
+      flight.learned.accept(found.sparse());
     }
     try {
       files.seal(blob.path());
@@ -204,6 +216,19 @@ final class Download {
     } catch (IOException e) {
       throw new CacheDiskException("cannot finish a file of the cache", e);
     }
+  }
+
+  /**
+   * The last attempt computes the SHA-256, so that a wrong sparse digest cannot keep VMs from
+   * starting.
+   */
+  private @Nullable Digests digestsInOrder() {
+    if (!flight.sparseDigest.isEmpty()
+        && !readTwice
+        && options.rangeBytes() % SparseDigest.SEGMENT_BYTES == 0) {
+      return null;
+    }
+    return flight.learned == null ? Digests.sha256() : Digests.all(flight.sizeBytes);
   }
 
   private RangedTransfer.Tally tally(BlobSource source) {

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.storage.cache;
 
-import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.BlobCache.Recheck;
 import java.io.IOException;
 import java.util.Optional;
@@ -46,21 +45,21 @@ final class Fetcher {
 
   /** Runs a fetch. The caller holds the resulting entry. */
   CacheEntry run(Flight flight) throws IOException, InterruptedException {
-    Optional<CacheEntry> there = contents.holdVerified(flight.digest, true);
+    Optional<CacheEntry> there = contents.holdVerified(flight.digest, flight.sparseDigest);
     if (there.isEmpty()) {
-      there = verified(flight.digest);
+      there = verified(flight);
     }
     return there.isPresent() ? there.get() : fetch(flight);
   }
 
-  private Optional<CacheEntry> verified(Sha256 digest) throws IOException {
-    Optional<CacheEntry> there = contents.hold(digest, true);
+  private Optional<CacheEntry> verified(Flight flight) throws IOException {
+    Optional<CacheEntry> there = contents.hold(flight.digest, true);
     if (there.isEmpty()) {
       return there;
     }
     boolean right = false;
     try {
-      right = verifier.verify(there.get(), bytes -> {}) == Recheck.RIGHT;
+      right = verifier.verify(there.get(), flight.sparseDigest, bytes -> {}) == Recheck.RIGHT;
       return right ? there : Optional.empty();
     } catch (IOException e) {
       throw new CacheDiskException("cannot check a file of the cache", e);

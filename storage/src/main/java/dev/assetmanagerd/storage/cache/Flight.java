@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -22,6 +23,8 @@ final class Flight {
   final Sha256 digest;
   final long sizeBytes;
   final Supplier<List<Sha256>> similar;
+  final String sparseDigest;
+  final @Nullable Consumer<String> learned;
   final ByteCounts counts = new ByteCounts();
 
   private final CacheContents contents;
@@ -40,6 +43,8 @@ final class Flight {
     this.digest = wanted.digest();
     this.sizeBytes = wanted.sizeBytes();
     this.similar = wanted.similar();
+    this.sparseDigest = wanted.sparseDigest();
+    this.learned = wanted.learned();
     this.contents = contents;
   }
 

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.storage.cache;
 
 import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.storage.file.SparseChannel;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ClosedByInterruptException;
@@ -26,7 +27,7 @@ import org.slf4j.LoggerFactory;
  * request, so small gaps are read too, and the next ranges are opened ahead. One thread reads; any
  * thread may close it.
  */
-final class GatheredRanges implements ReadableByteChannel {
+final class GatheredRanges implements SparseChannel {
   private static final Logger log = LoggerFactory.getLogger(GatheredRanges.class);
 
   /** With fewer, the gaps between the changed files of an image are many times the changes. */
@@ -117,6 +118,15 @@ final class GatheredRanges implements ReadableByteChannel {
     position += bytes;
     target.position(target.position() + bytes);
     return bytes;
+  }
+
+  /** Zeros may stand for the blocks that are not wanted. */
+  @Override
+  public long skipZeros(long maxBytes) {
+    Gap gap = gaps.getFirst();
+    long count = position < gap.start() ? 0 : Math.min(maxBytes, gap.end() - position);
+    position += count;
+    return count;
   }
 
   private ReadableByteChannel range(long end) throws IOException {

@@ -1,43 +1,61 @@
 package dev.assetmanagerd.storage.cache;
 
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.storage.blob.Hashing;
-import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.file.ByteSink;
+import dev.assetmanagerd.storage.file.SparseReader;
 import dev.assetmanagerd.storage.index.BlockIndex;
+import dev.assetmanagerd.storage.index.IndexReader;
 import dev.assetmanagerd.storage.index.IndexWriter;
+import dev.assetmanagerd.storage.stream.Digests;
+import dev.assetmanagerd.storage.stream.SparseDigest;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.EOFException;
 import java.io.IOException;
 import java.io.OutputStream;
-import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An unfinished download, with the digest and the block index of the bytes it has so far. If a
- * source fails, the next one continues from there. One thread writes, any thread may read.
+ * An unfinished download, with the digests and the block index of the bytes it has so far. If a
+ * source fails, the next one continues from there. Ranges are read back to be hashed, so the
+ * digests are those of the file. One thread appends, any thread may read.
  */
 final class PartialBlob {
-  private record Index(Path path, OutputStream out, IndexWriter writer) {}
+  /** A complete range, with all that can be computed of it out of order. */
+  record Range(long length, SparseDigest digest, ByteArrayOutputStream index) {}
 
   private final Path path;
   private final long sizeBytes;
-  private final Hashing.Digester digester = Hashing.newDigester();
-  private @Nullable Index index;
+  private final SparseDigest sparse = new SparseDigest();
+  private final @Nullable Digests inOrder;
+  private final Path indexFile;
+
+  /** Null if the blob has no index, or it cannot be written. */
+  private @Nullable IndexWriter index;
+
+  private OutputStream indexOut = OutputStream.nullOutputStream();
   private volatile long position;
   private volatile long arrived;
 
-  /** Creates the files. */
-  PartialBlob(CacheFiles files, long sizeBytes) throws IOException {
+  /**
+   * Creates the files.
+   *
+   * @param inOrder null to compute only the sparse digest, from ranges that begin with its segments
+   */
+  PartialBlob(CacheFiles files, long sizeBytes, @Nullable Digests inOrder) throws IOException {
     this.path = files.newPartial(sizeBytes);
     this.sizeBytes = sizeBytes;
+    this.inOrder = inOrder;
+    this.indexFile = path.resolveSibling(path.getFileName() + ".blocks");
     if (sizeBytes >= BlockIndex.MIN_BLOB_BYTES) {
-      Path file = path.resolveSibling(path.getFileName() + ".blocks");
       try {
-        OutputStream out = Files.newOutputStream(file);
-        index = new Index(file, out, new IndexWriter(out));
+        indexOut = Files.newOutputStream(indexFile);
+        index = new IndexWriter(indexOut);
       } catch (IOException e) {
-        DurableFiles.discard(file); // the blob can do without
+        discardIndex(); // the blob can do without
       }
     }
   }
@@ -64,48 +82,65 @@ final class PartialBlob {
     arrived = bytes;
   }
 
-  /** Adds the next bytes of the file to the digest and the index. */
-  void digest(ByteBuffer bytes) {
-    long end = position + bytes.remaining();
-    digester.update(bytes.duplicate());
-    try {
-      if (index != null) {
-        index.writer().add(bytes);
-      }
-    } catch (IOException e) {
-      discardIndex();
+  /** Hashes a range that is in the file. Any thread may call this. */
+  Range hash(long start, long length) throws IOException {
+    Range range = new Range(length, new SparseDigest(start), new ByteArrayOutputStream());
+    IndexWriter blocks = new IndexWriter(range.index());
+    readBack(start, length, inOrder == null ? blocks.andThen(range.digest()) : blocks);
+    blocks.finish();
+    return range;
+  }
+
+  /** Takes the range that begins at {@link #position}. */
+  void append(Range range) throws IOException {
+    if (inOrder == null) {
+      sparse.append(range.digest());
+    } else {
+      readBack(position, range.length(), inOrder);
     }
+    long end = position + range.length();
     position = end;
-  }
-
-  /** Returns the digest of the complete file. Call it once. */
-  Sha256 finish() {
-    return digester.finish();
-  }
-
-  /** Returns the index of the complete file, if it could be written. Call it once. */
-  Optional<Path> finishIndex() {
     try {
       if (index != null) {
-        index.writer().finish();
+        index.append(
+            new IndexReader(new ByteArrayInputStream(range.index().toByteArray()), range.length()));
+        if (end == sizeBytes) {
+          index.finish(sizeBytes);
+        }
       }
     } catch (IOException e) {
       discardIndex();
     }
-    return Optional.ofNullable(index).map(Index::path);
+  }
+
+  private void readBack(long start, long length, ByteSink sink) throws CacheDiskException {
+    try {
+      if (SparseReader.copy(path, start, length, sink) < length) {
+        throw new EOFException("the file ends before byte " + (start + length));
+      }
+    } catch (IOException e) {
+      throw new CacheDiskException("cannot read back what was written to the cache", e);
+    }
+  }
+
+  /** Returns the digests of the complete file. Call it once. */
+  Digests.Result finish() throws IOException {
+    return inOrder == null ? new Digests.Result("", sparse.finish()) : inOrder.finish();
+  }
+
+  /** Returns the index of the complete file, if it could be written. */
+  Optional<Path> index() {
+    return index == null ? Optional.empty() : Optional.of(indexFile);
   }
 
   /** Closes the index, and deletes it unless it was moved. */
   void discardIndex() {
-    Index gone = index;
     index = null;
-    if (gone != null) {
-      try {
-        gone.out().close();
-      } catch (IOException e) {
-        // Readers of an index notice if it is cut off.
-      }
-      DurableFiles.discard(gone.path());
+    try {
+      indexOut.close();
+    } catch (IOException e) {
+      // Readers of an index notice if it is cut off.
     }
+    DurableFiles.discard(indexFile);
   }
 }

@@ -1,7 +1,10 @@
 package dev.assetmanagerd.storage.cache;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.storage.file.ByteSink;
+import dev.assetmanagerd.storage.file.EarlyFlush;
+import dev.assetmanagerd.storage.file.SparseChannel;
 import dev.assetmanagerd.storage.file.SparseFiles;
-import dev.assetmanagerd.storage.file.SparseReader;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -11,6 +14,7 @@ import java.nio.channels.ReadableByteChannel;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -31,15 +35,13 @@ import org.slf4j.LoggerFactory;
  * One attempt to fetch the missing bytes of a blob from one source.
  *
  * <p>Once the source has started to send the first range, several ranges are fetched at a time, and
- * each is written to its place. The thread that runs the transfer reads complete ranges back in
- * order and hashes them. So the digest is that of the bytes in the file, and hashing happens during
- * the transfer. The bytes are still in the page cache, because only a few ranges are ahead.
+ * each is written to its place and hashed there. Its bytes are still in the page cache then.
  *
  * <p>A range that breaks off is resumed a few times. Use it once.
  */
 final class RangedTransfer {
   private static final Logger log = LoggerFactory.getLogger(RangedTransfer.class);
-  private static final int BUFFER_BYTES = 256 * 1024;
+
   private static final int MAX_TRIES = 3;
 
   private final BlobSource source;
@@ -89,8 +91,6 @@ final class RangedTransfer {
     void add(long moved, long skipped, long reused);
   }
 
-  private record Range(long start, long end, Future<?> done) {}
-
   /**
    * Fetches all missing bytes.
    *
@@ -101,8 +101,8 @@ final class RangedTransfer {
    * @throws IOException if the source failed
    */
   void run(@Nullable BlockPlan plan, long deadlineNanos) throws IOException, InterruptedException {
-    Deque<Range> running = new ArrayDeque<>();
-    try {
+    Deque<Future<Optional<PartialBlob.Range>>> running = new ArrayDeque<>();
+    try (EarlyFlush flush = new EarlyFlush(partial.path())) {
       long next = partial.position();
       clearFrom(next);
       boolean ranged = (plan != null || sizeBytes > options.rangeBytes()) && source.hasRanges();
@@ -110,16 +110,22 @@ final class RangedTransfer {
       while (next < sizeBytes || !running.isEmpty()) {
         int atATime = answered.isDone() ? options.rangesAtATime() : 1;
         while (next < sizeBytes && running.size() < atATime) {
-          Range range =
-              begin(part(next, Math.min(sizeBytes, next + rangeBytes), ranged ? plan : null));
-          running.add(range);
-          next = range.end();
+          long end = Math.min(sizeBytes, next + rangeBytes);
+          running.add(begin(part(next, end, ranged ? plan : null)));
+          next = end;
         }
         if (!answered.isDone()) {
           await(answered, deadlineNanos);
         } else {
-          await(running.getFirst().done(), deadlineNanos);
-          hash(running.removeFirst());
+          long start = partial.position();
+          Optional<PartialBlob.Range> hashed = await(running.getFirst(), deadlineNanos);
+          var unused = running.removeFirst();
+          if (hashed.isPresent()) {
+            partial.append(hashed.get());
+          } else {
+            hashRest();
+          }
+          flush(flush, start);
         }
       }
     } finally {
@@ -152,31 +158,43 @@ final class RangedTransfer {
     }
   }
 
-  private Range begin(BlobPart part) throws IOException {
-    if (part.nextWanted(part.offset()) == part.end()) {
-      passed(part.length());
-      return new Range(part.offset(), part.end(), CompletableFuture.completedFuture(true));
-    }
+  private void flush(EarlyFlush flush, long start) throws CacheDiskException {
     try {
-      return new Range(
-          part.offset(),
-          part.end(),
-          threads.submit(
-              () -> {
-                try {
-                  fetch(part);
-                } catch (IOException | RuntimeException | Error e) {
-                  answered.completeExceptionally(e);
-                  throw e;
-                }
-                return null;
-              }));
+      flush.wrote(start, partial.position() - start);
+    } catch (IOException e) {
+      throw new CacheDiskException("cannot write to the cache", e);
+    }
+  }
+
+  /**
+   * A part that is longer than a range is not hashed here, because that would look like a stall.
+   */
+  private Future<Optional<PartialBlob.Range>> begin(BlobPart part) throws IOException {
+    try {
+      return threads.submit(
+          () -> {
+            try {
+              if (part.nextWanted(part.offset()) == part.end()) {
+                passed(part.length());
+              } else {
+                fetch(part);
+              }
+            } catch (IOException | RuntimeException | Error e) {
+              answered.completeExceptionally(e);
+              throw e;
+            }
+            return part.length() > options.rangeBytes()
+                ? Optional.empty()
+                : Optional.of(partial.hash(part.offset(), part.length()));
+          });
     } catch (RejectedExecutionException e) {
       throw new IOException("all download threads are waiting for sources that do not answer", e);
     }
   }
 
-  private void await(Future<?> event, long deadlineNanos) throws IOException, InterruptedException {
+  @CanIgnoreReturnValue
+  private <T> T await(Future<T> event, long deadlineNanos)
+      throws IOException, InterruptedException {
     long seen = received.sum();
     long stalledAt = nanoClock.getAsLong() + options.stallTimeout().toNanos();
     while (true) {
@@ -193,9 +211,7 @@ final class RangedTransfer {
         throw new IOException("sent no data for " + options.stallTimeout().toMillis() + " ms");
       }
       try {
-        var unused =
-            event.get(Math.min(stalledAt - now, deadlineNanos - now), TimeUnit.NANOSECONDS);
-        return;
+        return event.get(Math.min(stalledAt - now, deadlineNanos - now), TimeUnit.NANOSECONDS);
       } catch (TimeoutException e) {
         log.trace("{}: {} bytes so far", source.name(), seen);
       } catch (ExecutionException e) {
@@ -215,75 +231,53 @@ final class RangedTransfer {
   }
 
   private void fetch(BlobPart part) throws IOException {
-    long at = part.offset();
-    long end = part.end();
-    for (int attempt = 1; at < end; attempt++) {
-      long before = at;
+    RangeSink sink = new RangeSink(part);
+    for (int attempt = 1; sink.at < part.end(); attempt++) {
       IOException failure = null;
-      try (ReadableByteChannel in = source.open(part.from(at))) {
+      try (ReadableByteChannel in = source.open(part.from(sink.at))) {
         open.add(in);
         try {
-          at = copy(in, part.from(at));
+          SparseChannel.copy(in, part.end() - sink.at, sink);
         } finally {
           open.remove(in);
         }
       } catch (NoSuchFileException | CacheDiskException e) {
         throw e;
-      } catch (Cut e) {
-        if (e.reason instanceof NoSuchFileException lacking) {
-          throw lacking;
-        }
-        at = e.at;
-        failure = e.reason;
       } catch (IOException e) {
         failure = e;
       }
-      if (at < end && (attempt == MAX_TRIES || abandoned)) {
+      if (sink.at < part.end() && (attempt == MAX_TRIES || abandoned)) {
         throw failure == null
-            ? new EOFException("ended at byte " + at + " of " + sizeBytes)
+            ? new EOFException("ended at byte " + sink.at + " of " + sizeBytes)
             : failure;
       }
-      log.debug("{}: bytes {} to {} of {}", source.name(), before, at, end);
     }
   }
 
-  /** The source failed in the middle of a range. The bytes before that are kept. */
-  private static final class Cut extends IOException {
-    private static final long serialVersionUID = 1L;
+  private final class RangeSink implements ByteSink {
+    private final BlobPart part;
+    private long at;
 
-    final long at;
-    final transient IOException reason;
-
-    Cut(long at, IOException reason) {
-      super(reason);
-      this.at = at;
-      this.reason = reason;
+    RangeSink(BlobPart part) {
+      this.part = part;
+      this.at = part.offset();
     }
-  }
 
-  private long copy(ReadableByteChannel in, BlobPart part) throws IOException {
-    ByteBuffer buffer = ByteBuffer.allocate((int) Math.min(BUFFER_BYTES, part.length()));
-    long at = part.offset();
-    long end = part.end();
-    while (at < end) {
-      buffer.clear().limit((int) Math.min(buffer.capacity(), end - at));
-      int n;
-      try {
-        n = in.read(buffer);
-      } catch (IOException e) {
-        throw new Cut(at, e);
-      }
-      if (n < 0) {
-        return at;
-      }
+    @Override
+    public void write(ByteBuffer bytes) throws IOException {
+      long start = at;
+      writeZeros(bytes.remaining());
+      writeWanted(bytes, start, part);
+    }
+
+    @Override
+    public void writeZeros(long count) throws IOException {
       if (abandoned) {
         throw new IOException("abandoned");
       }
-      passed(n);
-      write(buffer.flip(), at, part);
-      at += n;
+      passed(count);
+      at += count;
     }
-    return at;
   }
 
   private void passed(long bytes) {
@@ -292,8 +286,9 @@ final class RangedTransfer {
     answered.complete(true);
   }
 
-  /** Writes the wanted blocks of a buffer. */
-  private void write(ByteBuffer buffer, long at, BlobPart part) throws CacheDiskException {
+  /** The kernel lets one thread write to a file at a time, and the others would spin. */
+  private synchronized void writeWanted(ByteBuffer buffer, long at, BlobPart part)
+      throws CacheDiskException {
     long end = at + buffer.remaining();
     try {
       for (long from = part.nextWanted(at); from < end; ) {
@@ -306,26 +301,15 @@ final class RangedTransfer {
     }
   }
 
-  private void hash(Range range) throws CacheDiskException {
-    ByteBuffer buffer = ByteBuffer.allocate(BUFFER_BYTES);
-    try (SparseReader written = SparseReader.open(partial.path(), range.start())) {
-      for (long at = range.start(); at < range.end(); ) {
-        buffer.clear().limit((int) Math.min(buffer.capacity(), range.end() - at));
-        int n = written.read(buffer);
-        if (n <= 0) {
-          throw new EOFException("the file ends at byte " + at);
-        }
-        partial.digest(buffer.flip());
-        at += n;
-      }
-    } catch (IOException e) {
-      throw new CacheDiskException("cannot read back what was written to the cache", e);
+  private void hashRest() throws IOException {
+    for (long at = partial.position(); at < sizeBytes; at = partial.position()) {
+      partial.append(partial.hash(at, Math.min(options.rangeBytes(), sizeBytes - at)));
     }
   }
 
-  private void abandon(Deque<Range> running) {
+  private void abandon(Deque<? extends Future<?>> running) {
     abandoned = true;
-    running.forEach(range -> range.done().cancel(true));
+    running.forEach(range -> range.cancel(true));
     for (ReadableByteChannel channel : open) {
       try {
         channel.close();

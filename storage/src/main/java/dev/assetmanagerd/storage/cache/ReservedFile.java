@@ -35,7 +35,7 @@ final class ReservedFile implements IncomingBlob {
       throw new IOException(file + " has " + sizeBytes + " bytes and not " + reservation.bytes);
     }
     files.seal(file);
-    CacheEntry entry = contents.publish(file, digest, reservation);
+    CacheEntry entry = contents.publish(file, digest, "", reservation);
     ended = true;
     contents.release(entry);
   }

@@ -1,10 +1,12 @@
 package dev.assetmanagerd.storage.cache;
 
-import dev.assetmanagerd.storage.blob.Hashing;
 import dev.assetmanagerd.storage.cache.BlobCache.Recheck;
+import dev.assetmanagerd.storage.file.ByteSink;
+import dev.assetmanagerd.storage.file.SparseReader;
+import dev.assetmanagerd.storage.stream.Digests;
 import java.io.IOException;
 import java.nio.channels.ClosedByInterruptException;
-import java.nio.channels.FileChannel;
+import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.util.Locale;
 import java.util.function.LongConsumer;
@@ -29,11 +31,16 @@ final class Verifier {
    * @throws IOException if the file cannot be checked for lack of resources, or cannot be set aside
    */
   Recheck verify(CacheEntry entry, LongConsumer pace) throws IOException {
+    return verify(entry, entry.sparseDigest, pace);
+  }
+
+  /** Verifies a file by a sparse digest, or by its SHA-256 if that is empty. */
+  Recheck verify(CacheEntry entry, String sparseDigest, LongConsumer pace) throws IOException {
     String problem;
     try {
       long modified = files.modifiedNanos(entry.digest, entry.sizeBytes);
-      if (modified != Long.MIN_VALUE && hasItsBytes(entry, pace)) {
-        contents.markVerified(entry, modified);
+      if (modified != Long.MIN_VALUE && hasItsBytes(entry, sparseDigest, pace)) {
+        contents.markVerified(entry, modified, sparseDigest);
         return Recheck.RIGHT;
       }
       problem = "is damaged";
@@ -49,10 +56,16 @@ final class Verifier {
     return contents.quarantine(entry, problem) ? Recheck.WRONG : Recheck.GONE;
   }
 
-  private boolean hasItsBytes(CacheEntry entry, LongConsumer pace) throws IOException {
-    try (FileChannel file = files.openToRead(entry.digest)) {
-      return Hashing.sha256(file, pace).equals(new Hashing.Content(entry.sizeBytes, entry.digest));
-    }
+  private boolean hasItsBytes(CacheEntry entry, String sparseDigest, LongConsumer pace)
+      throws IOException {
+    Digests digests = Digests.toVerify(sparseDigest);
+    SparseReader.copy(
+        files.path(entry.digest),
+        0,
+        Long.MAX_VALUE,
+        ByteSink.counting(pace).andThen(digests),
+        LinkOption.NOFOLLOW_LINKS);
+    return digests.finish().matches(entry.digest.hex(), sparseDigest);
   }
 
   /** Returns whether the process or the host lacks resources, which says nothing about the file. */

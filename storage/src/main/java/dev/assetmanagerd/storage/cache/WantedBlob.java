@@ -2,7 +2,9 @@ package dev.assetmanagerd.storage.cache;
 
 import dev.assetmanagerd.storage.blob.Sha256;
 import java.util.List;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A blob that is needed as a local file.
@@ -11,14 +13,22 @@ import java.util.function.Supplier;
  * @param sizeBytes number of bytes
  * @param sources where it may be fetched from, in the order to try them
  * @param similar names the blobs that probably share most blocks with it, the best first; may block
+ * @param sparseDigest verifies the bytes instead of their SHA-256, unless it is empty
+ * @param learned gets the sparse digest after a fetch that has computed the SHA-256; null if nobody
+ *     needs it
  */
 public record WantedBlob(
-    Sha256 digest, long sizeBytes, List<BlobSource> sources, Supplier<List<Sha256>> similar) {
+    Sha256 digest,
+    long sizeBytes,
+    List<BlobSource> sources,
+    Supplier<List<Sha256>> similar,
+    String sparseDigest,
+    @Nullable Consumer<String> learned) {
   public WantedBlob {
     sources = List.copyOf(sources);
   }
 
   public WantedBlob(Sha256 digest, long sizeBytes, List<BlobSource> sources) {
-    this(digest, sizeBytes, sources, List::of);
+    this(digest, sizeBytes, sources, List::of, "", null);
   }
 }

@@ -5,7 +5,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.Deque;
-import org.jspecify.annotations.Nullable;
+import java.util.Objects;
 
 /**
  * Lets the disk write a file while it is still being filled, so that the final flush has little
@@ -17,26 +17,29 @@ public final class EarlyFlush implements AutoCloseable {
   private static final long STEP_BYTES = 8 << 20;
   private static final int STEPS_AHEAD = 8;
 
-  private final @Nullable LibC libC = LibC.INSTANCE;
-  private final int fd;
+  private final Path file;
+  private int fd = -1;
   private final Deque<Long> stepEnds = new ArrayDeque<>();
   private long unstartedBytes;
 
-  public EarlyFlush(Path file) throws IOException {
-    try {
-      fd = libC == null ? -1 : libC.open(file.toString(), LibC.O_WRONLY | LibC.O_CLOEXEC);
-    } catch (LastErrorException e) {
-      throw new IOException("cannot open " + file, e);
-    }
+  /** Opens nothing yet: a small file is flushed sooner than the C library is loaded. */
+  public EarlyFlush(Path file) {
+    this.file = file;
   }
 
   /** Says that more bytes were written. Waits if the disk is far behind. */
-  public void wrote(long position, int length) throws IOException {
+  public void wrote(long position, long length) throws IOException {
     unstartedBytes += length;
-    if (libC == null || unstartedBytes < STEP_BYTES) {
+    LibC libC = unstartedBytes < STEP_BYTES ? null : LibC.INSTANCE;
+    if (libC == null) {
       return;
     }
     unstartedBytes = 0;
+    try {
+      fd = fd < 0 ? libC.open(file.toString(), LibC.O_WRONLY | LibC.O_CLOEXEC) : fd;
+    } catch (LastErrorException e) {
+      return; // the final flush does all the work
+    }
     stepEnds.add(position + length);
     try {
       libC.sync_file_range(fd, 0, position + length, SYNC_FILE_RANGE_WRITE);
@@ -50,8 +53,9 @@ public final class EarlyFlush implements AutoCloseable {
 
   @Override
   public void close() {
-    if (libC != null) {
-      libC.close(fd);
+    if (fd >= 0) {
+      Objects.requireNonNull(LibC.INSTANCE).close(fd);
+      fd = -1;
     }
   }
 }

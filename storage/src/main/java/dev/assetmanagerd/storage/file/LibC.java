@@ -32,6 +32,12 @@ public interface LibC extends Library {
 
   int posix_fadvise(int fd, long offset, long length, int advice);
 
+  long mmap(long address, long length, int protection, int flags, int fd, long offset);
+
+  int mincore(long address, long length, byte[] pages);
+
+  int munmap(long address, long length);
+
   int statfs(String path, long[] result);
 
   private static @Nullable LibC load() {

@@ -2,10 +2,13 @@ package dev.assetmanagerd.storage.file;
 
 import com.sun.jna.LastErrorException;
 import java.nio.file.Path;
+import java.util.Objects;
 
 /** The operating system's memory of files that were read. Thread-safe; blocks for I/O. */
 public final class PageCache {
   private static final int DONTNEED = 4;
+  private static final int PROT_READ = 1;
+  private static final int MAP_SHARED = 1;
 
   private PageCache() {}
 
@@ -31,5 +34,17 @@ public final class PageCache {
         libC.close(fd);
       }
     }
+  }
+
+  /** Whether the page that begins at an offset is certainly not in memory. */
+  static boolean lacks(int fd, long offset) {
+    LibC libC = Objects.requireNonNull(LibC.INSTANCE);
+    byte[] page = {1};
+    long address = libC.mmap(0, 1, PROT_READ, MAP_SHARED, fd, offset);
+    if (address != -1) {
+      libC.mincore(address, 1, page);
+      libC.munmap(address, 1);
+    }
+    return (page[0] & 1) == 0;
   }
 }

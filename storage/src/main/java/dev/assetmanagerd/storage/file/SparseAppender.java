@@ -3,13 +3,16 @@ package dev.assetmanagerd.storage.file;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
 
 /** Appends bytes to a file, and leaves holes for blocks of zeros. For one thread at a time. */
-public final class SparseAppender {
+public final class SparseAppender implements ByteSink {
   /** Smaller holes are not worth a call that may wait for the disk. */
   private static final long LARGE_HOLE_BYTES = 64 << 10;
 
   private final FileChannel file;
+  private final DirectWrites writes;
   private long appendedBytes;
   private long fileBytes;
 
@@ -17,39 +20,60 @@ public final class SparseAppender {
    * @param sizeBytes the present size of the file
    */
   public SparseAppender(FileChannel file, long sizeBytes) {
+    this(file, sizeBytes, null);
+  }
+
+  /**
+   * With the path of the file, a large one is written past the page cache. Call {@link #release}
+   * then.
+   */
+  public SparseAppender(FileChannel file, long sizeBytes, @Nullable Path path) {
+    this.writes = new DirectWrites(file, path);
     this.file = file;
     this.appendedBytes = sizeBytes;
     this.fileBytes = sizeBytes;
   }
 
   /** Appends the remaining bytes of a buffer. Zeros at the end wait for {@link #finish}. */
-  public void append(ByteBuffer bytes) throws IOException {
+  @Override
+  public void write(ByteBuffer bytes) throws IOException {
     int length = bytes.remaining();
-    SparseFiles.withoutZeros(bytes, appendedBytes, this::write);
+    SparseFiles.withoutZeros(bytes, appendedBytes, this::writeAt);
     appendedBytes += length;
   }
 
-  /** Appends zeros. */
-  public void skip(long bytes) {
+  public long sizeBytes() {
+    return appendedBytes;
+  }
+
+  @Override
+  public void writeZeros(long bytes) {
     appendedBytes += bytes;
   }
 
   /** Gives the file its full size. More bytes may follow. */
   public void finish() throws IOException {
     if (fileBytes < appendedBytes) {
-      write(ByteBuffer.allocate(1), appendedBytes - 1);
+      writeAt(ByteBuffer.allocate(1), appendedBytes - 1);
     }
+    writes.endRun();
   }
 
-  private void write(ByteBuffer data, long position) throws IOException {
+  /** Leaves the file open. */
+  public void release() throws IOException {
+    writes.close();
+  }
+
+  private void writeAt(ByteBuffer data, long position) throws IOException {
     if (position - fileBytes >= LARGE_HOLE_BYTES) {
+      writes.endRun();
       // XFS reserves blocks behind the end of a growing file, and they would fill the hole.
       // Truncating frees them, but Java truncates only a file that is longer.
       SparseFiles.writeAll(file, ByteBuffer.allocate(1), fileBytes);
       file.truncate(fileBytes);
     }
     long end = position + data.remaining();
-    SparseFiles.writeAll(file, data, position);
+    writes.write(data, position);
     fileBytes = end;
   }
 }

@@ -31,7 +31,7 @@ public final class SparseFiles {
   public static final int BLOCK_BYTES = 4096;
 
   private static final int COPY_BYTES = 256 << 10;
-  private static final ByteBuffer ZEROS = ByteBuffer.allocate(BLOCK_BYTES).asReadOnlyBuffer();
+  private static final ByteBuffer ZEROS = ByteBuffer.allocate(64 << 10);
 
   /**
    * Buffers that no copy uses now. A new one must be cleared, and is freed only by a collection.
@@ -105,6 +105,14 @@ public final class SparseFiles {
       }
     }
     return true;
+  }
+
+  /**
+   * Returns some zeros, which nobody may change. They are not read-only, because digests copy such
+   * buffers.
+   */
+  static ByteBuffer zeros(long maxBytes) {
+    return ZEROS.slice(0, (int) Math.min(maxBytes, ZEROS.capacity()));
   }
 
   /** Puts zeros into a buffer. */

@@ -1,14 +1,15 @@
 package dev.assetmanagerd.storage.file;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.sun.jna.LastErrorException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
 import java.nio.channels.FileChannel;
-import java.nio.channels.ReadableByteChannel;
 import java.nio.file.Files;
 import java.nio.file.OpenOption;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -17,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * Reads a file, and makes up the zeros of its holes. Reading holes is slower, fills the page cache,
  * and sends them over the network from an NFS server. One thread reads; any thread may close it.
  */
-public final class SparseReader implements ReadableByteChannel {
+public final class SparseReader implements SparseChannel {
   /** For smaller files, loading the C library takes longer than it can save. */
   private static final long MIN_FILE_BYTES = 32 << 20;
 
@@ -35,6 +36,8 @@ public final class SparseReader implements ReadableByteChannel {
   private long holeEnd;
 
   private long dataEnd;
+  private @Nullable DirectFile direct;
+  private long directStart = -1;
 
   private SparseReader(FileChannel file, int fd, long position) {
     this.file = file;
@@ -48,6 +51,28 @@ public final class SparseReader implements ReadableByteChannel {
     FileChannel file = FileChannel.open(path, options);
     boolean large = before.isRegularFile() && before.size() >= MIN_FILE_BYTES;
     return new SparseReader(file, large ? descriptor(path, before.fileKey()) : -1, offset);
+  }
+
+  /** Opens a blob that is sent elsewhere. If a large one is not in the page cache, it stays out. */
+  public static SparseReader openToSend(Path blob, long offset, OpenOption... options)
+      throws IOException {
+    SparseReader reader = open(blob, offset, options);
+    long probe = Math.max(offset, DirectFile.CACHED_BYTES);
+    if (reader.fd >= 0
+        && reader.hasUncachedDataAt(
+            probe - probe % DirectFile.BUFFER_BYTES + DirectFile.BUFFER_BYTES)) {
+      reader.direct = DirectFile.open(blob, StandardOpenOption.READ);
+    }
+    return reader;
+  }
+
+  private boolean hasUncachedDataAt(long offset) {
+    try {
+      return PageCache.lacks(
+          fd, Objects.requireNonNull(LibC.INSTANCE).lseek(fd, offset, LibC.SEEK_DATA));
+    } catch (LastErrorException e) {
+      return false;
+    }
   }
 
   /** Returns -1 if the path has come to name another file, whose holes are other ones. */
@@ -73,6 +98,16 @@ public final class SparseReader implements ReadableByteChannel {
     return -1;
   }
 
+  /** Copies a range of a file, and returns how many bytes of it there are. */
+  @CanIgnoreReturnValue
+  public static long copy(
+      Path path, long offset, long maxBytes, ByteSink sink, OpenOption... options)
+      throws IOException {
+    try (SparseReader in = open(path, offset, options)) {
+      return SparseChannel.copy(in, maxBytes, sink);
+    }
+  }
+
   /** Sets where the next read begins. */
   public void seek(long offset) {
     if (offset != position) {
@@ -96,10 +131,40 @@ public final class SparseReader implements ReadableByteChannel {
       SparseFiles.putZeros(target, bytes);
     } else {
       int most = (int) Math.min(target.remaining(), dataEnd - position);
-      bytes = file.read(target.slice(target.position(), most), position);
+      ByteBuffer room = target.slice(target.position(), most);
+      bytes = direct == null ? file.read(room, position) : readDirect(room);
       target.position(target.position() + Math.max(0, bytes));
     }
     position += Math.max(0, bytes);
+    return bytes;
+  }
+
+  @Override
+  public long skipZeros(long maxBytes) throws IOException {
+    if (position >= dataEnd) {
+      findData();
+    }
+    long count = Math.max(0, Math.min(maxBytes, holeEnd - position));
+    position += count;
+    return count;
+  }
+
+  private synchronized int readDirect(ByteBuffer target) throws IOException {
+    if (direct == null) {
+      throw new ClosedChannelException();
+    }
+    ByteBuffer buffer = direct.buffer();
+    int at = (int) (position % DirectFile.BUFFER_BYTES);
+    if (directStart != position - at) {
+      directStart = -1;
+      direct.channel().read(buffer.clear(), position - at);
+      directStart = position - at;
+    }
+    int bytes = Math.min(target.remaining(), buffer.position() - at);
+    if (bytes <= 0) {
+      return file.read(target, position);
+    }
+    target.put(buffer.slice(at, bytes));
     return bytes;
   }
 
@@ -133,5 +198,10 @@ public final class SparseReader implements ReadableByteChannel {
       fd = -1;
     }
     file.close();
+    if (direct != null) {
+      DirectFile open = direct;
+      direct = null;
+      open.close();
+    }
   }
 }

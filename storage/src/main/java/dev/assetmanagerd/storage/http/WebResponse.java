@@ -1,8 +1,8 @@
 package dev.assetmanagerd.storage.http;
 
-import dev.assetmanagerd.storage.blob.Hashing;
 import dev.assetmanagerd.storage.http.HttpExchanges.Answer;
 import dev.assetmanagerd.storage.http.HttpSourceException.Kind;
+import dev.assetmanagerd.storage.stream.Digests;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
@@ -41,7 +41,7 @@ public final class WebResponse extends InputStream implements ReadableByteChanne
   private String version = "";
 
   /** Of the bytes so far; null if the caller verifies them. */
-  private @Nullable MessageDigest digest = Hashing.newSha256();
+  private @Nullable MessageDigest digest = Digests.newSha256();
 
   private WebResponse(Request request, Retries retries, long offset, long end) throws IOException {
     this.request = request;
@@ -221,7 +221,7 @@ public final class WebResponse extends InputStream implements ReadableByteChanne
     if (current.status() == 206 || position == 0) {
       return in;
     }
-    MessageDigest again = Hashing.newSha256();
+    MessageDigest again = Digests.newSha256();
     for (long left = position; left > 0; ) {
       int bytes = in.read(buffer, 0, (int) Math.min(left, buffer.length));
       if (bytes < 0) {

@@ -33,8 +33,6 @@ public final class BlockIndex {
   static final int MAGIC = 0x414d4231;
   static final int RECORD_BLOCKS_MAX = 1024;
 
-  private static final int BUFFER_BYTES = 256 << 10;
-
   private BlockIndex() {}
 
   /** Returns the number of blocks that hold these bytes. The last one may be short. */
@@ -60,13 +58,9 @@ public final class BlockIndex {
 
   /** Writes the index of a file. */
   public static void write(Path blob, Path index) throws IOException {
-    try (SparseReader in = SparseReader.open(blob, 0);
-        OutputStream out = Files.newOutputStream(index)) {
+    try (OutputStream out = Files.newOutputStream(index)) {
       IndexWriter writer = new IndexWriter(out);
-      ByteBuffer buffer = ByteBuffer.allocate(BUFFER_BYTES);
-      while (in.read(buffer.clear()) >= 0) {
-        writer.add(buffer.flip());
-      }
+      SparseReader.copy(blob, 0, Long.MAX_VALUE, writer);
       writer.finish();
     }
   }
@@ -78,12 +72,8 @@ public final class BlockIndex {
    *     size
    */
   public static void copy(InputStream in, long blobBytes, OutputStream out) throws IOException {
-    IndexReader reader = new IndexReader(in, blobBytes);
     IndexWriter writer = new IndexWriter(out);
-    while (reader.hasNext()) {
-      writer.addHash(reader.next());
-    }
-    reader.finish();
+    writer.append(new IndexReader(in, blobBytes));
     writer.finish(blobBytes);
   }
 
@@ -92,7 +82,9 @@ public final class BlockIndex {
     IndexReader reader = new IndexReader(index, blobBytes);
     long blocks = 0;
     while (reader.hasNext()) {
-      blocks += reader.next() == ZEROS && reader.hasNext() ? 0 : 1;
+      long hash = reader.next();
+      var unused = reader.skipZeros(Long.MAX_VALUE);
+      blocks += hash == ZEROS && reader.hasNext() ? 0 : 1;
     }
     return Math.min(blobBytes, blocks * BLOCK_BYTES);
   }

@@ -46,6 +46,14 @@ public final class IndexReader {
     return zeros ? BlockIndex.ZEROS : in.readLong();
   }
 
+  /** Passes over further blocks of zeros after one, and returns their number. */
+  public long skipZeros(long maxBlocks) {
+    long count = zeros ? Math.min(leftInRecord, maxBlocks) : 0;
+    leftInRecord -= count;
+    blocksLeft -= count;
+    return count;
+  }
+
   /** Checks the end of the index, after the last hash. */
   public void finish() throws IOException {
     if (in.readInt() != 0 || in.readLong() != blobBytes) {

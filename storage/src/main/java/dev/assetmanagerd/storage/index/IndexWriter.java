@@ -1,7 +1,6 @@
 package dev.assetmanagerd.storage.index;
 
-import static dev.assetmanagerd.storage.file.SparseFiles.BLOCK_BYTES;
-
+import dev.assetmanagerd.storage.file.BlockSink;
 import java.io.BufferedOutputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
@@ -15,18 +14,14 @@ import java.util.zip.Checksum;
  * Writes a {@link BlockIndex} while the bytes of its blob pass. Until {@link #finish}, nothing is
  * written for the first 4 MiB. For one thread.
  */
-public final class IndexWriter {
+public final class IndexWriter extends BlockSink {
   private static final int BUFFER_BYTES = 32 << 10;
 
   private final Checksum crc = new CRC32C();
   private final DataOutputStream out;
   private final ByteBuffer hashes = ByteBuffer.allocate(BlockIndex.RECORD_BLOCKS_MAX * Long.BYTES);
 
-  /** The start of a block whose end has not come yet. */
-  private final ByteBuffer begun = ByteBuffer.allocate(BLOCK_BYTES);
-
   private int zeroBlocks;
-  private long sizeBytes;
 
   /** The caller closes the stream. */
   public IndexWriter(OutputStream target) throws IOException {
@@ -36,35 +31,41 @@ public final class IndexWriter {
     out.writeInt(BlockIndex.MAGIC);
   }
 
-  /** Consumes the next bytes of the blob. */
-  public void add(ByteBuffer bytes) throws IOException {
-    sizeBytes += bytes.remaining();
-    while (bytes.hasRemaining()) {
-      ByteBuffer piece =
-          bytes.slice(bytes.position(), Math.min(begun.remaining(), bytes.remaining()));
-      bytes.position(bytes.position() + piece.remaining());
-      if (piece.remaining() == BLOCK_BYTES) {
-        addHash(BlockIndex.hash(piece));
-      } else if (!begun.put(piece).hasRemaining()) {
-        addHash(BlockIndex.hash(begun.flip()));
-        begun.clear();
+  @Override
+  protected void dataBlock(ByteBuffer block) throws IOException {
+    addHash(BlockIndex.hash(block));
+  }
+
+  @Override
+  protected void zeroBlocks(long count) throws IOException {
+    for (long left = count; left > 0; ) {
+      if (hashes.position() > 0 || zeroBlocks == Integer.MAX_VALUE) {
+        endRecord();
       }
+      int more = (int) Math.min(left, Integer.MAX_VALUE - zeroBlocks);
+      zeroBlocks += more;
+      left -= more;
     }
   }
 
   void addHash(long hash) throws IOException {
-    boolean full =
-        hash == BlockIndex.ZEROS
-            ? hashes.position() > 0 || zeroBlocks == Integer.MAX_VALUE
-            : zeroBlocks > 0 || !hashes.hasRemaining();
-    if (full) {
+    if (zeroBlocks > 0 || !hashes.hasRemaining()) {
       endRecord();
     }
-    if (hash == BlockIndex.ZEROS) {
-      zeroBlocks++;
-    } else {
-      hashes.putLong(hash);
+    hashes.putLong(hash);
+  }
+
+  /** Appends all blocks of another index, and checks its end. */
+  public void append(IndexReader part) throws IOException {
+    while (part.hasNext()) {
+      long hash = part.next();
+      if (hash == BlockIndex.ZEROS) {
+        zeroBlocks(1 + part.skipZeros(Long.MAX_VALUE));
+      } else {
+        addHash(hash);
+      }
     }
+    part.finish();
   }
 
   private void endRecord() throws IOException {
@@ -78,13 +79,12 @@ public final class IndexWriter {
 
   /** Writes the rest. Call it once. */
   public void finish() throws IOException {
-    if (begun.position() > 0) {
-      addHash(BlockIndex.hash(begun.flip()));
-    }
-    finish(sizeBytes);
+    finish(sizeBytes());
   }
 
-  void finish(long blobBytes) throws IOException {
+  /** Like {@link #finish()}, if other indexes were appended. */
+  public void finish(long blobBytes) throws IOException {
+    endBlock();
     endRecord();
     out.writeInt(0);
     out.writeLong(blobBytes);

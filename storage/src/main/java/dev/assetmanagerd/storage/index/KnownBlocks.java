@@ -63,6 +63,7 @@ public final class KnownBlocks implements Closeable {
         index.hasNext() && entries < Integer.MAX_VALUE - WINDOW_ENTRIES;
         offset += BLOCK_BYTES) {
       long hash = index.next();
+      offset += index.skipZeros(Long.MAX_VALUE) * BLOCK_BYTES;
       if (hash != BlockIndex.ZEROS && !window.putLong(hash).putLong(base | offset).hasRemaining()) {
         append();
       }

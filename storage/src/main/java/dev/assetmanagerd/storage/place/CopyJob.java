@@ -1,11 +1,11 @@
 package dev.assetmanagerd.storage.place;
 
 import dev.assetmanagerd.base.Await;
-import dev.assetmanagerd.storage.blob.Hashing;
+import dev.assetmanagerd.storage.file.SparseChannel;
+import dev.assetmanagerd.storage.file.SparseReader;
+import dev.assetmanagerd.storage.stream.Digests;
 import java.io.IOException;
 import java.io.InterruptedIOException;
-import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.CancellationException;
@@ -16,10 +16,13 @@ import java.util.function.BooleanSupplier;
 /** One ready copy that is being made. Its flags change under the lock of the {@link CopyJobs}. */
 final class CopyJob {
   private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
-  private static final int HASH_BYTES = 256 << 10;
+  private static final int HASH_BYTES = 4 << 20;
 
   final CopyDirectory directory;
   final PlacementSource.OfFile source;
+
+  /** Verifies the copy instead of its SHA-256, unless it is empty. */
+  private final String sparseDigest;
 
   /** Whether it was begun before any VM asked for it. */
   final boolean ahead;
@@ -29,7 +32,9 @@ final class CopyJob {
   volatile boolean cancelled;
   volatile long nanosLeft;
 
-  CopyJob(CopyDirectory directory, PlacementSource.OfFile source, boolean ahead) {
+  CopyJob(
+      CopyDirectory directory, PlacementSource.OfFile source, String sparseDigest, boolean ahead) {
+    this.sparseDigest = sparseDigest;
     this.directory = directory;
     this.source = source;
     this.ahead = ahead;
@@ -60,18 +65,16 @@ final class CopyJob {
 
   /** Checks the copy against its checksum. Returns false as soon as a VM waits for it. */
   private boolean verify(Path file) throws IOException {
-    Hashing.Digester digest = Hashing.newDigester();
-    ByteBuffer buffer = ByteBuffer.allocate(HASH_BYTES);
-    try (FileChannel bytes = FileChannel.open(file)) {
-      while (bytes.read(buffer.clear()) >= 0) {
+    Digests digests = Digests.toVerify(sparseDigest);
+    try (SparseReader bytes = SparseReader.open(file, 0)) {
+      do {
         stopIfCancelled();
         if (claimed) {
           return false;
         }
-        digest.update(buffer.flip());
-      }
+      } while (SparseChannel.copy(bytes, HASH_BYTES, digests) == HASH_BYTES);
     }
-    if (!digest.finish().hex().equals(source.content())) {
+    if (!digests.finish().matches(source.content(), sparseDigest)) {
       throw new PlacementException(
           PlacementException.Reason.SOURCE_CHANGED,
           source.path(),

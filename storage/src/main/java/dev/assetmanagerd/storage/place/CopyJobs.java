@@ -37,14 +37,18 @@ final class CopyJobs implements AutoCloseable {
    * @return false if no copy was missing, or the job was cancelled
    */
   boolean makeAhead(
-      CopyDirectory directory, PlacementSource.OfFile source, int missing, BooleanSupplier wanted)
+      CopyDirectory directory,
+      PlacementSource.OfFile source,
+      String sparseDigest,
+      int missing,
+      BooleanSupplier wanted)
       throws IOException {
     CopyJob copy;
     synchronized (this) {
       if (unclaimed(directory, source).count() >= missing) {
         return false;
       }
-      copy = begin(directory, source, true);
+      copy = begin(directory, source, sparseDigest, true);
     }
     copy.await(
         () -> {
@@ -86,7 +90,9 @@ final class CopyJobs implements AutoCloseable {
   /** Returns a running job that nobody else waits for. */
   private synchronized CopyJob claim(CopyDirectory directory, PlacementSource.OfFile source) {
     CopyJob copy =
-        unclaimed(directory, source).findFirst().orElseGet(() -> begin(directory, source, false));
+        unclaimed(directory, source)
+            .findFirst()
+            .orElseGet(() -> begin(directory, source, "", false));
     copy.claimed = true;
     return copy;
   }
@@ -98,8 +104,8 @@ final class CopyJobs implements AutoCloseable {
   }
 
   private synchronized CopyJob begin(
-      CopyDirectory directory, PlacementSource.OfFile source, boolean ahead) {
-    CopyJob copy = new CopyJob(directory, source, ahead);
+      CopyDirectory directory, PlacementSource.OfFile source, String sparseDigest, boolean ahead) {
+    CopyJob copy = new CopyJob(directory, source, sparseDigest, ahead);
     threads.execute(() -> make(copy));
     running.add(copy);
     return copy;

@@ -1,8 +1,8 @@
 package dev.assetmanagerd.storage.place;
 
 import dev.assetmanagerd.storage.blob.Hashing;
+import dev.assetmanagerd.storage.file.SparseReader;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -64,7 +64,7 @@ final class LinkedBlobs {
         && !source.permissions().contains(PosixFilePermission.OTHERS_WRITE)) {
       return;
     }
-    try (FileChannel bytes = FileChannel.open(copy)) {
+    try (SparseReader bytes = SparseReader.open(copy, 0)) {
       if (!Hashing.sha256(bytes).digest().hex().equals(blob.content())) {
         throw new PlacementException(
             PlacementException.Reason.SOURCE_CHANGED,

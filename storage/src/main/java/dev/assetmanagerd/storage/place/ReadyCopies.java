@@ -132,16 +132,22 @@ public final class ReadyCopies implements AutoCloseable {
    * @param target a root or a directory below it; VMs below that root get the copies
    */
   public void keep(int count, Path target, PlacementSource.OfFile source) throws IOException {
-    keep(count, target, source, () -> true);
+    keep(count, target, source, "", () -> true);
   }
 
   /**
    * Like {@link #keep(int, Path, PlacementSource.OfFile)}.
    *
+   * @param sparseDigest verifies the copies instead of their SHA-256, unless it is empty
    * @param wanted polled several times a second; the copying stops when it returns false
    * @throws PlacementException with {@code SOURCE_CHANGED} if a copy has the wrong checksum
    */
-  public void keep(int count, Path target, PlacementSource.OfFile source, BooleanSupplier wanted)
+  public void keep(
+      int count,
+      Path target,
+      PlacementSource.OfFile source,
+      String sparseDigest,
+      BooleanSupplier wanted)
       throws IOException {
     if (!isLarge(source)) {
       return;
@@ -157,7 +163,8 @@ public final class ReadyCopies implements AutoCloseable {
     for (int made = 0;
         made < count && wanted.getAsBoolean() && directory.hasRoomAhead(bytes);
         made++) {
-      if (!jobs.makeAhead(directory, source, count - directory.count(source), wanted)) {
+      if (!jobs.makeAhead(
+          directory, source, sparseDigest, count - directory.count(source), wanted)) {
         return;
       }
     }

@@ -2,6 +2,7 @@ package dev.assetmanagerd.storage.s3;
 
 import dev.assetmanagerd.storage.blob.Hashing;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.stream.Digests;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -21,8 +22,8 @@ final class PartDigests {
 
   private final FileChannel file;
   private final S3Checksums kind;
-  private final MessageDigest whole = Hashing.newSha256();
-  private final MessageDigest composite = Hashing.newSha256();
+  private final MessageDigest whole = Digests.newSha256();
+  private final MessageDigest composite = Digests.newSha256();
   private final ByteBuffer buffer = ByteBuffer.allocate(BUFFER_BYTES);
   private int parts;
 
@@ -33,7 +34,7 @@ final class PartDigests {
 
   /** Reads the next part and returns its SHA-256 or MD5 in base64. */
   String next(long size) throws IOException {
-    MessageDigest part = kind == S3Checksums.WHEN_SUPPORTED ? Hashing.newSha256() : newMd5();
+    MessageDigest part = kind == S3Checksums.WHEN_SUPPORTED ? Digests.newSha256() : newMd5();
     long left = size;
     while (left > 0) {
       buffer.clear().limit((int) Math.min(BUFFER_BYTES, left));

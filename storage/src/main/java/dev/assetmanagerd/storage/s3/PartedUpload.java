@@ -1,6 +1,6 @@
 package dev.assetmanagerd.storage.s3;
 
-import dev.assetmanagerd.storage.blob.Hashing;
+import dev.assetmanagerd.storage.stream.Digests;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.NoSuchFileException;
@@ -78,7 +78,7 @@ final class PartedUpload {
   void putOnePart(String key, byte[] content, boolean ifAbsent) throws IOException {
     String checksum =
         sha256
-            ? Base64.getEncoder().encodeToString(Hashing.newSha256().digest(content))
+            ? Base64.getEncoder().encodeToString(Digests.newSha256().digest(content))
             : PartDigests.md5(content);
     String uploadId = create(key);
     try {

@@ -2,7 +2,7 @@ package dev.assetmanagerd.storage.s3;
 
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.blob.BlobParts;
-import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.blob.Hashing;
 import dev.assetmanagerd.storage.blob.StagingArea;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -38,7 +38,7 @@ final class S3BlobParts implements BlobParts {
   }
 
   @Override
-  public void putPart(String uploadId, String partId, Path staged, Sha256 digest, long sizeBytes)
+  public void putPart(String uploadId, String partId, Path staged, long sizeBytes)
       throws IOException {
     try {
       String key = keys.partKey(uploadId, partId);
@@ -46,7 +46,7 @@ final class S3BlobParts implements BlobParts {
       if (objects.headInBucket(key).isPresent()) {
         throw new FileAlreadyExistsException(key);
       }
-      uploads.put(key, new S3Upload.Source(staged, digest, sizeBytes));
+      uploads.put(key, new S3Upload.Source(staged, Hashing.sha256(staged).digest(), sizeBytes));
     } finally {
       DurableFiles.discard(staged);
     }

@@ -6,6 +6,7 @@ import static java.net.HttpURLConnection.HTTP_PRECON_FAILED;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.blob.Hashing;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.stream.Digests;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
@@ -242,7 +243,7 @@ final class S3Probe {
   }
 
   private Sha256 digest() {
-    var sha256 = Hashing.newSha256();
+    var sha256 = Digests.newSha256();
     sha256.update(content);
     return Hashing.finish(sha256);
   }

@@ -1,7 +1,6 @@
 package dev.assetmanagerd.storage.blob;
 
 import static dev.assetmanagerd.storage.blob.BlobReaderContract.content;
-import static dev.assetmanagerd.storage.blob.BlobReaderContract.digest;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -122,7 +121,7 @@ public abstract class BlobPartsContract {
     Path staged = staged(content);
 
     assertThatExceptionOfType(IOException.class)
-        .isThrownBy(() -> parts.putPart(UPLOAD, PARTS.get(0), staged, digest(content), 99));
+        .isThrownBy(() -> parts.putPart(UPLOAD, PARTS.get(0), staged, 99));
 
     assertThat(staged).doesNotExist();
     assertThatExceptionOfType(NoSuchFileException.class)
@@ -134,9 +133,8 @@ public abstract class BlobPartsContract {
   void invalidIdsAreRefused(String id) throws IOException {
     byte[] content = content(10, 7);
     Path staged = staged(content);
-    Sha256 digest = digest(content);
 
-    assertThatThrownBy(() -> parts.putPart(id, PARTS.get(0), staged, digest, 10))
+    assertThatThrownBy(() -> parts.putPart(id, PARTS.get(0), staged, 10))
         .isInstanceOf(IllegalArgumentException.class);
     assertThatThrownBy(() -> read(UPLOAD, id)).isInstanceOf(IllegalArgumentException.class);
     assertThatThrownBy(() -> parts.deleteParts(id)).isInstanceOf(IllegalArgumentException.class);
@@ -168,13 +166,13 @@ public abstract class BlobPartsContract {
 
   final Path put(String uploadId, String partId, byte[] content) throws IOException {
     Path staged = staged(content);
-    parts.putPart(uploadId, partId, staged, digest(content), content.length);
+    parts.putPart(uploadId, partId, staged, content.length);
     return staged;
   }
 
   @SuppressWarnings("resource") // the file is consumed by the put
   private Path staged(byte[] content) throws IOException {
-    Spool spool = Spool.open(store.stagingDirectory(), "n1", content.length);
+    Spool spool = Spool.open(store.stagingDirectory(), "n1", content.length, Runnable::run);
     spool.write(ByteBuffer.wrap(content));
     return spool.finish().path();
   }

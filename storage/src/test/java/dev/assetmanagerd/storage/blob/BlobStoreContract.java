@@ -186,7 +186,7 @@ public abstract class BlobStoreContract extends BlobReaderContract {
   @Test
   void stagedFileIsNotABlob() throws IOException {
     byte[] content = content(1000, 2);
-    try (Spool spool = Spool.open(store.stagingDirectory(), "n1", 1000)) {
+    try (Spool spool = Spool.open(store.stagingDirectory(), "n1", 1000, Runnable::run)) {
       spool.write(ByteBuffer.wrap(content));
       SpooledFile file = spool.finish();
 
@@ -197,7 +197,7 @@ public abstract class BlobStoreContract extends BlobReaderContract {
 
   @Test
   void abortedUploadLeavesNothing() throws IOException {
-    try (Spool spool = Spool.open(store.stagingDirectory(), "n1", 1000)) {
+    try (Spool spool = Spool.open(store.stagingDirectory(), "n1", 1000, Runnable::run)) {
       spool.write(ByteBuffer.wrap(content(900, 3)));
     }
 

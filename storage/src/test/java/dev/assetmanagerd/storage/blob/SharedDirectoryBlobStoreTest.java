@@ -234,7 +234,8 @@ class SharedDirectoryBlobStoreTest extends BlobStoreContract {
       SharedDirectoryBlobStore store = SharedDirectoryBlobStore.open(Path.of(args[0]), args[1]);
       byte[] content = Files.readAllBytes(Path.of(args[2]));
       for (int i = 0; i < 20; i++) {
-        try (Spool spool = Spool.open(store.stagingDirectory(), args[1], content.length)) {
+        try (Spool spool =
+            Spool.open(store.stagingDirectory(), args[1], content.length, Runnable::run)) {
           spool.write(ByteBuffer.wrap(content));
           SpooledFile file = spool.finish();
           if (i % 5 == 4) {

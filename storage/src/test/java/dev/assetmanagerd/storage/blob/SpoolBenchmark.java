@@ -62,7 +62,7 @@ final class SpoolBenchmark {
     try (FileChannel in = FileChannel.open(source, StandardOpenOption.READ);
         Spool spool =
             threads == null
-                ? Spool.open(directory, "bench", limit)
+                ? Spool.open(directory, "bench", limit, Runnable::run)
                 : Spool.open(directory, "bench", limit, threads)) {
       ByteBuffer piece = ByteBuffer.allocateDirect(65_536);
       while (in.read(piece) >= 0) {

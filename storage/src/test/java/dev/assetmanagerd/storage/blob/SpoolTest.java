@@ -5,8 +5,11 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 import static org.awaitility.Awaitility.await;
 
+import dev.assetmanagerd.storage.file.Buffers;
 import dev.assetmanagerd.storage.file.DiskFailure;
 import dev.assetmanagerd.storage.file.IoSteps;
+import dev.assetmanagerd.storage.stream.Pipeline;
+import dev.assetmanagerd.storage.stream.SteppedFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -17,6 +20,7 @@ import java.nio.file.StandardOpenOption;
 import java.security.MessageDigest;
 import java.time.Duration;
 import java.util.HexFormat;
+import java.util.List;
 import java.util.Queue;
 import java.util.Random;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -33,8 +37,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class SpoolTest {
-  private static final int BUFFER = WriteBehind.BUFFER_BYTES;
-  private static final int BUFFERED = BUFFER * WriteBehind.MAX_BUFFERS;
+  private static final int BUFFER = Buffers.BYTES;
+  private static final int BUFFERED = BUFFER * Pipeline.MAX_BUFFERS;
 
   private final ExecutorService threads = Executors.newCachedThreadPool();
   @TempDir private Path temp;
@@ -50,7 +54,9 @@ class SpoolTest {
     byte[] content = BlobStoreContract.content(size, size);
     for (boolean background : new boolean[] {true, false}) {
       try (Spool spool =
-          background ? Spool.open(temp, "n1", size, threads) : Spool.open(temp, "n1", size)) {
+          background
+              ? Spool.open(temp, "n1", size, threads)
+              : Spool.open(temp, "n1", size, Runnable::run)) {
         for (int at = 0; at < size; at += 65_536) {
           spool.write(ByteBuffer.wrap(content, at, Math.min(65_536, size - at)));
         }
@@ -83,7 +89,7 @@ class SpoolTest {
               case 2 -> direct;
               default -> heap.asReadOnlyBuffer();
             };
-        spool.write(ByteBuffer.allocate(0), given);
+        spool.write(given);
         assertThat(given.hasRemaining()).isFalse();
         at += length;
       }
@@ -106,8 +112,9 @@ class SpoolTest {
 
   @Test
   void limitIsExact() throws IOException {
-    try (Spool spool = Spool.open(temp, "n1", 1000)) {
-      spool.write(ByteBuffer.allocate(600), ByteBuffer.allocate(400));
+    try (Spool spool = Spool.open(temp, "n1", 1000, Runnable::run)) {
+      spool.write(ByteBuffer.allocate(600));
+      spool.writeZeros(400);
 
       ByteBuffer more = ByteBuffer.allocate(1);
       assertThatExceptionOfType(BlobTooLargeException.class)
@@ -121,7 +128,7 @@ class SpoolTest {
 
   @Test
   void closingDeletesTheFile() throws IOException {
-    Spool.open(temp, "n1", 10).close();
+    Spool.open(temp, "n1", 10, Runnable::run).close();
     assertThat(temp).isEmptyDirectory();
 
     Spool written = Spool.open(temp, "n1", BUFFERED * 4L, threads);
@@ -130,7 +137,7 @@ class SpoolTest {
     written.close();
     assertThat(temp).isEmptyDirectory();
 
-    Spool finished = Spool.open(temp, "n1", 10);
+    Spool finished = Spool.open(temp, "n1", 10, Runnable::run);
     finished.write(ByteBuffer.allocate(10));
     Path file = finished.finish().path();
     assertThat(file).exists();
@@ -140,7 +147,7 @@ class SpoolTest {
 
   @Test
   void finishedSpoolAcceptsNothing() throws IOException {
-    Spool spool = Spool.open(temp, "n1", 10);
+    Spool spool = Spool.open(temp, "n1", 10, Runnable::run);
     spool.finish();
     assertThatIllegalStateException().isThrownBy(() -> spool.write(ByteBuffer.allocate(1)));
     assertThatIllegalStateException().isThrownBy(spool::finish);
@@ -156,7 +163,7 @@ class SpoolTest {
       Future<SpooledFile> upload =
           threads.submit(
               () -> {
-                for (int i = 0; i < 2 * WriteBehind.MAX_BUFFERS; i++) {
+                for (int i = 0; i < 2 * Pipeline.MAX_BUFFERS; i++) {
                   spool.write(ByteBuffer.allocate(BUFFER));
                   taken.addAndGet(BUFFER);
                 }
@@ -167,7 +174,7 @@ class SpoolTest {
           .during(Duration.ofMillis(200))
           .atMost(Duration.ofSeconds(5))
           .until(() -> taken.get() <= BUFFERED);
-      assertThat(held).as("one task at a time").hasSize(1);
+      assertThat(held).as("one task at a time for each stage").hasSize(3);
 
       while (!upload.isDone()) {
         Runnable task = held.poll();
@@ -183,15 +190,16 @@ class SpoolTest {
   void fullDiskFailsTheUpload() throws IOException {
     Path device = Path.of("/dev/full");
     try (FileChannel full = FileChannel.open(device, StandardOpenOption.WRITE)) {
-      WriteBehind writer = new WriteBehind(new SteppedFile(IoSteps.DIRECT, device, full), threads);
+      Pipeline writer =
+          new Pipeline(threads, List.of(new SteppedFile(IoSteps.DIRECT, device, full)));
 
       assertThatExceptionOfType(IOException.class)
           .isThrownBy(
               () -> {
-                for (int i = 0; i < 4 * WriteBehind.MAX_BUFFERS; i++) {
-                  writer.append(ByteBuffer.allocate(BUFFER), bytes -> {});
+                for (int i = 0; i < 4 * Pipeline.MAX_BUFFERS; i++) {
+                  writer.write(ByteBuffer.allocate(BUFFER).put(0, (byte) 1));
                 }
-                writer.finish();
+                writer.drain();
               })
           .satisfies(e -> assertThat(DiskFailure.of(e)).isEqualTo(DiskFailure.NO_SPACE));
     }
@@ -219,7 +227,7 @@ class SpoolTest {
     Path missing = temp.resolve("missing");
 
     assertThatExceptionOfType(NoSuchFileException.class)
-        .isThrownBy(() -> Spool.open(missing, "n1", 1))
+        .isThrownBy(() -> Spool.open(missing, "n1", 1, Runnable::run))
         .withMessageContaining(missing.toString());
   }
 

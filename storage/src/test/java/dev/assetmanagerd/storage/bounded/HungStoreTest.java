@@ -80,7 +80,7 @@ class HungStoreTest {
             () -> put(store, content(1000)),
             () -> store.delete(location),
             store::storeTime,
-            () -> store.parts().putPart(ULID, ULID, part.path(), part.digest(), part.sizeBytes()));
+            () -> store.parts().putPart(ULID, ULID, part.path(), part.sizeBytes()));
         assertHangs(() -> store.delete(location));
         assertEndsSoon(begun::close);
         assertThat(steps.problem()).isPresent();

@@ -20,6 +20,9 @@ import java.util.stream.Stream;
 
 /** A cache in a directory, with small ranges. */
 final class CacheFixture implements AutoCloseable {
+  /** Holds from the next start on. Only whole MiB are verified by a sparse digest. */
+  int rangeBytes = 64 << 10;
+
   static final Duration LONG = Duration.ofSeconds(30);
 
   final Set<Sha256> leased = ConcurrentHashMap.newKeySet();
@@ -64,7 +67,7 @@ final class CacheFixture implements AutoCloseable {
   private BlobCache open(long limit) throws IOException {
     return BlobCache.open(
         new BlobCacheOptions(
-            directory, limit, concurrency, waiting, fetchTimeout, stallTimeout, 64 * 1024, 3),
+            directory, limit, concurrency, waiting, fetchTimeout, stallTimeout, rangeBytes, 3),
         digests -> {
           beforeEviction.run();
           return Set.copyOf(digests.stream().filter(leased::contains).toList());

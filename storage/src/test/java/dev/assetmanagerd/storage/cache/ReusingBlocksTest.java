@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.index.IndexWriter;
+import dev.assetmanagerd.storage.stream.SparseDigest;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -77,6 +78,7 @@ class ReusingBlocksTest {
   void cacheTheOldVersion(@TempDir Path directory) throws IOException {
     System.arraycopy(old, 3 * BLOCK, next, NEW_BYTES + ZERO_BYTES, SIZE - NEW_BYTES - ZERO_BYTES);
     fixture = new CacheFixture(directory, 100 << 20);
+
     fixture.fill(old);
   }
 
@@ -89,16 +91,23 @@ class ReusingBlocksTest {
   private static byte[] indexOf(byte[] blob) throws IOException {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     IndexWriter writer = new IndexWriter(out);
-    writer.add(ByteBuffer.wrap(blob));
+    writer.write(ByteBuffer.wrap(blob));
     writer.finish();
     return out.toByteArray();
   }
 
   private void fetch(List<Sha256> similar, BlobSource... sources) throws IOException {
-    WantedBlob wanted = new WantedBlob(digest(next), SIZE, List.of(sources), () -> similar);
+    WantedBlob wanted =
+        new WantedBlob(
+            digest(next), SIZE, List.of(sources), () -> similar, sparseDigest(next), null);
     try (LocalBlob file = fixture.cache.hold(wanted, CacheFixture.LONG)) {
       assertThat(Arrays.mismatch(Files.readAllBytes(file.path()), next)).isEqualTo(-1);
     }
+  }
+
+  private void useSparseDigests() throws IOException {
+    fixture.rangeBytes = SparseDigest.SEGMENT_BYTES;
+    fixture.restart();
   }
 
   private Path indexFile(byte[] blob) {
@@ -131,6 +140,7 @@ class ReusingBlocksTest {
 
   @Test
   void indexThatIsMissingDamagedOrOfOtherBytesCostsTimeAndIsReplaced() throws IOException {
+    useSparseDigests();
     byte[] right = indexOf(next);
     byte[] damaged = right.clone();
     damaged[20] ^= 1;
@@ -221,5 +231,59 @@ class ReusingBlocksTest {
                 assertThat(all.slice(block * BLOCK, BLOCK))
                     .isEqualTo(ByteBuffer.wrap(old, block * BLOCK, BLOCK)));
     return source;
+  }
+
+  private static String sparseDigest(byte[] blob) throws IOException {
+    SparseDigest digest = new SparseDigest();
+    digest.write(ByteBuffer.wrap(blob));
+    return digest.finish();
+  }
+
+  private Path holdTrusting(byte[] digestOf, byte[] atPeer) throws IOException {
+    useSparseDigests();
+    List<BlobSource> sources =
+        List.of(new Store(atPeer, indexOf(atPeer)), new Store(next, new byte[0]));
+    String trusted = digestOf.length == 0 ? "" : sparseDigest(digestOf);
+    try (LocalBlob file =
+        fixture.cache.hold(
+            new WantedBlob(digest(next), SIZE, sources, List::of, trusted, null),
+            CacheFixture.LONG)) {
+      return file.path();
+    }
+  }
+
+  @Test
+  void noDamageAtAPeerReachesTheCache() throws IOException {
+    byte[] flipped = next.clone();
+    flipped[SIZE - 1] ^= 1;
+    byte[] dataInHole = next.clone();
+    dataInHole[NEW_BYTES + 9 * BLOCK] = 1;
+    byte[] swapped =
+        ByteBuffer.wrap(next.clone()).put(next, BLOCK, BLOCK).put(next, 0, BLOCK).array();
+    for (byte[] atPeer :
+        List.of(
+            flipped,
+            dataInHole,
+            swapped,
+            Arrays.copyOf(next, SIZE - 1),
+            Arrays.copyOf(next, SIZE + 1))) {
+      assertThat(Arrays.mismatch(Files.readAllBytes(holdTrusting(next, atPeer)), next))
+          .isEqualTo(-1);
+      fixture.cache.evict(digest(next));
+    }
+  }
+
+  @Test
+  void wrongSparseDigestDoesNotWithholdTheRightBytes() throws IOException {
+    assertThat(holdTrusting(old, next)).hasBinaryContent(next);
+  }
+
+  @Test
+  void callerThatTrustsNoSparseDigestGetsTheBytesOfTheChecksumAlsoAfterARestart()
+      throws IOException {
+    assertThat(holdTrusting(old, old)).as("with a forged digest").hasBinaryContent(old);
+    fixture.restart();
+
+    assertThat(holdTrusting(new byte[0], old)).hasBinaryContent(next);
   }
 }

@@ -94,7 +94,7 @@ class SparseFilesTest {
       for (int at = 0; at < bytes.length; ) {
         int length = Math.min(bytes.length - at, 1 + random.nextInt(5 * BLOCK));
         ByteBuffer piece = ByteBuffer.wrap(bytes, at, length);
-        appender.append(piece);
+        appender.write(piece);
         assertThat(piece.hasRemaining()).isFalse();
         at += length;
       }

@@ -24,7 +24,7 @@ class BlockIndexTest {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     IndexWriter writer = new IndexWriter(out);
     for (int at = 0; at < blob.length; at += pieceBytes) {
-      writer.add(ByteBuffer.wrap(blob, at, Math.min(pieceBytes, blob.length - at)));
+      writer.write(ByteBuffer.wrap(blob, at, Math.min(pieceBytes, blob.length - at)));
     }
     writer.finish();
     return out.toByteArray();

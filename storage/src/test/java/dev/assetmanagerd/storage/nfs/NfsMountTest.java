@@ -15,6 +15,7 @@ import dev.assetmanagerd.storage.blob.SpooledFile;
 import dev.assetmanagerd.storage.bounded.BoundedBlobStore;
 import dev.assetmanagerd.storage.bounded.BoundedSteps;
 import dev.assetmanagerd.storage.bounded.StoreHangsException;
+import dev.assetmanagerd.storage.stream.Digests;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ReadableByteChannel;
@@ -140,14 +141,14 @@ class NfsMountTest {
       assertThat(store.delete(location)).isTrue();
       assertThat(put(store, content)).isEqualTo(location);
 
-      var digest = Hashing.newDigester();
+      var digest = Digests.newSha256();
       digest.update(first.flip());
       ByteBuffer buffer = ByteBuffer.allocate(1 << 20);
       while (channel.read(buffer) >= 0) {
         digest.update(buffer.flip());
         buffer.clear();
       }
-      assertThat(digest.finish().location()).isEqualTo(location);
+      assertThat(Hashing.finish(digest).location()).isEqualTo(location);
     }
   }
 

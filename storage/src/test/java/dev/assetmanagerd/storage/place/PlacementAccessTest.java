@@ -8,9 +8,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import dev.assetmanagerd.storage.blob.Hashing;
 import dev.assetmanagerd.storage.file.Reflink;
 import dev.assetmanagerd.storage.place.PlacementException.Reason;
+import dev.assetmanagerd.storage.stream.Digests;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -205,7 +205,7 @@ class PlacementAccessTest {
   @Test
   void blobThatAGuestGotByChownIsCopiedAndRefusedOnceItsBytesChange() throws IOException {
     assumeRoot();
-    String digest = HexFormat.of().formatHex(Hashing.newSha256().digest(content));
+    String digest = HexFormat.of().formatHex(Digests.newSha256().digest(content));
     Path stored = Files.move(blob, temp.resolve(digest));
     List<PlacementItem> kernel =
         List.of(new PlacementItem(new PlacementSource.OfFile(stored, digest), "vmlinux", LINK));

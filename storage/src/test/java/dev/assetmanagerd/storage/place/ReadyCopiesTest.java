@@ -8,8 +8,8 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.s3server.ScratchFileSystem;
-import dev.assetmanagerd.storage.blob.Hashing;
 import dev.assetmanagerd.storage.file.Reflink;
+import dev.assetmanagerd.storage.stream.Digests;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -369,7 +369,7 @@ class ReadyCopiesTest {
   }
 
   private static String sha256(byte[] bytes) {
-    return HexFormat.of().formatHex(Hashing.newSha256().digest(bytes));
+    return HexFormat.of().formatHex(Digests.newSha256().digest(bytes));
   }
 
   private ScratchFileSystem diskWithCopies() throws Exception {

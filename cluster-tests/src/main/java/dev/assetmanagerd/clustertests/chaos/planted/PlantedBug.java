@@ -85,7 +85,7 @@ public enum PlantedBug {
       "power-loss",
       ImmutableSet.of(CheckNames.BLOBS, CheckNames.BYTES),
       new Edit(
-          "storage/src/main/java/dev/assetmanagerd/storage/blob/SteppedFile.java",
+          "storage/src/main/java/dev/assetmanagerd/storage/stream/SteppedFile.java",
           "channel.force(true);",
           ""),
       new Edit(
@@ -115,7 +115,7 @@ public enum PlantedBug {
       ImmutableSet.of(CheckNames.PLACED),
       new Edit(
           "storage/src/main/java/dev/assetmanagerd/storage/place/CopyJob.java",
-          "if (!digest.finish().hex().equals(source.content())) {",
+          "if (!digests.finish().matches(source.content(), sparseDigest)) {",
           "if (cancelled) {")),
 
   /** A node makes ready copies of a deleted image for ever, because it also deletes them. */

@@ -1,5 +1,7 @@
-package dev.assetmanagerd.storage.blob;
+package dev.assetmanagerd.storage.stream;
 
+import dev.assetmanagerd.storage.file.ByteSink;
+import dev.assetmanagerd.storage.file.EarlyFlush;
 import dev.assetmanagerd.storage.file.IoSteps;
 import dev.assetmanagerd.storage.file.SparseAppender;
 import dev.assetmanagerd.storage.file.SparseFiles;
@@ -18,19 +20,21 @@ import java.util.Set;
  * its own, see {@link IoSteps}. For one thread at a time, except that any thread may delete the
  * file.
  */
-public final class SteppedFile {
+public final class SteppedFile implements ByteSink {
   private final Path path;
   private final FileChannel channel;
   private final StepGuard guard;
   private final long maxUnflushedBytes;
   private final SparseAppender appender;
+  private final EarlyFlush early;
   private long unflushedBytes;
 
-  /** Uses a file that is already open. */
-  public SteppedFile(IoSteps steps, Path path, FileChannel channel) {
+  /** Appends to a file that is already open. */
+  public SteppedFile(IoSteps steps, Path path, FileChannel channel) throws IOException {
     this.path = path;
     this.channel = channel;
-    this.appender = new SparseAppender(channel, 0);
+    this.appender = new SparseAppender(channel, channel.size(), path);
+    this.early = new EarlyFlush(path);
     this.guard = new StepGuard(steps, "delete " + path, this::remove);
     this.maxUnflushedBytes = steps.maxUnflushedBytes();
   }
@@ -60,18 +64,29 @@ public final class SteppedFile {
    * Writes the whole buffer. If this throws, the buffer must not be reused, because a step that
    * hangs may still read it.
    */
+  @Override
   public void write(ByteBuffer data) throws IOException {
     long more = data.remaining();
     if (SparseFiles.isZero(data)) {
-      appender.skip(more);
+      appender.writeZeros(more);
       data.position(data.limit());
       return;
     }
-    guard.stepAction("write", () -> appender.append(data));
+    guard.stepAction(
+        "write",
+        () -> {
+          appender.write(data);
+          early.wrote(appender.sizeBytes() - more, more);
+        });
     unflushedBytes += more;
     if (unflushedBytes >= maxUnflushedBytes) {
       flush();
     }
+  }
+
+  @Override
+  public void writeZeros(long count) {
+    appender.writeZeros(count);
   }
 
   /** Flushes everything that was written. */
@@ -91,7 +106,7 @@ public final class SteppedFile {
     return guard.step(
         "close a file",
         () -> {
-          channel.close();
+          close();
           return Files.size(path);
         });
   }
@@ -101,9 +116,17 @@ public final class SteppedFile {
     guard.close();
   }
 
+  /** Closes the file in this thread. No step may be running. */
+  public void close() throws IOException {
+    try (channel;
+        early) {
+      appender.release();
+    }
+  }
+
   private void remove() throws IOException {
     try {
-      channel.close();
+      close();
     } finally {
       Files.deleteIfExists(path);
     }

@@ -1,0 +1,48 @@
+package dev.assetmanagerd.registry.table;
+
+import dev.assetmanagerd.registry.model.BlobName;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.sql.Sql;
+
+/** The sparse digests of blobs, by their checksums. Below their format level, there are none. */
+public record DigestRows(Sql sql, int formatLevel) {
+  public static final Table TABLE =
+      Table.table(
+          Feature.SPARSE_DIGESTS,
+          "sparse_digests",
+          "SELECT checksum, digest FROM sparse_digests ORDER BY checksum",
+          "TT",
+          "CREATE TABLE sparse_digests (checksum TEXT NOT NULL PRIMARY KEY, digest TEXT NOT NULL) STRICT, WITHOUT ROWID",
+          "CREATE INDEX sparse_digests_by_digest ON sparse_digests (digest)",
+          """
+      CREATE TRIGGER sparse_digests_of_purged AFTER DELETE ON assets
+        WHEN NOT EXISTS (SELECT 1 FROM assets WHERE checksum = OLD.checksum)
+        BEGIN DELETE FROM sparse_digests WHERE checksum = OLD.checksum; END
+      """);
+
+  private static final String PUT =
+      "INSERT OR REPLACE INTO sparse_digests SELECT ?1, ?2 FROM assets WHERE checksum = ?1 LIMIT 1";
+
+  /** Returns an empty text if there is none. */
+  public String of(String checksum) {
+    return find("SELECT digest FROM sparse_digests WHERE checksum = ?", checksum);
+  }
+
+  /** Returns an empty text if no blob has this digest. */
+  public String checksumOf(String digest) {
+    return find("SELECT checksum FROM sparse_digests WHERE digest = ? LIMIT 1", digest);
+  }
+
+  private String find(String query, String key) {
+    return Feature.SPARSE_DIGESTS.isIn(formatLevel)
+        ? sql.first(query, row -> row.text(1), key).orElse("")
+        : "";
+  }
+
+  /** Does nothing without a digest, or without an asset that has the checksum. */
+  public void put(String checksum, String digest) {
+    if (BlobName.isChecksum(digest)) {
+      sql.update(PUT, checksum, digest);
+    }
+  }
+}

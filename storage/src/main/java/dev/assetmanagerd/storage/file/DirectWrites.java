@@ -1,0 +1,70 @@
+package dev.assetmanagerd.storage.file;
+
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import org.jspecify.annotations.Nullable;
+
+/** Writes the long runs of a large file to a {@link DirectFile}. For one thread at a time. */
+final class DirectWrites implements Closeable {
+
+  private final FileChannel cached;
+  private @Nullable Path unopened;
+  private @Nullable DirectFile direct;
+  private long writtenBytes;
+  private long runStart;
+
+  /**
+   * @param path of the file; null to use the page cache for all of it
+   */
+  DirectWrites(FileChannel file, @Nullable Path path) {
+    this.cached = file;
+    this.unopened = path;
+  }
+
+  /** The bytes may wait for {@link #endRun}. */
+  void write(ByteBuffer data, long position) throws IOException {
+    writtenBytes += data.remaining();
+    if (unopened != null && writtenBytes > DirectFile.CACHED_BYTES) {
+      direct = DirectFile.open(unopened, StandardOpenOption.WRITE);
+      unopened = null;
+    }
+    DirectFile open = direct;
+    if (open == null || position != runStart + open.buffer().position()) {
+      endRun();
+      if (open == null || position % SparseFiles.BLOCK_BYTES != 0) {
+        SparseFiles.writeAll(cached, data, position);
+        return;
+      }
+      runStart = position;
+    }
+    for (int at = 0; at < data.limit(); ) {
+      int length = Math.min(data.limit() - at, open.buffer().remaining());
+      if (!open.buffer().put(data.slice(at, length)).hasRemaining()) {
+        SparseFiles.writeAll(open.channel(), open.buffer().flip(), runStart);
+        open.buffer().clear();
+        runStart += DirectFile.BUFFER_BYTES;
+      }
+      at += length;
+    }
+  }
+
+  void endRun() throws IOException {
+    if (direct != null) {
+      SparseFiles.writeAll(cached, direct.buffer().flip(), runStart);
+      direct.buffer().clear();
+    }
+  }
+
+  @Override
+  public void close() throws IOException {
+    DirectFile open = direct;
+    direct = null;
+    if (open != null) {
+      open.close();
+    }
+  }
+}

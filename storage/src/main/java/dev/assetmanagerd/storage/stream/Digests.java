@@ -1,0 +1,109 @@
+package dev.assetmanagerd.storage.stream;
+
+import dev.assetmanagerd.storage.file.ByteSink;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.HexFormat;
+import java.util.concurrent.Semaphore;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Computes the SHA-256 of a stream, its {@link SparseDigest}, or both. Results are in lower-case
+ * hexadecimal.
+ */
+public final class Digests implements ByteSink {
+  /** A few bytes of a request can stand for many zeros, so these get at most half of the cores. */
+  private static final Semaphore ZERO_TURNS =
+      new Semaphore(Math.max(1, Runtime.getRuntime().availableProcessors() / 2), true);
+
+  private static final long TURN_BYTES = 8 << 20;
+
+  /** With many small calls, the JVM soon compiles the loop that uses the CPU's instructions. */
+  private static final int UPDATE_BYTES = 8 << 10;
+
+  private final @Nullable MessageDigest sha256;
+  private final @Nullable SparseDigest sparse;
+
+  /** A digest that was not computed is empty. */
+  public record Result(String sha256, String sparse) {
+    /** Whether these are the bytes of a blob. The SHA-256 decides if it was computed. */
+    public boolean matches(String checksum, String sparseDigest) {
+      return sha256.isEmpty() ? sparse.equals(sparseDigest) : sha256.equals(checksum);
+    }
+  }
+
+  private Digests(boolean withSha256, boolean withSparse) {
+    sha256 = withSha256 ? newSha256() : null;
+    sparse = withSparse ? new SparseDigest() : null;
+  }
+
+  public static Digests sha256() {
+    return new Digests(true, false);
+  }
+
+  /** Computes all digests that a blob of this size has. */
+  public static Digests all(long sizeBytes) {
+    return new Digests(true, sizeBytes >= SparseDigest.MIN_BLOB_BYTES);
+  }
+
+  /** Computes the sparse digest of a blob if that is known, and else its SHA-256. */
+  public static Digests toVerify(String sparseDigest) {
+    return new Digests(sparseDigest.isEmpty(), !sparseDigest.isEmpty());
+  }
+
+  public static MessageDigest newSha256() {
+    try {
+      return MessageDigest.getInstance("SHA-256");
+    } catch (NoSuchAlgorithmException e) {
+      throw new IllegalStateException("every Java platform has SHA-256", e);
+    }
+  }
+
+  @Override
+  public void write(ByteBuffer bytes) throws IOException {
+    if (sha256 != null) {
+      update(sha256, bytes);
+    }
+    if (sparse != null) {
+      sparse.write(bytes);
+    }
+  }
+
+  private static void update(MessageDigest digest, ByteBuffer bytes) {
+    for (int at = bytes.position(); at < bytes.limit(); at += UPDATE_BYTES) {
+      digest.update(bytes.slice(at, Math.min(UPDATE_BYTES, bytes.limit() - at)));
+    }
+  }
+
+  @Override
+  public void writeZeros(long count) throws IOException {
+    if (sparse != null) {
+      sparse.writeZeros(count);
+    }
+    if (sha256 != null) {
+      hashZeros(count, bytes -> update(sha256, bytes));
+    }
+  }
+
+  /** Passes zeros to a digest that cannot skip them, in turns with all others. */
+  public static void hashZeros(long count, ByteSink digest) throws IOException {
+    ByteSink plain = bytes -> digest.write(bytes);
+    for (long left = count; left > 0; left -= TURN_BYTES) {
+      ZERO_TURNS.acquireUninterruptibly();
+      try {
+        plain.writeZeros(Math.min(left, TURN_BYTES));
+      } finally {
+        ZERO_TURNS.release();
+      }
+    }
+  }
+
+  /** Call it once. */
+  public Result finish() throws IOException {
+    return new Result(
+        sha256 == null ? "" : HexFormat.of().formatHex(sha256.digest()),
+        sparse == null ? "" : sparse.finish());
+  }
+}

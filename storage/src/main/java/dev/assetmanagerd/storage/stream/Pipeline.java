@@ -1,0 +1,122 @@
+package dev.assetmanagerd.storage.stream;
+
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.storage.file.Buffers;
+import dev.assetmanagerd.storage.file.ByteSink;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.Executor;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Passes a stream to several stages, such as a digest and a file, which work side by side. So the
+ * stream is as fast as the slowest of them. The caller waits if that is 2 MiB behind. An idle
+ * pipeline holds no thread, and a failed one stays failed.
+ */
+public final class Pipeline implements ByteSink {
+  public static final int MAX_BUFFERS = 4;
+
+  /** If the disk accepts no data for this long, the stream fails instead of hanging. */
+  private static final Duration STALL_TIMEOUT = Duration.ofMinutes(2);
+
+  /** Fewer zeros are not worth a task for each stage. */
+  private static final int MIN_ZERO_BYTES = 32 << 10;
+
+  private record Piece(ByteBuffer buffer, CompletableFuture<?> done) {}
+
+  private final Executor executor;
+  private final List<ByteSink> stages;
+  private final CompletableFuture<?>[] lastTasks;
+  private final Queue<Piece> running = new ArrayDeque<>();
+  private @Nullable ByteBuffer current;
+
+  /**
+   * @param executor runs the stages. If it has few threads, they must not call this pipeline, or
+   *     they could wait for each other
+   */
+  public Pipeline(Executor executor, List<ByteSink> stages) {
+    this.executor = executor;
+    this.stages = stages;
+    this.lastTasks = new CompletableFuture<?>[stages.size()];
+    Arrays.fill(lastTasks, CompletableFuture.completedFuture(true));
+  }
+
+  @Override
+  public void write(ByteBuffer bytes) throws IOException {
+    while (bytes.hasRemaining()) {
+      ByteBuffer buffer = buffer();
+      int length = Math.min(buffer.remaining(), bytes.remaining());
+      buffer.put(bytes.slice(bytes.position(), length));
+      bytes.position(bytes.position() + length);
+      if (!buffer.hasRemaining()) {
+        handOver(0);
+      }
+    }
+  }
+
+  @Override
+  public void writeZeros(long count) throws IOException {
+    if (count < MIN_ZERO_BYTES) {
+      ByteSink.super.writeZeros(count);
+    } else {
+      handOver(count);
+    }
+  }
+
+  /** Waits until all stages have taken everything. More may follow. */
+  public void drain() throws IOException {
+    if (current != null) {
+      handOver(0);
+    }
+    awaitAtMost(0);
+  }
+
+  private ByteBuffer buffer() throws IOException {
+    if (current == null) {
+      awaitAtMost(MAX_BUFFERS - 1);
+      current = Buffers.take();
+    }
+    return current;
+  }
+
+  private void handOver(long zerosAfter) throws IOException {
+    ByteBuffer buffer = buffer().flip();
+    current = null;
+    for (int i = 0; i < lastTasks.length; i++) {
+      ByteSink stage = stages.get(i);
+      lastTasks[i] =
+          lastTasks[i].thenRunAsync(() -> run(stage, buffer.duplicate(), zerosAfter), executor);
+    }
+    running.add(new Piece(buffer, CompletableFuture.allOf(lastTasks)));
+    awaitAtMost(MAX_BUFFERS);
+  }
+
+  private static void run(ByteSink stage, ByteBuffer data, long zeros) {
+    try {
+      stage.write(data);
+      stage.writeZeros(zeros);
+    } catch (IOException e) {
+      throw new CompletionException(e);
+    }
+  }
+
+  /** Also collects the pieces that are done, to report a failure early. */
+  private void awaitAtMost(int pieces) throws IOException {
+    while (running.size() > pieces || (!running.isEmpty() && running.element().done().isDone())) {
+      Await.result(
+          running.element().done(),
+          STALL_TIMEOUT,
+          Await::asIo,
+          () ->
+              new IOException("the disk accepted no data for " + STALL_TIMEOUT.toSeconds() + " s"));
+      Buffers.giveBack(running.remove().buffer());
+    }
+  }
+}
