@@ -44,7 +44,10 @@ public final class TagRefresh implements LeaderJob {
   private static final Duration IN_USE = Duration.ofDays(1);
 
   /** Marks the keys of our builds, which must be hexadecimal. */
-  private static final String KEY_PREFIX = "0000000000";
+  private static final String KEY_MARK = "0000000000";
+
+  /** Lists show so much of a key, so the mark comes after it. */
+  private static final int SHOWN_CHARS = 12;
 
   private final RegistryAccess registry;
   private final Pulls pulls;
@@ -123,7 +126,7 @@ public final class TagRefresh implements LeaderJob {
         // A query's build counts as a use. Ours must not, or a moving tag would be built for ever.
         boolean used =
             asset.getLastAccessedAt() > asset.getCreatedAt()
-                || !asset.getBuildId().contains(KEY_PREFIX);
+                || !asset.getBuildId().contains(KEY_MARK);
         if (asset.getReferenceCount() > 0 || (used && asset.getLastAccessedAt() > since)) {
           inUse.add(first);
         }
@@ -150,9 +153,9 @@ public final class TagRefresh implements LeaderJob {
         || ImageReference.parse("source_image", asset.getSourceImage()).isDigest()) {
       return;
     }
+    String hash = Hashing.sha256().hashString(id, UTF_8).toString();
     String key =
-        KEY_PREFIX
-            + Hashing.sha256().hashString(id, UTF_8).toString().substring(KEY_PREFIX.length());
+        hash.substring(0, SHOWN_CHARS) + KEY_MARK + hash.substring(SHOWN_CHARS + KEY_MARK.length());
     PullAssetRequest request =
         pulls.automatic(asset.getSourceImage(), Builds.pullId(key), requestedLabels(asset)).build();
     if (pulls.isOutdated(request, metadata.get(), term)) {
