@@ -1,5 +1,6 @@
 package dev.assetmanagerd.clustertests.bench;
 
+import java.net.http.HttpClient;
 import com.google.common.base.Stopwatch;
 import dev.assetmanagerd.clustertests.ChildProcess;
 import dev.assetmanagerd.clustertests.Encryption;
@@ -131,7 +132,7 @@ final class Agents implements AutoCloseable {
         HttpRequest.newBuilder(
                 URI.create(encryption.scheme() + "://" + host.apiAddress() + "/readyz"))
             .build();
-    var http = cluster.nodes().get(0).http();
+    HttpClient http = encryption.secure(HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1)).build();
     Awaitility.await(host.name() + " is ready; see " + log)
         .atMost(PATIENCE)
         .pollInterval(Duration.ofMillis(25))

@@ -47,12 +47,12 @@ final class TransferTimes {
 
   @SuppressWarnings("try")
   void run() throws Exception {
-    OneCertificate tls = new OneCertificate(directory);
+    SelfSignedTls ofNodes = new SelfSignedTls(directory, "node"); SelfSignedTls tls = new SelfSignedTls(directory, "client");
     Map<String, String> quiet = Map.of("PREPARE_AHEAD", "0", "SCRUB_RATE", "0");
     try (TestCluster plain = start("plain", Encryption.NONE);
         Agents ofPlain = new Agents(plain, directory.resolve("plain-agent"), 1);
         ChildProcess first = ofPlain.startReal(ofPlain.first(), Encryption.NONE, quiet);
-        TestCluster secured = start("tls", tls);
+        TestCluster secured = start("tls", ofNodes);
         Agents ofSecured = new Agents(secured, directory.resolve("tls-agent"), 1);
         ChildProcess second = ofSecured.startReal(ofSecured.first(), tls, quiet)) {
       measure(

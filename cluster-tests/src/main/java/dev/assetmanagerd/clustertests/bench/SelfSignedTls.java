@@ -1,5 +1,7 @@
 package dev.assetmanagerd.clustertests.bench;
 
+import java.nio.file.Files;
+import java.nio.file.StandardOpenOption;
 import dev.assetmanagerd.clustertests.Encryption;
 import io.grpc.netty.GrpcSslContexts;
 import io.grpc.netty.NettyChannelBuilder;
@@ -13,37 +15,37 @@ import java.net.http.HttpClient;
 import java.nio.file.Path;
 import java.util.Map;
 
-/** Mutual TLS in which nodes, agents and commands share one certificate from openssl. */
-final class OneCertificate implements Encryption {
-  private static final String NAME = "spiffe://bench/all";
+/** Mutual TLS with a certificate from openssl. All of one directory trust each other. */
+final class SelfSignedTls implements Encryption {
+  private static final String DOMAIN = "spiffe://bench/";
+
+private final File trusted;
 
   private final File certificate;
   private final File key;
   private final SslContext grpc;
   private final JdkSslContext http;
 
-  OneCertificate(Path directory) throws IOException {
-    certificate = directory.resolve("cert.pem").toFile();
-    key = directory.resolve("key.pem").toFile();
-    var unused =
-        MeasuredCommand.ofLine(
-            "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=bench -out %s -keyout %s -addext subjectAltName=IP:127.0.0.1,URI:%s"
-                .formatted(certificate, key, NAME),
-            directory);
+  /** @param name "node" first, then "client" for agents and commands */
+SelfSignedTls(Path directory, String name) throws IOException {
+trusted = directory.resolve("trusted.pem").toFile();
+certificate = directory.resolve(name + ".pem").toFile(); key = directory.resolve(name + ".key").toFile();
+var unused = MeasuredCommand.ofLine("openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=%s -out %s -keyout %s -addext subjectAltName=IP:127.0.0.1,URI:%s".formatted(name, certificate, key, DOMAIN + name), directory);
+Files.write(trusted.toPath(), Files.readAllBytes(certificate.toPath()), StandardOpenOption.CREATE, StandardOpenOption.APPEND);
     grpc = GrpcSslContexts.configure(client()).build();
     http = (JdkSslContext) client().sslProvider(SslProvider.JDK).build();
   }
 
   private SslContextBuilder client() {
-    return SslContextBuilder.forClient().keyManager(certificate, key).trustManager(certificate);
+    return SslContextBuilder.forClient().keyManager(certificate, key).trustManager(trusted);
   }
 
   String commandOptions() {
-    return " --tls-ca %s --tls-cert %s --tls-key %s".formatted(certificate, certificate, key);
+    return " --tls-ca %s --tls-cert %s --tls-key %s".formatted(trusted, certificate, key);
   }
 
   String curlOptions() {
-    return "--cacert %s --cert %s --key %s".formatted(certificate, certificate, key);
+    return "--cacert %s --cert %s --key %s".formatted(trusted, certificate, key);
   }
 
   @Override
@@ -60,12 +62,7 @@ final class OneCertificate implements Encryption {
         certificate.toString(),
         "TLS_KEY_FILE",
         key.toString(),
-        "TLS_CA_FILE",
-        certificate.toString(),
-        "TLS_PEER_NAMES",
-        NAME,
-        "ACCESS_POLICY",
-        NAME + "=operator+host+consumer+producer");
+        "TLS_CA_FILE", trusted.toString(), "TLS_PEER_NAMES", DOMAIN + "node", "ACCESS_POLICY", DOMAIN + "*=operator+host+consumer+producer");
   }
 
   @Override
