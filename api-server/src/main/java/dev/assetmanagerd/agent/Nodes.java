@@ -14,6 +14,7 @@ import dev.assetmanagerd.cluster.peer.NodeLinks;
 import dev.assetmanagerd.cluster.peer.SentTracer;
 import dev.assetmanagerd.raft.PeerSpec;
 import dev.assetmanagerd.tls.ChannelSecurity;
+import io.grpc.CallOptions;
 import io.grpc.ClientCall;
 import io.grpc.Deadline;
 import io.grpc.ForwardingClientCall.SimpleForwardingClientCall;
@@ -309,8 +310,13 @@ final class Nodes implements AutoCloseable {
   /** Returns a call that only a node of this cluster accepts. */
   <Q, S> ClientCall<Q, S> newCall(
       String node, MethodDescriptor<Q, S> method, @Nullable Deadline deadline, SentTracer tracer) {
+    return newCall(
+        node, method, CallOptions.DEFAULT.withDeadline(deadline).withStreamTracerFactory(tracer));
+  }
+
+  <Q, S> ClientCall<Q, S> newCall(String node, MethodDescriptor<Q, S> method, CallOptions options) {
     try {
-      return new SimpleForwardingClientCall<>(links.newCall(node, method, deadline, tracer)) {
+      return new SimpleForwardingClientCall<>(links.newCall(node, method, options)) {
         @Override
         public void start(Listener<S> listener, Metadata headers) {
           headers.discardAll(CallHeaders.CLUSTER);

@@ -15,6 +15,7 @@ import io.netty.channel.socket.nio.NioSocketChannel;
 import io.netty.handler.codec.http2.Http2ConnectionHandler;
 import io.netty.handler.codec.http2.Http2Settings;
 import io.netty.util.concurrent.DefaultThreadFactory;
+import java.util.concurrent.TimeUnit;
 
 /**
  * Lets a connection carry a chunk in one HTTP/2 frame. With frames of 16 KiB, handling them takes
@@ -27,6 +28,14 @@ public final class LargeFrames extends ChannelInboundHandlerAdapter {
   private static final EventLoopGroup LOOPS =
       new MultiThreadIoEventLoopGroup(
           new DefaultThreadFactory("client-io", /* daemon= */ true), NioIoHandler.newFactory());
+
+  static {
+    // At its exit, the JVM would wait 300 ms for threads that are in a system call.
+    Runtime.getRuntime()
+        .addShutdownHook(
+            new Thread(
+                () -> LOOPS.shutdownGracefully(0, 0, TimeUnit.SECONDS).awaitUninterruptibly(100)));
+  }
 
   private long receivedBytes;
 

@@ -61,6 +61,7 @@ final class CallStarter {
   private record Negotiated(
       @Nullable Duration timeout, Compression request, Compression response) {}
 
+  private final WideWindows windows = new WideWindows();
   private final Limits limits;
   private final Memory ofClients;
   private final Memory ofNodes;
@@ -93,6 +94,9 @@ final class CallStarter {
       ServiceRequestContext ctx,
       HttpRequest request,
       BiConsumer<RpcServerCall, HttpResponse> started) {
+    if (method.requestStreaming() && !method.responseStreaming()) {
+      windows.widen(ctx);
+    }
     // If both sides stream, a handler that cannot send stops reading.
     boolean bidirectional = method.requestStreaming() && method.responseStreaming();
     SendBudget.Account account =

@@ -31,6 +31,8 @@ final class Compressor {
             }
           });
 
+  private static final int SAMPLE_BYTES = 1021;
+
   private int pause;
   private int untried;
 
@@ -40,7 +42,7 @@ final class Compressor {
 
   /** Returns null unless the result is at least an eighth smaller. */
   @Nullable ByteString compress(byte[] data, int length) {
-    if (length < MIN_BYTES || untried++ < pause || !isAvailable()) {
+    if (length < MIN_BYTES || untried++ < pause || looksRandom(data, length) || !isAvailable()) {
       return null;
     }
     untried = 0;
@@ -52,6 +54,21 @@ final class Compressor {
     }
     pause = 0;
     return UnsafeByteOperations.unsafeWrap(frame, 0, (int) size);
+  }
+
+  /**
+   * Compressed or encrypted files need not load the library. In a sample of those, no value is
+   * frequent.
+   */
+  private static boolean looksRandom(byte[] data, int length) {
+    int[] counts = new int[256];
+    for (int i = 0; i < SAMPLE_BYTES; i++) {
+      if (++counts[data[(int) ((long) i * (length - 1) / SAMPLE_BYTES)] & 0xff]
+          > SAMPLE_BYTES / 50) {
+        return false;
+      }
+    }
+    return true;
   }
 
   /** Needs memory for the announced length only, whatever the frame claims. */

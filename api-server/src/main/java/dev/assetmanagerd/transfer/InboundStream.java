@@ -29,7 +29,9 @@ import org.slf4j.LoggerFactory;
 final class InboundStream<Q, S> implements StreamObserver<Q> {
   private static final Logger log = LoggerFactory.getLogger(InboundStream.class);
 
-  private static final int AHEAD = 4;
+  /** For all streams together. */
+  private static final int AHEAD = 16;
+
   private static final int SMALL_BYTES = 16 << 10;
   private static final int LARGE_BYTES = 512 << 10;
 
@@ -107,8 +109,8 @@ final class InboundStream<Q, S> implements StreamObserver<Q> {
   /** Messages that wait count against the memory for requests, so only a few streams read ahead. */
   private int inFlight(Q last) {
     int bytes = ((MessageLite) last).getSerializedSize();
-    return bytes >= SMALL_BYTES && bytes <= LARGE_BYTES && runningStreams.getAsInt() <= AHEAD
-        ? AHEAD
+    return bytes >= SMALL_BYTES && bytes <= LARGE_BYTES
+        ? Math.max(1, AHEAD / Math.max(1, runningStreams.getAsInt()))
         : 1;
   }
 

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.cluster.peer;
 
+import dev.assetmanagerd.client.LargeFrames;
 import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc;
 import dev.assetmanagerd.cluster.v1.ListMembersRequest;
 import dev.assetmanagerd.cluster.v1.ListMembersResponse;
@@ -232,12 +233,17 @@ public final class NodeLinks implements PeerLink, AutoCloseable {
       MethodDescriptor<Q, S> method,
       @Nullable Deadline deadline,
       SentTracer tracer) {
+    return newCall(
+        nodeId, method, CallOptions.DEFAULT.withDeadline(deadline).withStreamTracerFactory(tracer));
+  }
+
+  public <Q, S> ClientCall<Q, S> newCall(
+      String nodeId, MethodDescriptor<Q, S> method, CallOptions given) {
     PeerChannel peer = channels.get(nodeId);
     if (peer == null) {
       throw new IllegalArgumentException("there is no member " + nodeId);
     }
-    CallOptions options =
-        CallOptions.DEFAULT.withDeadline(deadline).withStreamTracerFactory(tracer);
+    CallOptions options = given.withOnReadyThreshold(2 * LargeFrames.FRAME_BYTES);
     // The code that starts the call also ends it, so the current context must not cancel it.
     ClientCall<Q, S> call;
     Context callers = Context.ROOT.attach();

@@ -47,7 +47,8 @@ final class TransferTimes {
 
   @SuppressWarnings("try")
   void run() throws Exception {
-    SelfSignedTls ofNodes = new SelfSignedTls(directory, "node"); SelfSignedTls tls = new SelfSignedTls(directory, "client");
+    SelfSignedTls ofNodes = new SelfSignedTls(directory, "node");
+    SelfSignedTls tls = new SelfSignedTls(directory, "client");
     Map<String, String> quiet = Map.of("PREPARE_AHEAD", "0", "SCRUB_RATE", "0");
     try (TestCluster plain = start("plain", Encryption.NONE);
         Agents ofPlain = new Agents(plain, directory.resolve("plain-agent"), 1);
@@ -121,7 +122,9 @@ final class TransferTimes {
       travel(DATA, random(2 * round + 2, 100 * MIB), plain, true);
       Path disk = new Ext4Images(directory).random(10 + round, 9 * 1024 * MIB, 100 * MIB);
       travel(DISK, disk, plain, true);
-      time(OPENSSL, "openssl dgst -sha256 " + disk);
+      if (round == rounds) {
+        time(OPENSSL, "openssl dgst -sha256 " + disk);
+      }
       Files.delete(disk);
       if (round == 0) {
         seconds.clear();

@@ -12,7 +12,7 @@ public final class Buffers {
   /** Small enough to stay in the CPU's cache between reading, hashing and writing. */
   public static final int BYTES = 512 << 10;
 
-  private static final BlockingQueue<ByteBuffer> FREE = new ArrayBlockingQueue<>(8);
+  private static final BlockingQueue<ByteBuffer> FREE = new ArrayBlockingQueue<>(16);
 
   private Buffers() {}
 

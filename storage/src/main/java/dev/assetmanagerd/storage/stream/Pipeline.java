@@ -13,15 +13,26 @@ import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Semaphore;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Passes a stream to several stages, such as a digest and a file, which work side by side. So the
- * stream is as fast as the slowest of them. The caller waits if that is 2 MiB behind. An idle
+ * stream is as fast as the slowest of them. The caller waits if that is 2 to 7 MiB behind. An idle
  * pipeline holds no thread, and a failed one stays failed.
  */
 public final class Pipeline implements ByteSink {
-  public static final int MAX_BUFFERS = 4;
+  private static final int OWN_BUFFERS = 4;
+
+  /**
+   * All pipelines share these. With more buffers, the threads of one stream wait less for each
+   * other.
+   */
+  private static final int SPARE_BUFFERS = 10;
+
+  private static final Semaphore SPARES = new Semaphore(SPARE_BUFFERS);
+
+  public static final int MAX_BUFFERS = OWN_BUFFERS + SPARE_BUFFERS;
 
   /** If the disk accepts no data for this long, the stream fails instead of hanging. */
   private static final Duration STALL_TIMEOUT = Duration.ofMinutes(2);
@@ -29,13 +40,14 @@ public final class Pipeline implements ByteSink {
   /** Fewer zeros are not worth a task for each stage. */
   private static final int MIN_ZERO_BYTES = 32 << 10;
 
-  private record Piece(ByteBuffer buffer, CompletableFuture<?> done) {}
-
   private final Executor executor;
   private final List<ByteSink> stages;
   private final CompletableFuture<?>[] lastTasks;
-  private final Queue<Piece> running = new ArrayDeque<>();
+  private final Queue<CompletableFuture<?>> running = new ArrayDeque<>();
   private @Nullable ByteBuffer current;
+
+  /** Whether the last piece counts as a spare, which leaves room for the next. */
+  private boolean borrowed;
 
   /**
    * @param executor runs the stages. If it has few threads, they must not call this pipeline, or
@@ -80,7 +92,7 @@ public final class Pipeline implements ByteSink {
 
   private ByteBuffer buffer() throws IOException {
     if (current == null) {
-      awaitAtMost(MAX_BUFFERS - 1);
+      awaitAtMost(borrowed ? MAX_BUFFERS - 1 : OWN_BUFFERS - 1);
       current = Buffers.take();
     }
     return current;
@@ -94,7 +106,19 @@ public final class Pipeline implements ByteSink {
       lastTasks[i] =
           lastTasks[i].thenRunAsync(() -> run(stage, buffer.duplicate(), zerosAfter), executor);
     }
-    running.add(new Piece(buffer, CompletableFuture.allOf(lastTasks)));
+    boolean spare = running.size() >= OWN_BUFFERS - 1 && SPARES.tryAcquire();
+    borrowed = spare;
+    running.add(
+        CompletableFuture.allOf(lastTasks)
+            .whenComplete(
+                (done, failure) -> {
+                  if (spare) {
+                    SPARES.release();
+                  }
+                  if (failure == null) {
+                    Buffers.giveBack(buffer);
+                  }
+                }));
     awaitAtMost(MAX_BUFFERS);
   }
 
@@ -109,14 +133,14 @@ public final class Pipeline implements ByteSink {
 
   /** Also collects the pieces that are done, to report a failure early. */
   private void awaitAtMost(int pieces) throws IOException {
-    while (running.size() > pieces || (!running.isEmpty() && running.element().done().isDone())) {
+    while (running.size() > pieces || (!running.isEmpty() && running.element().isDone())) {
       Await.result(
-          running.element().done(),
+          running.element(),
           STALL_TIMEOUT,
           Await::asIo,
           () ->
               new IOException("the disk accepted no data for " + STALL_TIMEOUT.toSeconds() + " s"));
-      Buffers.giveBack(running.remove().buffer());
+      var unused = running.remove();
     }
   }
 }
