@@ -76,7 +76,7 @@ public record AccessPolicy(List<Entry> entries) {
               .orElseThrow(
                   () ->
                       new IllegalArgumentException(
-                          "\"%s\" is not a role; the roles are reader, consumer, producer, operator and host"
+                          "\"%s\" is not a role; the roles are reader, consumer, producer, operator, host and snapshotter"
                               .formatted(name))));
     }
     return roles;

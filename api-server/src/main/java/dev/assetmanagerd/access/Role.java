@@ -13,5 +13,7 @@ public enum Role {
   /** Another node of the cluster. */
   NODE,
   /** The agent of a VM host. It reads, and takes leases for its callers. */
-  HOST
+  HOST,
+  /** Publishes snapshots of VMs. */
+  SNAPSHOTTER
 }

@@ -23,6 +23,10 @@ import dev.assetmanagerd.host.prepare.Preparation;
 import dev.assetmanagerd.lease.v1.AcquireLeasesRequest;
 import dev.assetmanagerd.lease.v1.ReleaseHolderRequest;
 import dev.assetmanagerd.registry.model.AssetQuery;
+import dev.assetmanagerd.set.v1.AwaitSnapshotRequest;
+import dev.assetmanagerd.set.v1.PublishSnapshotRequest;
+import dev.assetmanagerd.set.v1.PublishSnapshotResponse;
+import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import io.grpc.Context;
 import io.grpc.Contexts;
@@ -57,6 +61,7 @@ final class AgentApi {
   private final HostLeases leases;
   private final Preparation preparation;
   private final AssetFiles files;
+  private final Snapshots snapshots;
   private final Duration fetchTimeout;
   private final Executor waiting;
 
@@ -68,6 +73,7 @@ final class AgentApi {
       NewestAssets newest,
       HostLeases leases,
       Preparation preparation,
+      Snapshots snapshots,
       AssetFiles files,
       Duration fetchTimeout,
       Executor waiting) {
@@ -76,6 +82,7 @@ final class AgentApi {
     this.offline = assets.offline();
     this.preparation = preparation;
     this.files = files;
+    this.snapshots = snapshots;
     this.newest = newest;
     this.leases = leases;
     this.fetchTimeout = fetchTimeout;
@@ -101,6 +108,8 @@ final class AgentApi {
     ServerCallHandler<Q, S> handler;
     if ("PrepareAssets".equals(method.getBareMethodName())) {
       handler = cast(prepareHandler());
+    } else if (method.equals(SetServiceGrpc.getPublishSnapshotMethod())) {
+      handler = cast(publishHandler());
     } else if (method.getType() != MethodDescriptor.MethodType.UNARY) {
       handler = (call, headers) -> new StreamForwarding<>(call, headers, cluster).start();
     } else {
@@ -125,6 +134,15 @@ final class AgentApi {
     return (call, headers) ->
         Contexts.interceptCall(
             Context.current().withValue(ClusterAssets.HEADERS, headers), call, headers, prepare);
+  }
+
+  private ServerCallHandler<PublishSnapshotRequest, PublishSnapshotResponse> publishHandler() {
+    return (call, headers) ->
+        ServerCalls.<PublishSnapshotRequest, PublishSnapshotResponse>asyncUnaryCall(
+                (request, response) ->
+                    Answers.answerOn(
+                        waiting, "directory", response, () -> snapshots.publish(request, headers)))
+            .startCall(call, headers);
   }
 
   private <Q, S> CompletableFuture<Nodes.Reply<S>> answer(
@@ -154,6 +172,12 @@ final class AgentApi {
                       GetAssetResponse.newBuilder()
                           .setAsset(offline.asset(id).getAsset())
                           .build()));
+    }
+    if (request instanceof AwaitSnapshotRequest asked) {
+      return cast(
+          snapshots
+              .await(scope, asked)
+              .thenApply(set -> new Nodes.Reply<>(set, new Metadata(), "")));
     }
     if (request instanceof AcquireAssetRequest asked) {
       return cast(leases.acquire(scope, asked, received));

@@ -47,15 +47,12 @@ record ClusterAssets(Cluster cluster, OfflineCatalog catalog, OfflineAnswers off
             scope.wantsLeases()
                 ? online(references)
                 : offline.either(
-                    scope,
-                    () -> online(references),
-                    () ->
-                        ResolveAssetsResponse.newBuilder()
-                            .addAllAssets(references.stream().map(offline::asset).toList())
-                            .build()));
+                    scope, () -> online(references), () -> offline.resolve(references)));
     scope.done();
     noteIndex(scope, reply);
-    return reply.message().getAssetsList().stream().map(ClusterAssets::found).toList();
+    return reply.message().getAssetsList().stream()
+        .map(known -> found(known, reply.message().getMembersList()))
+        .toList();
   }
 
   /** Asks the cluster, and remembers its answer. */
@@ -67,12 +64,18 @@ record ClusterAssets(Cluster cluster, OfflineCatalog catalog, OfflineAnswers off
             ResolveAssetsRequest.newBuilder()
                 .addAllAssetIds(references)
                 .setObeysRefusals(true)
+                .setKnowsSets(true)
                 .build(),
             new Metadata());
     var learned =
         call.thenApply(
             reply -> {
               reply.message().getAssetsList().forEach(known -> requireChecksum(known.getAsset()));
+              List<KnownAsset> members = reply.message().getMembersList();
+              catalog.learn(
+                  members.stream().map(member -> member.getAsset().getId()).toList(),
+                  members,
+                  changes);
               catalog.learn(references, reply.message().getAssetsList(), changes);
               return reply;
             });
@@ -89,7 +92,7 @@ record ClusterAssets(Cluster cluster, OfflineCatalog catalog, OfflineAnswers off
     }
   }
 
-  private static Found found(KnownAsset known) {
+  private static Found found(KnownAsset known, List<KnownAsset> members) {
     return new Found(
         known.getAsset(),
         known.getSignaturesList(),
@@ -97,7 +100,12 @@ record ClusterAssets(Cluster cluster, OfflineCatalog catalog, OfflineAnswers off
             ? Optional.of(
                 new PlacementSource.OfBytes("metadata.json", known.getMetadata().toByteArray()))
             : Optional.empty(),
-        known.getRefusal());
+        known.getRefusal(),
+        members.stream()
+            .filter(member -> known.getMembersMap().containsValue(member.getAsset().getId()))
+            .distinct()
+            .map(member -> found(member, List.of()))
+            .toList());
   }
 
   private static void noteIndex(CallScope scope, Nodes.Reply<?> reply) {

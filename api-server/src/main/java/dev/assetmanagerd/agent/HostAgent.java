@@ -15,6 +15,7 @@ import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
 import dev.assetmanagerd.prefetch.v1.Agent;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.process.ProgramVersion;
+import dev.assetmanagerd.set.HostFacts;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.PinnedBlobs;
@@ -56,6 +57,7 @@ public final class HostAgent {
   private final ChangeFollower follower;
   private final Reporter reporter;
   private final AgentApi api;
+  private final SnapshotUploads uploads;
   private final AssetFiles files;
   private final OfflineCatalog catalog;
   private final LeaseQueue leaseQueue;
@@ -167,6 +169,7 @@ public final class HostAgent {
             images.copies(),
             with.signatures(),
             settings.prepare(),
+            HostFacts.ofThisHost(settings.prefetch().hostLabels()),
             with.failPoints());
     Executor waiting = with.threads(Threads.unqueued("asset-prepare-%d", WAITING_THREADS));
     HostLeases leases =
@@ -175,9 +178,23 @@ public final class HostAgent {
             leaseQueue,
             settings.offlineLeases(),
             with.threads(Threads.pool("agent-lease-files", 1)));
+    this.uploads = with.closed(new SnapshotUploads(assets, with.meters()));
+    Snapshots snapshots =
+        new Snapshots(
+            assets,
+            preparation,
+            () -> new SnapshotCopy(cache, files, settings.prepare().fetchTimeout()),
+            uploads);
     this.api =
         new AgentApi(
-            assets, newest, leases, preparation, files, settings.prepare().fetchTimeout(), waiting);
+            assets,
+            newest,
+            leases,
+            preparation,
+            snapshots,
+            files,
+            settings.prepare().fetchTimeout(),
+            waiting);
 
     preparation.registerMetrics(with.meters());
     CacheMetrics.bind(cache, List.of("swarm", "node"), with.meters());
@@ -284,6 +301,13 @@ public final class HostAgent {
             streams.serve(request, (ServerCallStreamObserver<ReadCachedBlobChunk>) response);
           }
         });
+  }
+
+  /**
+   * Returns whether all snapshots are uploaded. Those that are not would be lost with this process.
+   */
+  public boolean awaitSnapshots(Duration timeout) {
+    return uploads.awaitIdle(timeout);
   }
 
   public BlobCache cache() {

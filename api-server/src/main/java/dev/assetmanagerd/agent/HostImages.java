@@ -7,10 +7,13 @@ import dev.assetmanagerd.agent.v1.KnownAsset;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.Backoff;
 import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.host.prefetch.Prefetcher;
 import dev.assetmanagerd.host.prepare.CopiesAhead;
+import dev.assetmanagerd.set.HostFacts;
+import dev.assetmanagerd.set.SetContent;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.SpareFiles;
@@ -23,6 +26,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -31,7 +35,9 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -58,6 +64,7 @@ final class HostImages
   private record Retry(int attempts, Deadline notBefore) {}
 
   private final AgentSettings settings;
+  private final HostFacts host;
   private final OfflineCatalog catalog;
   private final NewestAssets newest;
   private final ClusterAssets assets;
@@ -87,6 +94,7 @@ final class HostImages
       ReadyCopies ready,
       Meters meters) {
     this.settings = settings;
+    this.host = HostFacts.ofThisHost(settings.prefetch().hostLabels());
     this.catalog = assets.catalog();
     this.newest = newest;
     this.assets = assets;
@@ -99,7 +107,8 @@ final class HostImages
           throw new IllegalStateException("an agent finds its sources itself");
         };
     this.prefetcher =
-        new Prefetcher(settings.hostId(), files, copies, none, settings.prefetch(), meters);
+        new Prefetcher(
+            settings.hostId(), files, copies, none, this::membersFor, settings.prefetch(), meters);
     cache.useSpares(this);
     meters.gauge(
         "assetmanager_agent_assets_missing",
@@ -135,11 +144,18 @@ final class HostImages
     // A lease on an asset that was never prepared here is not that of a VM on this host.
     List<Want> wants =
         HostPlan.wants(
-            settings.hostId(),
-            settings.prefetch().hostLabels(),
-            catalog.leasedIds().stream().filter(known::containsKey).toList(),
-            catalog.channels(),
-            labelled.stream().filter(copies::areMadeOf).map(Asset::getId).toList());
+                settings.hostId(),
+                settings.prefetch().hostLabels(),
+                catalog.leasedIds().stream().filter(known::containsKey).toList(),
+                catalog.channels(),
+                labelled.stream()
+                    .filter(asset -> SetContent.isSet(asset) || copies.areMadeOf(asset))
+                    .map(Asset::getId)
+                    .toList())
+            .stream()
+            .flatMap(this::withMembers)
+            .distinct()
+            .toList();
     Map<String, Worth> worths = new HashMap<>();
     wants.forEach(
         want ->
@@ -148,6 +164,31 @@ final class HostImages
     last = new Plan(version, labelled, wants, worths);
     plan = last;
     return last;
+  }
+
+  private Stream<Want> withMembers(Want want) {
+    try {
+      List<SetContent.Member> members =
+          catalog.set(want.assetId()).map(set -> set.membersFor(host)).orElse(List.of());
+      return Stream.concat(
+          Stream.of(want),
+          members.stream()
+              .map(member -> new Want(member.id(), want.worth(), want.ordered(), member.shared())));
+    } catch (StatusRuntimeException e) {
+      return Stream.of(want); // no variant fits, which the host's report says
+    }
+  }
+
+  private Map<Asset, Boolean> membersFor(Asset set, HostFacts facts) {
+    Supplier<RuntimeException> unknown =
+        () -> ApiErrors.unavailable("the cluster has not described the set");
+    return catalog.set(set.getId()).orElseThrow(unknown).membersFor(facts).stream()
+        .collect(
+            Collectors.toMap(
+                member -> catalog.find(member.id()).orElseThrow(unknown).getAsset(),
+                SetContent.Member::shared,
+                Boolean::logicalAnd,
+                LinkedHashMap::new));
   }
 
   @Override
@@ -199,9 +240,9 @@ final class HostImages
           && isDue(want)) {
         backOff(want);
         if (want.worth() == Worth.LEASED) {
-          prefetcher.restore(asset.get());
+          prefetcher.restore(asset.get(), want.shared());
         } else {
-          var unused = prefetcher.begin(asset.get(), List.of(), List.of());
+          prefetcher.beginFile(asset.get(), want.shared(), List.of(), List.of());
         }
       }
     }
@@ -233,6 +274,9 @@ final class HostImages
   }
 
   private Optional<Blob> blobOf(Asset asset, boolean mayAsk) {
+    if (SetContent.isSet(asset)) {
+      return Optional.of(new Blob(asset.getChecksum(), 0, true)); // the catalog has its manifest
+    }
     Sha256 digest = new Sha256(asset.getChecksum());
     Optional<Long> here = cache.peek(digest).flatMap(file -> cache.dataBytes(digest));
     Optional<Long> bytes =

@@ -22,8 +22,13 @@ final class HostPlan {
    * An asset that the host should hold.
    *
    * @param ordered whether the leader says when to fetch it, so that all hosts share one download
+   * @param shared whether VMs link it, and need no copies
    */
-  record Want(String assetId, Worth worth, boolean ordered) {}
+  record Want(String assetId, Worth worth, boolean ordered, boolean shared) {
+    Want(String assetId, Worth worth, boolean ordered) {
+      this(assetId, worth, ordered, false);
+    }
+  }
 
   /**
    * The bytes of an asset.

@@ -2,6 +2,7 @@ package dev.assetmanagerd.agent;
 
 import com.google.common.collect.Comparators;
 import dev.assetmanagerd.agent.v1.KnownAsset;
+import dev.assetmanagerd.agent.v1.ResolveAssetsResponse;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.QueryAssetsResponse;
@@ -11,6 +12,8 @@ import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.cluster.peer.ForwardedCall;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.registry.model.AssetQuery;
+import dev.assetmanagerd.set.SetContent;
+import dev.assetmanagerd.set.v1.Variant;
 import dev.assetmanagerd.text.DurationText;
 import io.grpc.Context;
 import io.grpc.Deadline;
@@ -223,19 +226,50 @@ final class OfflineAnswers {
         .filter(
             known ->
                 known.getAsset().getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE
-                    && files.needsNoFetch(known.getAsset()))
+                    && isHere(known.getAsset()))
         .orElseThrow(() -> new Unknown("this host does not have " + ApiErrors.quoted(reference)));
+  }
+
+  private boolean isHere(Asset asset) {
+    if (!SetContent.isSet(asset)) {
+      return files.needsNoFetch(asset);
+    }
+    return catalog
+        .set(asset.getId())
+        .filter(
+            set ->
+                set.manifest().getVariantsList().stream().anyMatch(variant -> isHere(set, variant)))
+        .isPresent();
+  }
+
+  private boolean isHere(SetContent set, Variant variant) {
+    return variant.getFilesList().stream()
+        .allMatch(
+            member ->
+                member.getEmpty()
+                    || catalog
+                        .find(set.idOf(member))
+                        .filter(known -> files.needsNoFetch(known.getAsset()))
+                        .isPresent());
+  }
+
+  ResolveAssetsResponse resolve(List<String> references) {
+    List<KnownAsset> found = references.stream().map(this::asset).toList();
+    return ResolveAssetsResponse.newBuilder()
+        .addAllAssets(found)
+        .addAllMembers(
+            found.stream()
+                .flatMap(known -> known.getMembersMap().values().stream())
+                .flatMap(id -> catalog.find(id).stream())
+                .toList())
+        .build();
   }
 
   /** The matching assets that this host has. Never none, because the cluster may have one. */
   QueryAssetsResponse query(String channel, AssetQuery query) {
     List<Asset> found =
         (channel.isEmpty() ? catalog.list(query) : List.of(asset(channel).getAsset()))
-            .stream()
-                .filter(query::matches)
-                .filter(files::needsNoFetch)
-                .limit(query.limit())
-                .toList();
+            .stream().filter(query::matches).filter(this::isHere).limit(query.limit()).toList();
     if (found.isEmpty() || query.after() != null) {
       throw new Unknown("this host has no asset that matches");
     }

@@ -10,7 +10,9 @@ import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.channel.v1.Channel;
 import dev.assetmanagerd.registry.model.AssetQuery;
 import dev.assetmanagerd.registry.table.ChannelRows;
+import dev.assetmanagerd.set.SetContent;
 import dev.assetmanagerd.watch.v1.Change;
+import io.grpc.StatusRuntimeException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -18,6 +20,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -145,6 +148,10 @@ final class OfflineCatalog {
       changesSeen++;
       if ((assets.containsKey(change.getId()) || !missingWith(change.getId()).isEmpty())
           && stale.add(change.getId())) {
+        // The signatures of a member decide about its sets, too.
+        stale.addAll(
+            Maps.filterValues(assets, known -> known.getMembersMap().containsValue(change.getId()))
+                .keySet());
         version++;
       }
     }
@@ -267,7 +274,12 @@ final class OfflineCatalog {
     version += missing.values().removeIf(known -> !isHere.test(known.getAsset())) ? 1 : 0;
     long now = System.nanoTime();
     for (Asset asset : all()) {
-      if (!isHere.test(asset)
+      boolean hasMembers =
+          Objects.requireNonNull(assets.get(asset.getId())).getMembersMap().values().stream()
+              .map(assets::get)
+              .anyMatch(member -> member != null && isHere.test(member.getAsset()));
+      if (!hasMembers
+          && !isHere.test(asset)
           && now - usedNanos.getOrDefault(asset.getId(), now) > unused.toNanos()) {
         assets.remove(asset.getId());
         usedNanos.remove(asset.getId());
@@ -292,6 +304,18 @@ final class OfflineCatalog {
   synchronized Optional<KnownAsset> find(String reference) {
     String id = ChannelRows.isName(reference) ? target(reference) : reference;
     return stale.contains(id) ? Optional.empty() : Optional.ofNullable(assets.get(id));
+  }
+
+  /** The content of a set, even if that is stale; empty if this program cannot read it. */
+  synchronized Optional<SetContent> set(String id) {
+    try {
+      return Optional.ofNullable(assets.get(id))
+          .filter(known -> SetContent.isSet(known.getAsset()))
+          .map(
+              known -> SetContent.of(known.getAsset(), known.getMetadata(), known.getMembersMap()));
+    } catch (StatusRuntimeException e) {
+      return Optional.empty();
+    }
   }
 
   /** Empty if it is not known. It stays true for the bytes of a stale asset. */

@@ -56,7 +56,7 @@ public final class Deletion {
   }
 
   private DeleteAssetResponse response(String id, DeletionMarked marked) {
-    if (marked.getMarkedCount() == 1 || marked.getPurged()) {
+    if (marked.getMarkedCount() > 0 || marked.getPurged()) {
       failPoints.hit(FailPoint.DELETE_AFTER_MARK);
       reaper.run();
       return response(
@@ -92,6 +92,14 @@ public final class Deletion {
                   + " is the current or the next target of channel "
                   + refusal.getChannel()
                   + "; move or delete the channel first");
+      case WHY_IN_SET ->
+          response(
+              false,
+              "asset "
+                  + id
+                  + " is a member of set "
+                  + refusal.getSetId()
+                  + "; delete the set first");
       case WHY_TOO_YOUNG, WHY_UNSPECIFIED, UNRECOGNIZED ->
           throw new IllegalStateException("not an answer to this command: " + marked);
     };

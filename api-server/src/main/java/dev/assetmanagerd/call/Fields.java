@@ -172,6 +172,10 @@ public final class Fields {
     if (type == AssetType.ASSET_TYPE_UNSPECIFIED) {
       throw ApiErrors.invalid(field, "must be given");
     }
+    if (number >= AssetType.ASSET_TYPE_SET_VALUE) {
+      throw ApiErrors.invalid(
+          field, type.name(), "is only for sets; use \"set create\" or \"set upload\"");
+    }
     return type;
   }
 

@@ -28,6 +28,7 @@ import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.DeleteChannel;
 import dev.assetmanagerd.log.v1.MoveChannel;
 import dev.assetmanagerd.log.v1.RollBackChannel;
+import dev.assetmanagerd.prepare.RegistryAssets;
 import dev.assetmanagerd.registry.RegistryView;
 import io.grpc.Deadline;
 import io.grpc.stub.StreamObserver;
@@ -158,7 +159,10 @@ public final class ChannelService implements ChannelServiceGrpc.AsyncService {
                 Optional<Asset> asset = target.apply(view).flatMap(view::asset);
                 asset.ifPresent(
                     found ->
-                        signatures.requireSigned(field, found, view.signatures(found.getId())));
+                        signatures.requireNoRefusal(
+                            field,
+                            found,
+                            RegistryAssets.found(view, found).refusalBy(signatures.policy())));
                 return asset;
               });
     }

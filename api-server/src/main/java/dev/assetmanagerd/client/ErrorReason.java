@@ -19,6 +19,8 @@ public enum ErrorReason {
   BASE_UNREADABLE,
   /** The uploaded bytes have another digest than the client has announced. */
   CHECKSUM_MISMATCH,
+  /** The node receives as many uploads as it may. */
+  TOO_MANY_STREAMS,
   /** Within a command: its file was written during the upload. */
   FILE_CHANGED,
   /** Within a pull: the fault is with the server or what it sent, so another may do better. */

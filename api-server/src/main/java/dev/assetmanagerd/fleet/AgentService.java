@@ -29,14 +29,17 @@ import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.host.prepare.AssetSource;
 import dev.assetmanagerd.host.prepare.PrepareRequests;
 import dev.assetmanagerd.prefetch.v1.Agent;
+import dev.assetmanagerd.prepare.RegistryAssets;
 import dev.assetmanagerd.raft.PeerSpec;
 import dev.assetmanagerd.raft.RaftNode;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.set.SetContent;
 import dev.assetmanagerd.storage.place.PlacementSource;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -165,9 +168,14 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
     List<String> references = PrepareRequests.references(request.getAssetIdsList());
     ResolveAssetsResponse.Builder response = ResolveAssetsResponse.newBuilder();
     for (AssetSource.Found found : assets.resolve(CallScope.current(), references)) {
-      KnownAsset.Builder known =
-          response.addAssetsBuilder().setAsset(found.asset()).addAllSignatures(found.signatures());
-      judge(known);
+      if (SetContent.isSet(found.asset()) && !request.getKnowsSets()) {
+        throw ApiErrors.failedPrecondition(
+            "asset_ids: "
+                + ApiErrors.quoted(found.asset().getId())
+                + " is a set; upgrade this host's agent");
+      }
+      KnownAsset.Builder known = response.addAssetsBuilder().mergeFrom(known(found));
+      found.members().forEach(member -> response.addMembers(known(member)));
       if (!request.getObeysRefusals()) {
         signatures.requireNoRefusal("asset_ids", found.asset(), known.getRefusal());
       }
@@ -182,26 +190,30 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
   @Override
   public void describeAssets(
       DescribeAssetsRequest request, StreamObserver<DescribeAssetsResponse> response) {
+    List<AssetSource.Found> found = new ArrayList<>();
     Answers.answer(
         request,
         response,
         (scope, asked) ->
             registry
-                .readLinearizable(registry.deadline(), view -> describe(view, asked))
+                .readLinearizable(registry.deadline(), view -> describe(view, asked, found))
                 .thenApplyAsync(
                     described -> {
-                      described.getAssetsBuilderList().forEach(this::judge);
+                      found.forEach(one -> described.addAssets(known(one)));
                       return described.setLineage(lineage()).build();
                     },
                     answering));
   }
 
-  private void judge(KnownAsset.Builder known) {
-    known
+  private KnownAsset known(AssetSource.Found found) {
+    return KnownAsset.newBuilder()
+        .setAsset(found.asset())
+        .addAllSignatures(found.signatures())
+        .putAllMembers(found.memberIds())
         .setLineage(lineage())
-        .setSparseDigest(new RecordedDigests(registry).of(known.getAsset()))
-        .setRefusal(
-            signatures.policy().refusal(known.getAsset(), known.getSignaturesList()).orElse(""));
+        .setSparseDigest(new RecordedDigests(registry).of(found.asset()))
+        .setRefusal(found.refusalBy(signatures.policy()))
+        .build();
   }
 
   /** Never empty, so that agents can tell this node from an older one. */
@@ -209,8 +221,11 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
     return "/" + raft.lineage();
   }
 
+  /**
+   * @param found gets the assets, whose signatures are verified after the read
+   */
   private static DescribeAssetsResponse.Builder describe(
-      RegistryView view, DescribeAssetsRequest request) {
+      RegistryView view, DescribeAssetsRequest request, List<AssetSource.Found> found) {
     if (request.getAssetIdsCount() > DESCRIBED_MAX) {
       throw ApiErrors.invalid(
           "asset_ids",
@@ -228,12 +243,7 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
       }
       view.asset(id)
           .filter(asset -> asset.getStatus() != AssetStatus.ASSET_STATUS_DELETING)
-          .ifPresent(
-              asset ->
-                  response
-                      .addAssetsBuilder()
-                      .setAsset(asset)
-                      .addAllSignatures(view.signatures(id)));
+          .ifPresent(asset -> found.add(RegistryAssets.found(view, asset)));
     }
     return response.addAllChannels(request.getWithChannels() ? view.channels().all() : List.of());
   }

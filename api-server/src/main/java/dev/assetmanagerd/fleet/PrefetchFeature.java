@@ -1,6 +1,8 @@
 package dev.assetmanagerd.fleet;
 
+import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.asset.AccessTracker;
+import dev.assetmanagerd.asset.AssetReads;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.cluster.blob.PeerBlobs;
 import dev.assetmanagerd.cluster.peer.NodeLinks;
@@ -12,10 +14,17 @@ import dev.assetmanagerd.host.prefetch.Prefetcher;
 import dev.assetmanagerd.host.prepare.CopiesAhead;
 import dev.assetmanagerd.node.v1.HostServiceGrpc;
 import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
+import dev.assetmanagerd.prepare.RegistryAssets;
+import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.set.HostFacts;
+import dev.assetmanagerd.set.SetContent;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.Map;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.stream.Collectors;
 
 /**
  * Prefetching: the service for clients, and the one for other nodes.
@@ -50,7 +59,14 @@ public record PrefetchFeature(Prefetcher prefetcher, Fleet fleet, AgentDirectory
     PeerBlobs peers = new PeerBlobs(links, System::nanoTime);
     Prefetcher prefetcher =
         node.closeAtStop(
-            new Prefetcher(node.nodeId(), files, ahead, peers::arrivingAt, options, node.meters()));
+            new Prefetcher(
+                node.nodeId(),
+                files,
+                ahead,
+                peers::arrivingAt,
+                (set, host) -> node.registry().readLocal(view -> membersFor(view, set, host)),
+                options,
+                node.meters()));
     AgentSightings sightings = new AgentSightings(sightingsFile, System::nanoTime);
     AgentDirectory agents =
         node.closeAtStop(new AgentDirectory(node.nodeId(), sightings, System::nanoTime));
@@ -76,5 +92,15 @@ public record PrefetchFeature(Prefetcher prefetcher, Fleet fleet, AgentDirectory
     node.serve(PrefetchServiceGrpc.bindService(service));
     node.servePlain(HostServiceGrpc.bindService(service));
     return new PrefetchFeature(prefetcher, fleet, agents);
+  }
+
+  private static Map<Asset, Boolean> membersFor(RegistryView view, Asset set, HostFacts host) {
+    return RegistryAssets.found(view, set).content().membersFor(host).stream()
+        .collect(
+            Collectors.toMap(
+                member -> AssetReads.found(view, "asset_id", member.id()),
+                SetContent.Member::shared,
+                Boolean::logicalAnd,
+                LinkedHashMap::new));
   }
 }

@@ -27,6 +27,7 @@ import java.util.concurrent.CompletableFuture;
 /** Explains whether a collection would delete an asset now, and why. Changes nothing. */
 final class Explanation {
   private static final int PAGE = 1000;
+  private static final int MAX_SETS = 10;
   private static final int MAX_LEASES = 100_000;
 
   private final RegistryAccess registry;
@@ -72,6 +73,10 @@ final class Explanation {
     view.channels()
         .holders(id)
         .forEach(holder -> response.addReasons(inChannel(view, holder, asset)));
+    view.sets()
+        .holders(id, MAX_SETS)
+        .forEach(
+            set -> response.addReasons(reason(Kind.KIND_IN_SET, "it is a member of set " + set)));
     Holding holding = holding(view, id);
     if (holding.count() > 0) {
       response.addReasons(reason(Kind.KIND_LEASED, holding.text()));

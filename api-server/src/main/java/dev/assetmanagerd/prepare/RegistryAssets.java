@@ -20,6 +20,7 @@ import dev.assetmanagerd.log.v1.TouchAssets;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.Idle;
 import dev.assetmanagerd.registry.table.ChannelRows;
+import dev.assetmanagerd.set.SetContent;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.place.PlacementSource;
 import io.grpc.Deadline;
@@ -205,14 +206,19 @@ public final class RegistryAssets implements AssetSource {
     return found(view, leased.toBuilder().putAllLabels(now.getLabelsMap()).build());
   }
 
-  private static Found found(RegistryView view, Asset asset) {
+  /** Returns an asset with all that a host needs to know of it. */
+  public static Found found(RegistryView view, Asset asset) {
     boolean built = asset.getType() == AssetType.ASSET_TYPE_ROOTFS && !asset.getBuildId().isEmpty();
-    Optional<ByteString> json = built ? view.metadata(asset.getId()) : Optional.empty();
+    Optional<ByteString> json =
+        built || SetContent.isSet(asset) ? view.metadata(asset.getId()) : Optional.empty();
     return new Found(
         asset,
         view.signatures(asset.getId()),
         json.map(bytes -> new PlacementSource.OfBytes("metadata.json", bytes.toByteArray())),
-        "");
+        "",
+        view.sets().members(asset).stream()
+            .map(member -> new Found(member, view.signatures(member.getId())))
+            .toList());
   }
 
   private final class Taken implements Leases {

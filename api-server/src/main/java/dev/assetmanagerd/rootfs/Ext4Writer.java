@@ -65,6 +65,23 @@ public final class Ext4Writer {
   }
 
   /** The PATH of ordinary users lacks some of these directories. */
+  /**
+   * Writes an empty file system with few blocks that are not zeros, and returns its file. The init
+   * finds it by its label.
+   */
+  public static Path writeEmpty(Path directory, long sizeBytes) throws IOException {
+    if (find("mke2fs").isEmpty()) {
+      throw new IOException("mke2fs is missing; install the package e2fsprogs");
+    }
+    Files.writeString(directory.resolve("mke2fs.conf"), CONFIG);
+    run(
+        directory,
+        "mke2fs -q -F -t ext4 -T default -b 4096 -I 256 -i 16384 -m 0 -L vm-scratch -O ^has_journal,^resize_inode,sparse_super2 -E lazy_itable_init=1,num_backup_sb=0,root_owner=0:0 disk "
+            + sizeBytes / BLOCK_BYTES,
+        0);
+    return directory.resolve("disk");
+  }
+
   private static Optional<Path> find(String program) {
     return Stream.of("/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin")
         .map(directory -> Path.of(directory, program))
@@ -130,9 +147,15 @@ public final class Ext4Writer {
 
   /** debugfs exits with 0 after a command has failed, so whatever it complains about counts. */
   private static void run(Path directory, String line) throws IOException {
+    run(directory, line, 19);
+  }
+
+  private static void run(Path directory, String line, int niceness) throws IOException {
     List<String> words = Splitter.on(' ').splitToList(line);
     List<String> command = new ArrayList<>();
-    find("nice").ifPresent(nice -> command.addAll(List.of(nice.toString(), "-n", "19")));
+    find("nice")
+        .ifPresent(
+            nice -> command.addAll(List.of(nice.toString(), "-n", Integer.toString(niceness))));
     command.add(
         find(words.get(0))
             .orElseThrow(() -> ApiErrors.failedPrecondition(problem().orElse(line)))

@@ -346,9 +346,15 @@ final class AgentServer implements DaemonCommand.Running {
     KeptConnections kept = Objects.requireNonNull(connections);
     quiescing = true;
     while (kept.awaitClosed(giveUp)) {
+      if (!Objects.requireNonNull(host).awaitSnapshots(MAX_PAUSE)) {
+        if (giveUp.getAsBoolean()) {
+          break;
+        }
+        continue;
+      }
       socket.pause();
       Deadline end = Deadlines.after(MAX_PAUSE);
-      if (kept.awaitClosed(end::isExpired)) {
+      if (kept.awaitClosed(end::isExpired) && host.awaitSnapshots(Duration.ZERO)) {
         return true;
       }
       socket.acceptInto(Objects.requireNonNull(acceptor));

@@ -29,6 +29,7 @@ import dev.assetmanagerd.prepare.RegistryAssets;
 import dev.assetmanagerd.prepare.RegistryContent;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.raft.ReplicatedRegistry;
+import dev.assetmanagerd.set.HostFacts;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.place.Placement;
 import dev.assetmanagerd.storage.place.ReadyCopies;
@@ -111,6 +112,7 @@ record AssetFeature(
                 calls,
                 assets,
                 in.transfers(),
+                config.leases(),
                 blobs,
                 files,
                 indexes,
@@ -144,6 +146,7 @@ record AssetFeature(
             ahead,
             in.signatures(),
             config.prepare(),
+            HostFacts.ofThisHost(config.rollouts().prefetch().hostLabels()),
             failPoints);
     preparation.registerMetrics(node.meters());
 

@@ -31,6 +31,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -163,9 +164,13 @@ final class NodeCache {
   private static PinnedBlobs leased(ReplicatedRegistry registry) {
     return digests -> {
       List<String> checksums = digests.stream().map(Sha256::hex).toList();
-      return registry.query(view -> view.leases().leasedChecksums(checksums)).stream()
-          .map(Sha256::new)
-          .collect(Collectors.toUnmodifiableSet());
+      return registry.query(
+          view ->
+              Stream.concat(
+                      view.leases().leasedChecksums(checksums).stream(),
+                      checksums.stream().filter(view.sets()::isLeased))
+                  .map(Sha256::new)
+                  .collect(Collectors.toUnmodifiableSet()));
     };
   }
 }

@@ -25,7 +25,11 @@ record Rule(String name, Set<AssetType> types, Map<String, String> labels, List<
   }
 
   boolean appliesTo(Asset asset) {
-    return (types.isEmpty() || types.contains(asset.getType()))
+    // A file that was uploaded for a set could be anything, such as a kernel.
+    boolean untyped =
+        asset.getType() == AssetType.ASSET_TYPE_SET_FILE
+            && types.stream().anyMatch(type -> type.getNumber() < AssetType.ASSET_TYPE_SET_VALUE);
+    return (types.isEmpty() || types.contains(asset.getType()) || untyped)
         && asset.getLabelsMap().entrySet().containsAll(labels.entrySet());
   }
 

@@ -85,7 +85,9 @@ final class RuleBuilder {
       }
     }
     throw new IllegalArgumentException(
-        "\"" + text + "\" is not a type; the types are kernel, rootfs, initrd and disk-image");
+        "\""
+            + text
+            + "\" is not a type; the types are kernel, rootfs, initrd, disk-image, set and snapshot-file");
   }
 
   private static void putPair(Map<String, String> pairs, String text) {

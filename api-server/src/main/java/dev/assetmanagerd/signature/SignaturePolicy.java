@@ -10,6 +10,7 @@ import dev.assetmanagerd.api.v1.Asset;
 import java.nio.file.Path;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.regex.Pattern;
@@ -88,6 +89,39 @@ public final class SignaturePolicy {
       }
     }
     return Optional.empty();
+  }
+
+  /**
+   * The same for a set and its members. A member has the set's labels too, and meets a rule by its
+   * own signatures or by the set's.
+   */
+  public Optional<String> refusal(
+      Asset set, List<ByteString> signatures, Map<Asset, List<ByteString>> members) {
+    for (Rule rule : rules) {
+      for (var member : members.entrySet()) {
+        Asset asset = member.getKey();
+        if (appliesTo(rule, set, asset)
+            && objection(rule, asset.getChecksum(), member.getValue()).isPresent()) {
+          Optional<String> objection = objection(rule, set.getChecksum(), signatures);
+          if (objection.isPresent()) {
+            return Optional.of(
+                "the signature rule \"%s\" is met neither by the member \"%s\" nor by the set: %s"
+                    .formatted(rule.name(), asset.getName(), objection.get()));
+          }
+        }
+      }
+    }
+    return refusal(set, signatures);
+  }
+
+  /** Whether a rule applies to a set or to this member of it. */
+  public boolean covers(Asset set, Asset member) {
+    return rules.stream().anyMatch(rule -> rule.appliesTo(set) || appliesTo(rule, set, member));
+  }
+
+  private static boolean appliesTo(Rule rule, Asset set, Asset member) {
+    return rule.appliesTo(member)
+        || rule.appliesTo(member.toBuilder().putAllLabels(set.getLabelsMap()).build());
   }
 
   /** Names the signers of all rules who made this signature over the checksum. */

@@ -74,7 +74,7 @@ final class AssetStreams {
       if (length == asset.getSizeBytes() || asset.getChecksum().isEmpty()) {
         return store.open(asset.getLocation(), offset, length);
       }
-      return ofFile(files.holdVerified(asset, timeout), offset);
+      return ofFile(files.holdVerified(asset, timeout, false), offset);
     } catch (NoSuchFileException e) {
       throw AssetFiles.missing(asset);
     }

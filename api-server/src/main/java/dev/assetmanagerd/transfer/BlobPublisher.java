@@ -17,6 +17,7 @@ import dev.assetmanagerd.log.v1.AssetRegistered;
 import dev.assetmanagerd.log.v1.BlobReserved;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.RegisterAsset;
 import dev.assetmanagerd.log.v1.Rejection;
 import dev.assetmanagerd.log.v1.ReserveBlob;
 import dev.assetmanagerd.log.v1.UploadState;
@@ -27,6 +28,7 @@ import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.blob.SpooledFile;
+import dev.assetmanagerd.storage.file.FileModes;
 import dev.assetmanagerd.storage.file.SparseChannel;
 import dev.assetmanagerd.storage.stream.Digests;
 import io.grpc.Context;
@@ -34,7 +36,10 @@ import io.grpc.Deadline;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.ReadableByteChannel;
+import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -156,6 +161,13 @@ final class BlobPublisher {
 
   /** Returns the bytes of a spool file. Putting them leaves the file in place. */
   Content spooled(SpooledFile file) {
+    return spooled(file, false);
+  }
+
+  /**
+   * @param secret whether other users of a directory must not read the blob
+   */
+  Content spooled(SpooledFile file, boolean secret) {
     return new Content() {
       @Override
       public long sizeBytes() {
@@ -179,7 +191,18 @@ final class BlobPublisher {
 
       @Override
       public void put(String location) throws IOException {
-        writer.put(file.duplicate(writer.steps()), location, file.digest(), file.sizeBytes());
+        Path staged = file.duplicate(writer.steps());
+        if (secret) {
+          var unused =
+              writer
+                  .steps()
+                  .run(
+                      "chmod",
+                      () ->
+                          Files.setPosixFilePermissions(
+                              staged, PosixFilePermissions.fromString(FileModes.SECRET)));
+        }
+        writer.put(staged, location, file.digest(), file.sizeBytes());
         try {
           if (file.index().isPresent()) {
             writer.indexes().put(file.digest(), file.index().get());
@@ -246,19 +269,36 @@ final class BlobPublisher {
     Asset asset = BuildLabels.addTo(complete, registry, deadline);
     signatures.complete(asset, given);
     List<ByteString> toStore = slots.toStore(asset, given, deadline);
-    // Limits the pauses between attempts. The time that the store needs does not count.
+    Content once = once(bytes);
+    AssetRegistered registered =
+        retry(deadline, () -> putAndRegister(scope, asset, toStore, once, uploadId, room));
+    slots.confirm(registered, toStore, registry.deadlineAfterTransfer());
+    return registered.getAsset();
+  }
+
+  Content once(Content bytes) {
+    return new PutOnce(bytes);
+  }
+
+  /** Stores bytes and registers them. */
+  interface Attempt {
+    Outcome run() throws IOException;
+  }
+
+  /**
+   * @param deadline limits the pauses between attempts. The time that the store needs does not
+   *     count
+   */
+  AssetRegistered retry(Deadline deadline, Attempt attempt) throws IOException {
     long leftMillis = deadline.timeRemaining(TimeUnit.MILLISECONDS);
-    Content once = new PutOnce(bytes);
     for (int retries = 0; ; retries++) {
       long pauseMillis = BACKOFF.pause(retries).toMillis();
       if (Context.current().isCancelled()) {
         throw ApiErrors.cancelled("the client gave up before the asset was registered");
       }
-      Outcome outcome = putAndRegister(scope, asset, toStore, once, uploadId, room);
+      Outcome outcome = attempt.run();
       if (!isWorthRetrying(outcome.getRejection().getRule()) || leftMillis <= pauseMillis) {
-        AssetRegistered registered = RegistryAccess.accepted(outcome).getAssetRegistered();
-        slots.confirm(registered, toStore, registry.deadlineAfterTransfer());
-        return registered.getAsset();
+        return RegistryAccess.accepted(outcome).getAssetRegistered();
       }
       pause(pauseMillis, registry.deadlineAfterTransfer());
       leftMillis -= pauseMillis;
@@ -271,7 +311,7 @@ final class BlobPublisher {
   }
 
   /** Refuses an id that is in use before anything is published. */
-  private void checkId(Asset asset, Deadline deadline) {
+  void checkId(Asset asset, Deadline deadline) {
     if (asset.getId().isEmpty()) {
       return;
     }
@@ -294,20 +334,31 @@ final class BlobPublisher {
       String uploadId,
       QuotaReservation room)
       throws IOException {
+    return register(
+        scope,
+        Command.newBuilder()
+            .setRegisterAsset(
+                put(scope, asset, toStore, bytes)
+                    .setUploadId(uploadId)
+                    .setQuotaReservationId(room.id())),
+        room);
+  }
+
+  /** Stores the bytes under a reservation, and returns the command that registers them. */
+  RegisterAsset.Builder put(CallScope scope, Asset asset, List<ByteString> toStore, Content bytes)
+      throws IOException {
     BlobReserved reserved = reserve(scope, asset, registry.deadlineAfterTransfer());
     failPoints.hit(FailPoint.UPLOAD_AFTER_RESERVE);
     // Also if the registry knows the blob: it may be gone or damaged.
     bytes.put(reserved.getLocation());
     failPoints.hit(FailPoint.UPLOAD_AFTER_PUT);
-    Command.Builder command =
-        Command.newBuilder()
-            .setRegisterAsset(
-                SignatureSlots.registering(toStore)
-                    .setAsset(asset.toBuilder().setLocation(reserved.getLocation()))
-                    .setReservationId(reserved.getReservationId())
-                    .setUploadId(uploadId)
-                    .setSparseDigest(bytes.sparseDigest())
-                    .setQuotaReservationId(room.id()));
+    return SignatureSlots.registering(toStore)
+        .setAsset(asset.toBuilder().setLocation(reserved.getLocation()))
+        .setReservationId(reserved.getReservationId())
+        .setSparseDigest(bytes.sparseDigest());
+  }
+
+  Outcome register(CallScope scope, Command.Builder command, QuotaReservation room) {
     Outcome outcome =
         registry.proposeRawAndWait(scope, scope.keyed(command), registry.deadlineAfterTransfer());
     failPoints.hit(FailPoint.UPLOAD_AFTER_REGISTER);

@@ -1,6 +1,9 @@
 package dev.assetmanagerd.transfer;
 
+import dev.assetmanagerd.access.Caller;
+import dev.assetmanagerd.access.Role;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.asset.RecordedDigests;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
@@ -24,6 +27,7 @@ import java.io.IOException;
 import java.nio.channels.ReadableByteChannel;
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.Semaphore;
@@ -147,6 +151,13 @@ final class Downloads {
     Deadline deadline = registry.deadline();
     try (WorkingLeases.Held held = working.take(scope, List.of(id), caller(scope), deadline)) {
       Asset asset = held.assets().get(0);
+      if (asset.getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE
+          && Caller.current().roles().equals(Set.of(Role.READER))) {
+        throw ApiErrors.permissionDenied(
+            "id: asset "
+                + ApiErrors.quoted(asset.getId())
+                + " holds the secrets of a VM, so the role reader is not enough");
+      }
       Range range = Range.of(request, asset);
       try (ReadableByteChannel bytes =
           streams.open(asset, range.offset(), range.length(), fetchTimeout())) {

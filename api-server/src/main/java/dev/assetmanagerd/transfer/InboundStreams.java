@@ -1,6 +1,7 @@
 package dev.assetmanagerd.transfer;
 
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.client.ErrorReason;
 import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
 import java.time.Duration;
@@ -51,8 +52,9 @@ final class InboundStreams implements AutoCloseable {
   <Q, S> StreamObserver<Q> start(
       InboundStream.Handler<Q, S> handler, ServerCallStreamObserver<S> response) {
     if (!permits.tryAcquire()) {
-      throw ApiErrors.resourceExhausted(
-          maxRunning + " " + kind + " run on this node already; try another one, or later");
+      throw ErrorReason.TOO_MANY_STREAMS.addTo(
+          ApiErrors.resourceExhausted(
+              maxRunning + " " + kind + " run on this node already; try another one, or later"));
     }
     InboundStream<Q, S> stream = new InboundStream<>(handler, response, this::ended, this::running);
     running.add(stream);

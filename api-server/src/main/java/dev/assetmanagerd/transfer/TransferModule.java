@@ -12,10 +12,12 @@ import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.host.files.SignatureCheck;
+import dev.assetmanagerd.lease.LeaseLimits;
 import dev.assetmanagerd.lease.WorkingLeases;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.quota.v1.QuotaServiceGrpc;
 import dev.assetmanagerd.raft.Ulids;
+import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.Spool;
 import dev.assetmanagerd.storage.index.ByteCounts;
@@ -62,6 +64,7 @@ public final class TransferModule implements AutoCloseable {
       RegistryAccess registry,
       AssetSettings assets,
       TransferSettings settings,
+      LeaseLimits leases,
       BlobStore blobs,
       AssetFiles files,
       AssetIndexes indexes,
@@ -79,8 +82,8 @@ public final class TransferModule implements AutoCloseable {
     BlobPublisher publisher =
         new BlobPublisher(
             registry, blobs, blobs, signatures, assets.check(), limits.reservation(), failPoints);
-    QuotaReservations quotas =
-        new QuotaReservations(registry, timer, new Ulids(new SecureRandom()), clock);
+    Ulids ids = new Ulids(new SecureRandom());
+    QuotaReservations quotas = new QuotaReservations(registry, timer, ids, clock);
     this.uploads =
         new Uploads(
             assets, limits, nodeId, blobs, publisher, quotas, signatures, spoolWriters, timer);
@@ -120,10 +123,22 @@ public final class TransferModule implements AutoCloseable {
                     writes,
                     completion,
                     completing)),
+            SetServiceGrpc.bindService(
+                new SetService(
+                    new SetDraft.Shared(
+                        registry,
+                        uploads,
+                        publisher,
+                        assets,
+                        leases,
+                        signatures,
+                        () -> ids.next(clock.millis())),
+                    chunks,
+                    completing)),
             QuotaServiceGrpc.bindService(new QuotaService(registry)));
   }
 
-  /** The transfer service and the quota service. */
+  /** The services for transfers, sets and quotas. */
   public List<ServerServiceDefinition> services() {
     return services;
   }

@@ -32,7 +32,8 @@ final class UploadChunks implements Closeable {
   record Shared(
       RegistryAccess registry, AssetFiles files, Duration fetchTimeout, ByteCounts counts) {}
 
-  private record Base(String id, SparseReader file) implements Unpacker.Base, SparseChannel {
+  private record Base(String id, String checksum, SparseReader file)
+      implements Unpacker.Base, SparseChannel {
     @Override
     public void copy(long offset, long length, ByteSink sink) throws IOException {
       file.seek(offset);
@@ -100,6 +101,11 @@ final class UploadChunks implements Closeable {
     return counted(new Unpacker(chunk, base));
   }
 
+  /** Empty if no chunk had a base. */
+  String baseChecksum() {
+    return base == null ? "" : base.checksum();
+  }
+
   private Unpacker counted(Unpacker chunk) {
     shared.counts().add(chunk.movedBytes(), chunk.zeroBytes(), chunk.baseBytes());
     return chunk;
@@ -114,7 +120,7 @@ final class UploadChunks implements Closeable {
             .filter(found -> found.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE)
             .orElseThrow(() -> unreadable(id, "there is no such available asset"));
     try (LocalBlob file = shared.files().hold(asset, shared.fetchTimeout())) {
-      return new Base(id, SparseReader.open(file.path(), 0));
+      return new Base(id, asset.getChecksum(), SparseReader.open(file.path(), 0));
     } catch (IOException | RuntimeException e) {
       throw unreadable(id, ApiErrors.of(e).getStatus().getDescription());
     }
@@ -130,6 +136,7 @@ final class UploadChunks implements Closeable {
   public void close() throws IOException {
     if (base != null) {
       base.close();
+      base = null;
     }
   }
 }

@@ -21,6 +21,7 @@ import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /** The running uploads on this node that consist of one stream. Thread-safe. */
@@ -58,10 +59,13 @@ final class Uploads implements AutoCloseable {
 
   StreamObserver<UploadAssetRequest> start(
       StreamObserver<UploadAssetResponse> response, UploadChunks chunks) {
+    return start(response, () -> new UploadCall(this, CallScope.current(), chunks));
+  }
+
+  <Q, S> StreamObserver<Q> start(
+      StreamObserver<S> response, Supplier<InboundStream.Handler<Q, S>> handler) {
     try {
-      return streams.start(
-          new UploadCall(this, CallScope.current(), chunks),
-          (ServerCallStreamObserver<UploadAssetResponse>) response);
+      return streams.start(handler.get(), (ServerCallStreamObserver<S>) response);
     } catch (RuntimeException e) {
       response.onError(ApiErrors.of(e));
       return new IgnoredStream<>();

@@ -42,6 +42,7 @@ import dev.assetmanagerd.registry.table.Progress;
 import dev.assetmanagerd.registry.table.PullRows;
 import dev.assetmanagerd.registry.table.QuotaRows;
 import dev.assetmanagerd.registry.table.Replies;
+import dev.assetmanagerd.registry.table.SetRows;
 import dev.assetmanagerd.registry.table.Survey;
 import dev.assetmanagerd.registry.table.UploadQueries;
 import dev.assetmanagerd.registry.table.UploadRows;
@@ -130,6 +131,10 @@ public final class RegistryView {
 
   public DigestRows digests() {
     return new DigestRows(open(), formatLevel());
+  }
+
+  public SetRows sets() {
+    return new SetRows(open(), formatLevel());
   }
 
   public UploadQueries uploads() {
@@ -268,7 +273,7 @@ public final class RegistryView {
     return PullRows.order(open(), buildKey, formatLevel());
   }
 
-  /** The metadata.json of an image that the leader has built. */
+  /** The metadata.json of an image that the leader has built, or the manifest of a set. */
   public Optional<ByteString> metadata(String assetId) {
     return PullRows.metadata(open(), assetId, formatLevel());
   }

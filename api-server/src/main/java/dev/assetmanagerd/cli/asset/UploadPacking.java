@@ -1,18 +1,15 @@
 package dev.assetmanagerd.cli.asset;
 
-import com.google.common.collect.Iterators;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.packing.BaseBlocks;
 import dev.assetmanagerd.packing.Packer;
 import dev.assetmanagerd.packing.v1.Packing;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.file.SparseReader;
-import dev.assetmanagerd.storage.index.BlockIndex;
 import dev.assetmanagerd.storage.index.ByteCounts;
-import dev.assetmanagerd.storage.index.IndexReader;
-import dev.assetmanagerd.storage.index.KnownBlocks;
 import dev.assetmanagerd.transfer.v1.FindBaseRequest;
 import dev.assetmanagerd.transfer.v1.FindBaseResponse;
 import dev.assetmanagerd.transfer.v1.TransferServiceGrpc;
@@ -20,11 +17,8 @@ import io.grpc.Channel;
 import io.grpc.Status;
 import java.io.Closeable;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.PrintWriter;
-import java.io.SequenceInputStream;
 import java.nio.ByteBuffer;
-import java.nio.file.Files;
 import java.util.Iterator;
 import org.jspecify.annotations.Nullable;
 
@@ -41,7 +35,7 @@ final class UploadPacking implements Closeable {
   private String baseId = "";
 
   /** Null if there is no base, or the base has the same bytes as the file. */
-  private @Nullable KnownBlocks blocks;
+  private @Nullable BaseBlocks blocks;
 
   UploadPacking(PrintWriter err) {
     this.err = err;
@@ -101,15 +95,9 @@ final class UploadPacking implements Closeable {
     if (!messages.hasNext()) {
       return ""; // there is none, or it is too small to have an index
     }
-    try (InputStream in =
-        new SequenceInputStream(
-            Iterators.asEnumeration(
-                Iterators.transform(messages, next -> next.getIndex().newInput())))) {
+    try {
       close();
-      blocks = new KnownBlocks(Files.createTempFile("assetmanagerd-base", ""));
-      IndexReader index = new IndexReader(in, base.getSizeBytes());
-      blocks.add(index);
-      index.finish();
+      blocks = new BaseBlocks(base, messages);
       return base.getId();
     } catch (IOException e) {
       warn("the index of " + base.getId() + " cannot be used: " + e);
@@ -131,8 +119,7 @@ final class UploadPacking implements Closeable {
     if (baseId.isEmpty() || blocks == null) {
       return baseId.isEmpty() ? Packer.Sources.DATA : position;
     }
-    KnownBlocks.Place place = blocks.find(BlockIndex.hash(block));
-    return place == null ? Packer.Sources.DATA : place.offset();
+    return blocks.find(position, block);
   }
 
   /** Leaves out less from now on, if that may be the reason for a failure. Returns whether so. */

@@ -4,6 +4,7 @@ import com.google.common.collect.ConcurrentHashMultiset;
 import com.google.common.collect.Iterables;
 import com.google.common.collect.Multiset;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.storage.blob.BlobReader;
@@ -37,6 +38,7 @@ import java.util.OptionalLong;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -108,9 +110,16 @@ public final class AssetFiles {
    * @param timeout how long to wait for bytes that must be fetched
    */
   public LocalBlob hold(Asset asset, Duration timeout) throws IOException {
+    return hold(asset, timeout, false);
+  }
+
+  /**
+   * @param signed whether a signature on its set needs the SHA-256
+   */
+  public LocalBlob hold(Asset asset, Duration timeout, boolean signed) throws IOException {
     awaited.add(asset.getChecksum());
     try {
-      return hold(asset, timeout, UnaryOperator.identity());
+      return hold(asset, timeout, UnaryOperator.identity(), signed);
     } finally {
       awaited.remove(asset.getChecksum());
     }
@@ -123,9 +132,15 @@ public final class AssetFiles {
    */
   public LocalBlob hold(Asset asset, Duration timeout, UnaryOperator<List<BlobSource>> sources)
       throws IOException {
+    return hold(asset, timeout, sources, false);
+  }
+
+  private LocalBlob hold(
+      Asset asset, Duration timeout, UnaryOperator<List<BlobSource>> sources, boolean signed)
+      throws IOException {
     Optional<LocalBlobs> cache = cacheFor(asset);
     return cache.isPresent()
-        ? fromCache(cache.get(), asset, timeout, sources.apply(sourcesOf(asset)))
+        ? fromCache(cache.get(), asset, timeout, sources.apply(sourcesOf(asset)), signed)
         : fromStore(reader(asset), asset);
   }
 
@@ -152,8 +167,8 @@ public final class AssetFiles {
    * A signature covers only the SHA-256, so the registry's word is not enough for this host's own
    * rules.
    */
-  private String trustedDigest(Asset asset) {
-    return signatures.policy().ruleFor(asset).isPresent() ? "" : digests.of(asset);
+  private String trustedDigest(Asset asset, boolean signed) {
+    return signed || signatures.policy().ruleFor(asset).isPresent() ? "" : digests.of(asset);
   }
 
   /** Whether a call is waiting for these bytes. */
@@ -183,14 +198,17 @@ public final class AssetFiles {
    * Like {@link #hold(Asset, Duration)}, but also checks a file of a local store against the
    * checksum.
    */
-  public LocalBlob holdVerified(Asset asset, Duration timeout) throws IOException {
+  public LocalBlob holdVerified(Asset asset, Duration timeout, boolean signed) throws IOException {
     LocalBlob file = hold(asset, timeout);
     boolean right = false;
     try {
       right =
           isCached(asset)
               || verified.isRight(
-                  file.path(), new Sha256(asset.getChecksum()), trustedDigest(asset), timeout);
+                  file.path(),
+                  new Sha256(asset.getChecksum()),
+                  trustedDigest(asset, signed),
+                  timeout);
       if (!right) {
         throw wrong(asset);
       }
@@ -328,7 +346,7 @@ public final class AssetFiles {
   }
 
   private LocalBlob fromCache(
-      LocalBlobs cache, Asset asset, Duration timeout, List<BlobSource> sources)
+      LocalBlobs cache, Asset asset, Duration timeout, List<BlobSource> sources, boolean signed)
       throws IOException {
     Sha256 digest = new Sha256(asset.getChecksum());
 
@@ -339,9 +357,13 @@ public final class AssetFiles {
               asset.getSizeBytes(),
               sources,
               () ->
-                  versions.apply(asset).stream().filter(Sha256::isDigest).map(Sha256::new).toList(),
-              trustedDigest(asset),
-              digests.recorder(asset).orElse(null)),
+                  Stream.concat(Stream.of(asset.getSourceImage()), versions.apply(asset).stream())
+                      .filter(Sha256::isDigest)
+                      .map(Sha256::new)
+                      .toList(),
+              trustedDigest(asset, signed),
+              digests.recorder(asset).orElse(null),
+              asset.getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE),
           timeout,
           Context.current()::isCancelled);
     } catch (NoSuchFileException e) {

@@ -8,11 +8,15 @@ import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.host.prepare.CopiesAhead;
 import dev.assetmanagerd.prefetch.v1.Host;
+import dev.assetmanagerd.set.HostFacts;
+import dev.assetmanagerd.set.SetContent;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.BlobSource;
 import dev.assetmanagerd.storage.cache.CacheFullException;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.telemetry.Meters;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
 import io.micrometer.core.instrument.Counter;
 import java.io.IOException;
 import java.time.Duration;
@@ -35,6 +39,16 @@ import org.slf4j.LoggerFactory;
 public final class Prefetcher implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(Prefetcher.class);
 
+  /** A set has the first of these states that a member has. */
+  private static final List<Host.State> STATE_OF_SET =
+      List.of(
+          Host.State.STATE_FETCHING,
+          Host.State.STATE_COPYING,
+          Host.State.STATE_QUEUED,
+          Host.State.STATE_FAILED,
+          Host.State.STATE_ABSENT,
+          Host.State.STATE_PRESENT);
+
   private static final int MAX_JOBS = 64;
   private static final Duration FAILURE_SHOWN = Duration.ofMinutes(10);
   private static final int MAX_FAILURES = 1000;
@@ -48,6 +62,12 @@ public final class Prefetcher implements AutoCloseable {
     BlobSource arrivingAt(String nodeId, Sha256 digest, BooleanSupplier patient);
   }
 
+  /** Knows the members of sets. */
+  public interface Sets {
+    /** Returns the members for a host, and whether each is shared. Throws if no variant fits. */
+    Map<Asset, Boolean> membersFor(Asset set, HostFacts host);
+  }
+
   /** A running or queued prefetch. */
   private static final class Job {
     /** What it adds to the cache. */
@@ -55,7 +75,11 @@ public final class Prefetcher implements AutoCloseable {
 
     volatile Host.State state = Host.State.STATE_QUEUED;
 
-    Job(long bytes) {
+    /** Whether VMs link it, and need no copies. */
+    final boolean shared;
+
+    Job(long bytes, boolean shared) {
+      this.shared = shared;
       this.bytes = bytes;
     }
   }
@@ -69,6 +93,8 @@ public final class Prefetcher implements AutoCloseable {
   private final AssetFiles files;
   private final CopiesAhead copies;
   private final Upstream peers;
+  private final Sets sets;
+  private final HostFacts facts;
   private final PrefetchOptions options;
   private final RateLimiter rate;
   private final ExecutorService thread = Threads.pool("asset-prefetch-%d", 1);
@@ -91,8 +117,11 @@ public final class Prefetcher implements AutoCloseable {
       AssetFiles files,
       CopiesAhead copies,
       Upstream peers,
+      Sets sets,
       PrefetchOptions options,
       Meters meters) {
+    this.sets = sets;
+    this.facts = HostFacts.ofThisHost(options.hostLabels());
     this.nodeId = nodeId;
     this.files = files;
     this.copies = copies;
@@ -130,6 +159,42 @@ public final class Prefetcher implements AutoCloseable {
 
   /** What this host has of an asset. */
   public Host holding(Asset asset) throws IOException {
+    return SetContent.isSet(asset) ? holdingOfSet(asset) : holdingOfFile(asset);
+  }
+
+  /** A set is as far as the last of its members. Its present bytes stand for their share. */
+  private Host holdingOfSet(Asset set) throws IOException {
+    Host.Builder sum =
+        Host.newBuilder()
+            .setNodeId(nodeId)
+            .putAllLabels(options.hostLabels())
+            .setState(Host.State.STATE_PRESENT);
+    long all = 0;
+    long present = 0;
+    try {
+      for (Asset member : sets.membersFor(set, facts).keySet()) {
+        Host one = holdingOfFile(member);
+        all += member.getSizeBytes();
+        present += one.getPresentBytes();
+        sum.setMovedBytes(sum.getMovedBytes() + one.getMovedBytes())
+            .setSkippedBytes(sum.getSkippedBytes() + one.getSkippedBytes())
+            .setReusedBytes(sum.getReusedBytes() + one.getReusedBytes());
+        if (STATE_OF_SET.indexOf(one.getState()) < STATE_OF_SET.indexOf(sum.getState())) {
+          sum.setState(one.getState()).setError(one.getError()).setNoRoom(one.getNoRoom());
+        }
+      }
+    } catch (StatusRuntimeException e) {
+      return (e.getStatus().getCode() == Status.Code.FAILED_PRECONDITION
+              ? sum.setState(Host.State.STATE_FAILED)
+                  .setError(String.valueOf(e.getStatus().getDescription()))
+              : sum.setState(Host.State.STATE_ABSENT))
+          .build();
+    }
+    return sum.setPresentBytes(all == 0 ? set.getSizeBytes() : set.getSizeBytes() * present / all)
+        .build();
+  }
+
+  private Host holdingOfFile(Asset asset) throws IOException {
     // In this order, a fetch that ends meanwhile is not missed.
     Job job = jobs.get(asset.getChecksum());
     OptionalLong arrived = files.arrivedBytes(asset);
@@ -171,6 +236,20 @@ public final class Prefetcher implements AutoCloseable {
    *     at once
    */
   public Host begin(Asset asset, List<String> upstream, List<String> queued) throws IOException {
+    Map<Asset, Boolean> wanted;
+    try {
+      wanted = SetContent.isSet(asset) ? sets.membersFor(asset, facts) : Map.of(asset, false);
+    } catch (StatusRuntimeException e) {
+      wanted = Map.of(); // the result says why
+    }
+    for (var file : wanted.entrySet()) {
+      beginFile(file.getKey(), file.getValue(), upstream, queued);
+    }
+    return holding(asset);
+  }
+
+  public void beginFile(Asset asset, boolean shared, List<String> upstream, List<String> queued)
+      throws IOException {
     long bytes = files.isHere(asset) || !files.isCached(asset) ? 0 : asset.getSizeBytes();
     // Counting the zeros takes a request, which is worth it only if they decide.
     queue(
@@ -178,15 +257,15 @@ public final class Prefetcher implements AutoCloseable {
         new Job(
             bytes > options.maxBytes() - queuedBytes()
                 ? files.dataBytes(asset).orElse(bytes)
-                : bytes),
+                : bytes,
+            shared),
         upstream,
         queued);
-    return holding(asset);
   }
 
   /** Queues the fetch of an asset that running VMs use. PREFETCH_CACHE_SHARE does not limit it. */
-  public void restore(Asset asset) {
-    queue(asset, new Job(0), List.of(), List.of());
+  public void restore(Asset asset, boolean shared) {
+    queue(asset, new Job(0, shared), List.of(), List.of());
   }
 
   public boolean isIdle() {
@@ -229,7 +308,9 @@ public final class Prefetcher implements AutoCloseable {
     try (LocalBlob file =
         files.hold(asset, options.fetchTimeout(), usual -> sources(asset, upstream, usual))) {
       job.state = Host.State.STATE_COPYING;
-      copies.make(asset, file);
+      if (!job.shared) {
+        copies.make(asset, file);
+      }
       completed.increment();
     } catch (IOException | RuntimeException e) {
       fail(

@@ -1,11 +1,11 @@
 package dev.assetmanagerd.host.prepare;
 
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.host.prepare.AssetSource.Found;
@@ -25,16 +25,12 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -43,11 +39,11 @@ import org.slf4j.LoggerFactory;
 final class AssetPlacer {
   private static final Logger log = LoggerFactory.getLogger(AssetPlacer.class);
 
-  /**
-   * @param references ids and channels
-   */
   record Call(
-      CallScope scope, List<String> references, VmDirectory directory, Deadline fetchDeadline) {}
+      CallScope scope,
+      PrepareAssetsRequest request,
+      VmDirectory directory,
+      Deadline fetchDeadline) {}
 
   private final AssetSource cluster;
 
@@ -59,6 +55,7 @@ final class AssetPlacer {
   private final PrepareOptions options;
   private final FailPoints failPoints;
   private final PrepareCounters counters;
+  private final EmptyDisks emptyDisks = new EmptyDisks();
   private final Semaphore roomTurn = new Semaphore(1, true);
   private final AtomicBoolean warnedOfOwner = new AtomicBoolean();
 
@@ -88,41 +85,39 @@ final class AssetPlacer {
    * @param leased whether leases protect the assets; only then are bytes fetched in parallel
    * @param awaited says whether to go on with a copy
    */
-  PrepareAssetsResponse place(Call call, List<Found> found, boolean leased, BooleanSupplier awaited)
+  PrepareAssetsResponse place(Call call, Layout layout, boolean leased, BooleanSupplier awaited)
       throws IOException {
-    Set<String> signed = requireSigned(found);
-    List<Asset> assets = found.stream().map(Found::asset).toList();
-    Map<String, String> channelAssets = channelAssets(call.references(), assets);
-    FileNames names = new FileNames(call.scope().prepare().resolved(channelAssets).targetNames());
-    List<String> fileNames = assets.stream().map(names::claimFile).toList();
+    for (Found found : layout.found) {
+      signatures.requireNoRefusal("asset_ids", found.asset(), found.refusal());
+      signatures.requireNoRefusal("asset_ids", found.asset(), found.refusalBy(signatures.policy()));
+    }
+    List<Asset> assets = layout.assets();
+    List<PlacementItem> items = new ArrayList<>(layout.manifest.stream().toList());
     call.scope()
         .doing("the bytes of the assets are being fetched to this host", files.timeLeft(assets));
     try (FetchedFiles fetched =
         FetchedFiles.hold(
-            (asset, timeout) ->
-                signed.contains(asset.getId())
-                    ? verified(asset, timeout)
-                    : files.hold(asset, timeout),
+            (asset, timeout) -> hold(layout, asset, timeout),
             cluster,
             assets,
             call.fetchDeadline(),
             leased ? fetchers : Runnable::run,
             roomTurn)) {
-      List<PlacementItem> items = new ArrayList<>();
       for (int i = 0; i < assets.size(); i++) {
-        Asset asset = assets.get(i);
-        items.add(
-            new PlacementItem(
-                new PlacementSource.OfFile(fetched.path(i), asset.getChecksum()),
-                fileNames.get(i),
-                options.mode(asset.getType())));
+        items.add(layout.entries.get(i).item(fetched.path(i)));
       }
+      layout.emptyDisks.forEach((name, bytes) -> items.add(emptyDisks.item(name, bytes)));
       for (int i = 0; i < assets.size(); i++) {
         Asset asset = assets.get(i);
-        Optional<PlacementSource> metadata = fetched.companion(i).or(found.get(i)::metadata);
+        if (layout.entries.get(i).isMember()) {
+          continue; // a set has only the files that it lists
+        }
+        Optional<PlacementSource> metadata =
+            fetched.companion(i).or(layout.entries.get(i).named()::metadata);
         if (metadata.isPresent()) {
           items.add(
-              new PlacementItem(metadata.get(), names.claimMetadata(asset), PlacementMode.COPY));
+              new PlacementItem(
+                  metadata.get(), layout.names.claimMetadata(asset), PlacementMode.COPY));
         } else if (!leased && cluster.mayHaveMetadata(asset)) {
           // A deletion removes the metadata before the blob.
           var unused = cluster.resolve(call.scope(), List.of(asset.getId()));
@@ -130,13 +125,13 @@ final class AssetPlacer {
       }
       Answers.checkAwaited();
       try {
-        placeItems(call, assets, items, awaited);
+        placeItems(call, layout, items, awaited);
       } catch (StatusRuntimeException e) {
         if (leased
             && ApiErrors.isDataLoss(e)
             && IntStream.range(0, assets.size())
                 .anyMatch(i -> files.isCached(assets.get(i)) && Files.notExists(fetched.path(i)))) {
-          return place(call, found, leased, awaited); // the file has just left the cache
+          return place(call, layout, leased, awaited); // the file has just left the cache
         }
         throw e;
       }
@@ -144,20 +139,16 @@ final class AssetPlacer {
     call.scope().done();
     failPoints.hit(FailPoint.PREPARE_AFTER_PLACE);
     Answers.checkAwaited();
-    PrepareAssetsResponse.Builder response = PrepareAssetsResponse.newBuilder();
-    for (int i = 0; i < assets.size(); i++) {
-      response.putAssetPaths(
-          assets.get(i).getId(), call.directory().path().resolve(fileNames.get(i)).toString());
-    }
-    return response.putAllChannelAssets(channelAssets).build();
+    return layout.response(call.directory().path(), items);
   }
 
   /**
-   * @param items begins with the files of the assets, in their order
+   * @param items begins with the manifest, if any, and the entries
    */
   private void placeItems(
-      Call call, List<Asset> assets, List<PlacementItem> items, BooleanSupplier awaited)
+      Call call, Layout layout, List<PlacementItem> items, BooleanSupplier awaited)
       throws IOException {
+    List<Asset> assets = layout.assets();
     VmDirectory directory = call.directory();
     List<String> contents = assets.stream().map(Asset::getChecksum).toList();
     call.scope()
@@ -168,7 +159,7 @@ final class AssetPlacer {
     counters.placed(placed);
     int wanted = call.scope().prepare().ahead().orElse(options.ahead());
     for (int i = 0; i < assets.size(); i++) {
-      PlacementMethod method = placed.get(i).method();
+      PlacementMethod method = placed.get(layout.manifest.isPresent() ? i + 1 : i).method();
       if (method == PlacementMethod.COPIED || method == PlacementMethod.READY) {
         ahead.want(assets.get(i), directory.path(), wanted);
       }
@@ -184,39 +175,26 @@ final class AssetPlacer {
     }
   }
 
-  private static Map<String, String> channelAssets(List<String> named, List<Asset> assets) {
-    return IntStream.range(0, named.size())
-        .filter(i -> Fields.isChannel(named.get(i)))
-        .boxed()
-        .collect(Collectors.toMap(named::get, i -> assets.get(i).getId()));
-  }
-
-  /** Refuses assets that lack a signature, and returns the ids of those that need one. */
-  private Set<String> requireSigned(List<Found> assets) {
-    Set<String> signed = new HashSet<>();
-    for (Found found : assets) {
-      signatures.requireNoRefusal("asset_ids", found.asset(), found.refusal());
-      signatures.requireSigned("asset_ids", found.asset(), found.signatures());
-      signatures
-          .policy()
-          .ruleFor(found.asset())
-          .ifPresent(rule -> signed.add(found.asset().getId()));
-    }
-    return signed;
-  }
-
   /**
    * A signature says nothing of bytes that nobody has compared with the checksum. Reading a local
    * file goes on if the caller gives up, or no call would ever get a large one.
    */
-  private LocalBlob verified(Asset asset, Duration timeout) throws IOException {
-    if (files.isCached(asset)) {
-      return files.hold(asset, timeout);
+  private LocalBlob hold(Layout layout, Asset asset, Duration timeout) throws IOException {
+    List<Layout.Entry> uses =
+        layout.entries.stream()
+            .filter(entry -> entry.asset().getId().equals(asset.getId()))
+            .toList();
+    boolean signed =
+        uses.stream().anyMatch(entry -> signatures.policy().covers(entry.named().asset(), asset));
+    // A monitor that runs as root can write to a shared file. The cache notices that by itself.
+    boolean exposed = uses.stream().anyMatch(entry -> entry.isMember() && entry.file().getShared());
+    if (files.isCached(asset) || !(signed || exposed)) {
+      return files.hold(asset, timeout, signed);
     }
     Context lasting = Context.current().fork();
     Context callers = lasting.attach();
     try {
-      return files.holdVerified(asset, options.fetchTimeout());
+      return files.holdVerified(asset, options.fetchTimeout(), signed);
     } finally {
       lasting.detach(callers);
     }

@@ -1,12 +1,19 @@
 package dev.assetmanagerd.host.prepare;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.set.SetContent;
+import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.signature.SignaturePolicy;
 import dev.assetmanagerd.storage.place.PlacementSource;
 import java.io.IOException;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Collectors;
 
 /**
  * All that preparing needs from the cluster. Methods block, run on the thread of the call, and
@@ -16,16 +23,62 @@ public interface AssetSource {
   /**
    * An available asset with all its labels, and its signatures.
    *
-   * @param metadata the file beside a root file system, if the cluster has sent it along
+   * @param metadata the file beside a root file system, if the cluster has sent it along; for a
+   *     set, its manifest
    * @param refusal why the signature policy of the nodes refuses it; empty if it does not
+   * @param members of a set. Offline, those of other variants may be missing
    */
   record Found(
       Asset asset,
       List<ByteString> signatures,
       Optional<PlacementSource> metadata,
-      String refusal) {
+      String refusal,
+      List<Found> members) {
     public Found(Asset asset, List<ByteString> signatures) {
-      this(asset, signatures, Optional.empty(), "");
+      this(asset, signatures, Optional.empty(), "", List.of());
+    }
+
+    /** Only for a set. */
+    public SetContent content() {
+      return SetContent.of(
+          asset,
+          metadata.orElse(null) instanceof PlacementSource.OfBytes json
+              ? UnsafeByteOperations.unsafeWrap(json.bytes())
+              : ByteString.EMPTY,
+          memberIds());
+    }
+
+    /** By their checksums. */
+    public Map<String, String> memberIds() {
+      return SetContent.idsOf(members.stream().map(Found::asset).toList());
+    }
+
+    /** The member with the bytes of a file of this set. */
+    public Asset member(SetFile file) {
+      return members.stream()
+          .map(Found::asset)
+          .filter(member -> member.getChecksum().equals(file.getChecksum()))
+          .findFirst()
+          .orElseThrow(
+              () ->
+                  ApiErrors.unavailable(
+                      "set "
+                          + asset.getId()
+                          + ": this host lacks its file "
+                          + ApiErrors.quoted(file.getName())
+                          + ", and the cluster has not named it"));
+    }
+
+    /** Why a policy refuses it or one of its members; empty if it does not. */
+    public String refusalBy(SignaturePolicy policy) {
+      return policy.isEmpty()
+          ? ""
+          : policy
+              .refusal(
+                  asset,
+                  signatures,
+                  members.stream().collect(Collectors.toMap(Found::asset, Found::signatures)))
+              .orElse("");
     }
   }
 

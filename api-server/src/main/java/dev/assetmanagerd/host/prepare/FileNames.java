@@ -1,5 +1,6 @@
 package dev.assetmanagerd.host.prepare;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.call.ApiErrors;
@@ -37,10 +38,13 @@ final class FileNames {
    */
   String claimMetadata(Asset asset) {
     String name = wanted.get(asset.getId());
-    return claim(name == null ? METADATA_FILE : name + "." + METADATA_FILE, asset);
+    String file = name == null ? METADATA_FILE : name + "." + METADATA_FILE;
+    // A call that fetches a file again asks twice.
+    return asset.getId().equals(assetOfName.get(file)) ? file : claim(file, asset);
   }
 
-  private String claim(String name, Asset asset) {
+  @CanIgnoreReturnValue
+  String claim(String name, Asset asset) {
     String other = assetOfName.putIfAbsent(name, asset.getId());
     if (other != null) {
       throw ApiErrors.invalid(

@@ -11,13 +11,16 @@ import dev.assetmanagerd.host.prepare.AssetPlacer.Call;
 import dev.assetmanagerd.host.prepare.AssetSource.Found;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
+import dev.assetmanagerd.set.HostFacts;
 import dev.assetmanagerd.storage.place.Placement;
+import dev.assetmanagerd.storage.place.VmFiles;
 import dev.assetmanagerd.telemetry.Meters;
 import io.grpc.Context;
 import io.grpc.Deadline;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -48,6 +51,7 @@ public final class Preparation {
   private final AssetPlacer placer;
   private final PrepareOptions options;
   private final FailPoints failPoints;
+  private final HostFacts host;
   private final PrepareCounters counters = new PrepareCounters();
 
   /**
@@ -63,7 +67,9 @@ public final class Preparation {
       CopiesAhead ahead,
       SignatureCheck signatures,
       PrepareOptions options,
+      HostFacts host,
       FailPoints failPoints) {
+    this.host = host;
     this.cluster = cluster;
 
     this.files = files;
@@ -131,7 +137,7 @@ public final class Preparation {
     List<String> references = PrepareRequests.ids(request);
     VmDirectory directory = new VmDirectory(placement, options, scope, request.getTargetPath());
     PrepareRequests.checkNamed(scope.prepare(), references);
-    Call call = new Call(scope, references, directory, fetchDeadline());
+    Call call = new Call(scope, request, directory, fetchDeadline());
     Optional<PrepareAssetsResponse> quick =
         scope.wantsLeases() ? Optional.empty() : withoutLeases(call);
     return quick.isPresent() ? quick.get() : underLeases(call, request);
@@ -139,8 +145,8 @@ public final class Preparation {
 
   /** Returns empty if nothing was placed, and the call needs leases. */
   private Optional<PrepareAssetsResponse> withoutLeases(Call call) throws IOException {
-    List<Found> found = cluster.resolve(call.scope(), call.references());
-    if (!found.stream().map(Found::asset).allMatch(files::needsNoFetch)) {
+    Layout layout = layout(call, cluster.resolve(call.scope(), call.request().getAssetIdsList()));
+    if (!layout.assets().stream().allMatch(files::needsNoFetch)) {
       return Optional.empty();
     }
     failPoints.hit(FailPoint.PREPARE_AFTER_READ);
@@ -152,7 +158,7 @@ public final class Preparation {
           return Answers.isAwaited() && !tookLong.get();
         };
     try {
-      return Optional.of(placer.place(call, found, false, awaited));
+      return Optional.of(placer.place(call, layout, false, awaited));
     } catch (StatusRuntimeException e) {
       // Only leases can tell bytes that were deleted meanwhile from bytes that are lost.
       if (Answers.isAwaited() && (tookLong.get() || ApiErrors.isDataLoss(e))) {
@@ -167,11 +173,11 @@ public final class Preparation {
     String holder = request.getPreparedFor();
     String purpose = holder.isBlank() ? request.getTargetPath() : holder;
     try (AssetSource.Leases leases =
-        cluster.lease(call.scope(), call.references(), holder, purpose)) {
+        cluster.lease(call.scope(), request.getAssetIdsList(), holder, purpose)) {
       failPoints.hit(FailPoint.PREPARE_AFTER_LEASES);
       PrepareAssetsResponse response;
       try {
-        response = placer.place(call, leases.assets(), true, Answers::isAwaited);
+        response = placer.place(call, layout(call, leases.assets()), true, Answers::isAwaited);
       } catch (IOException | RuntimeException e) {
         if (ApiErrors.isDataLoss(e)) {
           leases.checkHeld();
@@ -181,6 +187,24 @@ public final class Preparation {
       leases.keep();
       return response;
     }
+  }
+
+  private Layout layout(Call call, List<Found> found) {
+    return new Layout(call.request(), call.scope().prepare(), found, options, host);
+  }
+
+  /** Opens a VM's directory for a caller on this host, to read its files. */
+  public VmFiles open(CallScope scope, String directory) throws IOException {
+    PrepareRequests.checkDirectory("directory", directory);
+    if (!options.remoteCallers() && !OwnHost.contains(scope.caller())) {
+      throw ApiErrors.permissionDenied(
+          "directory: is on this agent's host, and the caller is on another");
+    }
+    return placement.open(Path.of(directory));
+  }
+
+  public HostFacts host() {
+    return host;
   }
 
   /** Must be called on the call's thread. */

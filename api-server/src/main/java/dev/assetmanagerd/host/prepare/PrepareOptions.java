@@ -33,7 +33,7 @@ public record PrepareOptions(
       case ASSET_TYPE_INITRD -> initrd;
       case ASSET_TYPE_ROOTFS -> rootfs;
       case ASSET_TYPE_DISK_IMAGE -> diskImage;
-      case ASSET_TYPE_UNSPECIFIED, UNRECOGNIZED -> PlacementMode.COPY;
+      default -> PlacementMode.COPY;
     };
   }
 }

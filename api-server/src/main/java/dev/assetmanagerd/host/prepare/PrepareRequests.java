@@ -1,5 +1,6 @@
 package dev.assetmanagerd.host.prepare;
 
+import dev.assetmanagerd.api.v1.Disk;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
@@ -13,23 +14,41 @@ import java.util.Set;
  * Checks requests to prepare assets, as far as that is possible without the registry and the store.
  */
 public final class PrepareRequests {
+  private static final int MAX_DISKS = 16;
+
   private PrepareRequests() {}
 
   /** Returns the ids and channels of a valid request; throws otherwise. */
   static List<String> ids(PrepareAssetsRequest request) {
     List<String> ids = references(request.getAssetIdsList());
-    String target =
-        Fields.requiredText("target_path", request.getTargetPath(), Fields.MAX_LOCATION_CHARS);
-    if (!target.startsWith("/")) {
-      throw ApiErrors.invalid("target_path", target, "must be an absolute path");
+    checkDirectory("target_path", request.getTargetPath());
+    Fields.text("prepared_for", request.getPreparedFor(), Fields.MAX_NAME_CHARS);
+    if (request.getDisksCount() > MAX_DISKS) {
+      throw ApiErrors.invalid(
+          "disks",
+          "has " + request.getDisksCount() + " entries; at most " + MAX_DISKS + " are allowed");
     }
-    for (String name : target.split("/", -1)) {
-      if (name.equals(".") || name.equals("..")) {
-        throw ApiErrors.invalid("target_path", target, "must not have . or .. in it");
+    Set<String> names = new HashSet<>();
+    for (Disk disk : request.getDisksList()) {
+      if (!names.add(disk.getName()) || disk.getKindCase() == Disk.KindCase.KIND_NOT_SET) {
+        throw ApiErrors.invalid(
+            "disks",
+            disk.getName(),
+            "must be named once, with shared, empty_bytes or extend_to_bytes");
       }
     }
-    Fields.text("prepared_for", request.getPreparedFor(), Fields.MAX_NAME_CHARS);
     return ids;
+  }
+
+  static void checkDirectory(String field, String path) {
+    if (!Fields.requiredText(field, path, Fields.MAX_LOCATION_CHARS).startsWith("/")) {
+      throw ApiErrors.invalid(field, path, "must be an absolute path");
+    }
+    for (String name : path.split("/", -1)) {
+      if (name.equals(".") || name.equals("..")) {
+        throw ApiErrors.invalid(field, path, "must not have . or .. in it");
+      }
+    }
   }
 
   /**

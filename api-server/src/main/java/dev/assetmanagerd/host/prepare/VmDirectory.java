@@ -18,7 +18,7 @@ import java.util.Optional;
 import java.util.function.BooleanSupplier;
 
 /** The directory of one call's VM, and who gets the writable files in it. */
-final class VmDirectory {
+public final class VmDirectory {
   private final Placement placement;
   private final Path path;
   private final FileAccess access;
@@ -97,9 +97,14 @@ final class VmDirectory {
   }
 
   private static StatusRuntimeException refused(PlacementException failure) {
-    String message = "target_path: " + failure.getMessage();
+    return refused("target_path", failure);
+  }
+
+  /** Returns the error for the caller. */
+  public static StatusRuntimeException refused(String field, PlacementException failure) {
+    String message = field + ": " + failure.getMessage();
     return switch (failure.reason()) {
-      case INVALID_NAME -> ApiErrors.invalid("target_path", String.valueOf(failure.getMessage()));
+      case INVALID_NAME -> ApiErrors.invalid(field, String.valueOf(failure.getMessage()));
       case OUTSIDE_ROOTS, PERMISSION -> ApiErrors.permissionDenied(message);
       case OWNER_REFUSED ->
           ApiErrors.failedPrecondition(

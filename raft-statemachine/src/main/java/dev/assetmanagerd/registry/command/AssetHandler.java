@@ -5,6 +5,7 @@ import static dev.assetmanagerd.registry.table.Table.table;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.channel.v1.Note;
 import dev.assetmanagerd.log.v1.AssetRegistered;
@@ -34,6 +35,7 @@ import dev.assetmanagerd.registry.table.LabelRows;
 import dev.assetmanagerd.registry.table.PullRows;
 import dev.assetmanagerd.registry.table.QuotaBook;
 import dev.assetmanagerd.registry.table.SearchIndex;
+import dev.assetmanagerd.registry.table.SetRows;
 import dev.assetmanagerd.registry.table.Table;
 import dev.assetmanagerd.registry.table.Tally;
 import java.util.List;
@@ -161,7 +163,9 @@ final class AssetHandler {
       new DigestRows(sql, time.formatLevel()).put(wanted.getChecksum(), command.getSparseDigest());
       PullRows.addMetadata(sql, asset.getId(), command.getBuilt().getMetadata());
       if (!channel.isEmpty()) {
-        Note.Builder note = Note.newBuilder().setReason("pulled");
+        Note.Builder note =
+            Note.newBuilder()
+                .setReason(asset.getType() == AssetType.ASSET_TYPE_SET ? "created" : "pulled");
         var unused = channels.move(move.setAssetId(asset.getId()).setNote(note).build(), time);
       }
       completeBuilds(asset, time);
@@ -183,7 +187,9 @@ final class AssetHandler {
   }
 
   private void completeBuilds(Asset asset, EntryTime time) {
-    if (asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE) {
+    if (asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE
+        && asset.getType() != AssetType.ASSET_TYPE_SET
+        && !SetRows.isFile(asset)) {
       builds.completeBy(asset, time);
     }
   }
@@ -195,8 +201,9 @@ final class AssetHandler {
         : command.getUploadId();
   }
 
-  private Outcome registerNew(
-      RegisterAsset command, Optional<Reservation> reservation, String caller, EntryTime time) {
+  /** Says why the bytes of a new asset may be gone; null if they are safe. */
+  @Nullable Outcome unprotected(
+      RegisterAsset command, Optional<Reservation> reservation, EntryTime time) {
     Asset wanted = command.getAsset();
     if (!command.getReservationId().isEmpty()) {
       if (reservation.isEmpty() || !reservation.get().live(time.clockMillis())) {
@@ -211,8 +218,17 @@ final class AssetHandler {
             "the reservation \"" + command.getReservationId() + "\" is for other bytes");
       }
     }
-    if (blobs.condemned(wanted.getBackendValue(), wanted.getLocation())) {
-      return locationBeingDeleted(wanted);
+    return blobs.condemned(wanted.getBackendValue(), wanted.getLocation())
+        ? locationBeingDeleted(wanted)
+        : null;
+  }
+
+  private Outcome registerNew(
+      RegisterAsset command, Optional<Reservation> reservation, String caller, EntryTime time) {
+    Asset wanted = command.getAsset();
+    Outcome unprotected = unprotected(command, reservation, time);
+    if (unprotected != null) {
+      return unprotected;
     }
     Outcome exceeded = quotas.refusal(wanted, caller, quotaReservation(command), time);
     if (exceeded != null) {
@@ -433,7 +449,7 @@ final class AssetHandler {
     SearchIndex.update(sql, asset.getId(), time);
   }
 
-  private static AuditedChange.@Nullable Builder event(RegisterAsset command, Outcome outcome) {
+  static AuditedChange.@Nullable Builder event(RegisterAsset command, Outcome outcome) {
     AssetRegistered registered = outcome.getAssetRegistered();
     String channel = command.getBuilt().getChannel();
     if (!channel.isEmpty()) {

@@ -26,6 +26,7 @@ import dev.assetmanagerd.registry.table.ChangeCapture;
 import dev.assetmanagerd.registry.table.ChannelRows;
 import dev.assetmanagerd.registry.table.KeptBlobs;
 import dev.assetmanagerd.registry.table.QuotaBook;
+import dev.assetmanagerd.registry.table.SetRows;
 import dev.assetmanagerd.registry.table.Tally;
 import java.util.List;
 import java.util.Optional;
@@ -141,6 +142,12 @@ final class DeletionHandler {
       marked.addRefused(refusal(id, Why.WHY_IN_CHANNEL).setChannel(channel.get()));
       return;
     }
+    SetRows sets = new SetRows(sql, time.formatLevel());
+    List<String> inSets = sets.holders(id, 1);
+    if (!inSets.isEmpty()) {
+      marked.addRefused(refusal(id, Why.WHY_IN_SET).setSetId(inSets.get(0)));
+      return;
+    }
     int holding = holding(asset, time);
     if (holding > 0 && !command.getEndLeases()) {
       marked.addRefused(refusal(id, Why.WHY_LEASED).setLeaseCount(holding));
@@ -169,6 +176,25 @@ final class DeletionHandler {
       marked.setBytesFreed(Math.addExact(marked.getBytesFreed(), asset.getSizeBytes()));
     }
     marked.addMarked(asset.setStatus(AssetStatus.ASSET_STATUS_DELETING).setReferenceCount(0));
+    for (Asset member : sets.members(asset)) {
+      sets.remove(id, member.getId());
+      if (SetRows.isFile(member)) {
+        markFile(member, command, time, marked);
+      }
+    }
+  }
+
+  /**
+   * A file goes with its set, unless something else keeps it. That is no refusal of the command.
+   */
+  private void markFile(
+      Asset file, MarkDeleting ofSet, EntryTime time, DeletionMarked.Builder marked) {
+    int refused = marked.getRefusedCount();
+    mark(
+        file.getId(), ofSet.toBuilder().clearMinIdleSeconds().build(), time.caller(), time, marked);
+    if (marked.getRefusedCount() > refused) {
+      marked.removeRefused(refused);
+    }
   }
 
   private void purgeDeleted(

@@ -196,7 +196,7 @@ final class LeaseHandler {
     return lease.renewed(ttlMillis, endsAt);
   }
 
-  private boolean exists(String leaseId) {
+  boolean exists(String leaseId) {
     return sql.first(LEASE_EXISTS, row -> true, leaseId).isPresent();
   }
 
@@ -221,7 +221,7 @@ final class LeaseHandler {
   }
 
   /** Why {@code count} new leases cannot live like this. */
-  private @Nullable Outcome refusal(long ttlSeconds, String sessionId, int count, EntryTime time) {
+  @Nullable Outcome refusal(long ttlSeconds, String sessionId, int count, EntryTime time) {
     if (ttlSeconds < 0) {
       return Outcomes.invalid("ttl_seconds", ttlSeconds + " is negative");
     }

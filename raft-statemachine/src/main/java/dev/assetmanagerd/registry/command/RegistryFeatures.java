@@ -31,7 +31,8 @@ public final class RegistryFeatures {
           ChannelHandler.FEATURE,
           LabelHandler.FEATURE,
           SignatureHandler.FEATURE,
-          UndeleteHandler.FEATURE);
+          UndeleteHandler.FEATURE,
+          SetHandler.FEATURE);
 
   /** All tables, in the order of the state hash. */
   public static final List<Table> TABLES =

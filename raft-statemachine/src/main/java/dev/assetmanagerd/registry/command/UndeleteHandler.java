@@ -12,6 +12,7 @@ import dev.assetmanagerd.log.v1.MarkDeleting;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.PurgeDeleted;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.log.v1.SetMember;
 import dev.assetmanagerd.log.v1.UndeleteAsset;
 import dev.assetmanagerd.registry.audit.Audit;
 import dev.assetmanagerd.registry.model.EntryTime;
@@ -25,10 +26,13 @@ import dev.assetmanagerd.registry.table.KeptBlobs;
 import dev.assetmanagerd.registry.table.LabelRows;
 import dev.assetmanagerd.registry.table.PullRows;
 import dev.assetmanagerd.registry.table.QuotaBook;
+import dev.assetmanagerd.registry.table.SetRows;
 import dev.assetmanagerd.registry.table.Table;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
-import org.jspecify.annotations.Nullable;
 
 /** Keeps deleted assets for a time, brings them back, and purges them. */
 final class UndeleteHandler {
@@ -114,6 +118,16 @@ final class UndeleteHandler {
             .setMetadata(
                 PullRows.metadata(sql, asset.getId(), time.formatLevel()).orElse(ByteString.EMPTY))
             .setSparseDigest(new DigestRows(sql, time.formatLevel()).of(asset.getChecksum()))
+            .addAllMembers(
+                new SetRows(sql, time.formatLevel())
+                    .members(asset).stream()
+                        .map(
+                            member ->
+                                SetMember.newBuilder()
+                                    .setAssetId(member.getId())
+                                    .setChecksum(member.getChecksum())
+                                    .build())
+                        .toList())
             .setDeletedAt(time.wallSeconds())
             .setDeletedBy(caller)
             .setCollected(command.getReason() == MarkDeleting.Reason.REASON_GARBAGE)
@@ -122,7 +136,10 @@ final class UndeleteHandler {
     new DeletedRows(sql, time).add(record, time.after(command.getUndeleteMillis()));
   }
 
-  /** Counts as use, or the next collection would take the asset again. */
+  /**
+   * Counts as use, or the next collection would take the asset again. A set brings back its deleted
+   * members.
+   */
   Outcome undelete(UndeleteAsset command, EntryTime time) {
     String id = command.getAssetId();
     DeletedRows rows = new DeletedRows(sql, time);
@@ -135,34 +152,56 @@ final class UndeleteHandler {
               .formatted(
                   id, command.getNumber() == 0 ? "" : " and the number " + command.getNumber()));
     }
-    DeletedRecord record = deletion.get().record();
+    if (AssetRows.find(sql, id).isPresent()) {
+      return Outcomes.rejected(
+          Rule.RULE_ASSET_EXISTS, "asset_id", "another asset has the id \"" + id + "\" now");
+    }
+    List<DeletedRows.Deletion> all = new ArrayList<>();
+    for (SetMember member : deletion.get().record().getMembersList()) {
+      Optional<Asset.Builder> live = AssetRows.find(sql, member.getAssetId());
+      Optional<DeletedRows.Deletion> deleted =
+          live.isPresent() ? Optional.empty() : rows.deletion(member.getAssetId(), 0);
+      if (live.or(() -> deleted.map(found -> found.record().getAsset().toBuilder()))
+          .filter(asset -> SetHandler.isMember(asset, member))
+          .isEmpty()) {
+        return Outcomes.rejected(
+            Rule.RULE_ASSET_NOT_AVAILABLE,
+            "asset_id",
+            "the member \"%s\" of the set \"%s\" is purged or replaced"
+                .formatted(member.getAssetId(), id));
+      }
+      deleted.ifPresent(all::add);
+    }
+    all.add(deletion.get());
+    Map<Asset, String> owners = new LinkedHashMap<>();
+    all.forEach(one -> owners.put(one.record().getAsset(), one.record().getOwner()));
+    Outcome refusal = quotas.refusal(owners, "", time);
+    if (refusal != null) {
+      return refusal;
+    }
+    AssetUndeleted.Builder last = AssetUndeleted.newBuilder();
+    for (DeletedRows.Deletion one : all) {
+      rows.remove(one);
+      last.setAsset(restore(one.record(), time));
+    }
+    return Outcome.newBuilder().setAssetUndeleted(last).build();
+  }
+
+  private Asset restore(DeletedRecord record, EntryTime time) {
     Asset asset =
         record.getAsset().toBuilder()
             .setLastAccessedAt(Math.max(record.getAsset().getLastAccessedAt(), time.wallSeconds()))
             .build();
-    Outcome refusal = refusal(asset, record.getOwner(), time);
-    if (refusal != null) {
-      return refusal;
-    }
-    rows.remove(deletion.get());
+    String id = asset.getId();
     assets.restore(asset, record.getOwner(), time);
     LabelRows.setRevision(sql, id, record.getLabelRevision());
     new DigestRows(sql, time.formatLevel()).put(asset.getChecksum(), record.getSparseDigest());
     PullRows.addMetadata(sql, id, record.getMetadata());
     record.getSignaturesList().forEach(signature -> signatures.add(id, signature));
-    return Outcome.newBuilder()
-        .setAssetUndeleted(AssetUndeleted.newBuilder().setAsset(asset))
-        .build();
-  }
-
-  private @Nullable Outcome refusal(Asset asset, String owner, EntryTime time) {
-    if (AssetRows.find(sql, asset.getId()).isPresent()) {
-      return Outcomes.rejected(
-          Rule.RULE_ASSET_EXISTS,
-          "asset_id",
-          "another asset has the id \"" + asset.getId() + "\" now");
-    }
-    return quotas.refusal(asset, owner, "", time);
+    record
+        .getMembersList()
+        .forEach(member -> new SetRows(sql, time.formatLevel()).add(id, member.getAssetId()));
+    return asset;
   }
 
   Outcome purge(PurgeDeleted command, EntryTime time) {
@@ -175,6 +214,9 @@ final class UndeleteHandler {
     DeletedPurged.Builder purged = DeletedPurged.newBuilder().setMore(found.size() > limit);
     for (DeletedRows.Deletion deletion : found.subList(0, Math.min(limit, found.size()))) {
       purge(rows, deletion, time);
+      if (!command.getAssetId().isEmpty()) {
+        purgeFiles(rows, deletion, time);
+      }
       purged.addAssetIds(deletion.record().getAsset().getId());
     }
     return Outcome.newBuilder().setDeletedPurged(purged).build();
@@ -184,8 +226,22 @@ final class UndeleteHandler {
   boolean purgeAllOf(String id, EntryTime time) {
     DeletedRows rows = new DeletedRows(sql, time);
     boolean any = rows.deletion(id, 0).isPresent();
-    rows.ofId(id, Long.MAX_VALUE).forEach(deletion -> purge(rows, deletion, time));
+    for (DeletedRows.Deletion deletion : rows.ofId(id, Long.MAX_VALUE)) {
+      purge(rows, deletion, time);
+      purgeFiles(rows, deletion, time);
+    }
     return any;
+  }
+
+  /** Purges the files that went with a set. One that went later belongs to another set. */
+  private void purgeFiles(DeletedRows rows, DeletedRows.Deletion set, EntryTime time) {
+    for (SetMember member : set.record().getMembersList()) {
+      rows.deletion(member.getAssetId(), 0)
+          .filter(
+              file ->
+                  SetRows.isFile(file.record().getAsset()) && file.expiresAt() == set.expiresAt())
+          .ifPresent(file -> purge(rows, file, time));
+    }
   }
 
   private void purge(DeletedRows rows, DeletedRows.Deletion deletion, EntryTime time) {

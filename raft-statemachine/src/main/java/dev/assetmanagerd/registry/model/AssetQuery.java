@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Selects assets to list. Results are sorted by {@code created_at}, then by id, both descending.
  *
- * @param type {@code ASSET_TYPE_UNSPECIFIED} for any
+ * @param type {@code ASSET_TYPE_UNSPECIFIED} for any but the files of sets
  * @param status {@code ASSET_STATUS_UNSPECIFIED} for any but DELETING
  * @param labels an asset must have all of them; may be empty
  * @param after the last asset of the page before; null for the first page
@@ -35,7 +35,9 @@ public record AssetQuery(
 
   /** Whether an asset passes the filters. */
   public boolean matches(Asset asset) {
-    return (type == AssetType.ASSET_TYPE_UNSPECIFIED || type == asset.getType())
+    return (type == AssetType.ASSET_TYPE_UNSPECIFIED
+            ? asset.getTypeValue() <= AssetType.ASSET_TYPE_SET_VALUE
+            : type == asset.getType())
         && (status == AssetStatus.ASSET_STATUS_UNSPECIFIED || status == asset.getStatus())
         && asset.getLabelsMap().entrySet().containsAll(labels.entrySet());
   }

@@ -30,11 +30,10 @@ public final class Collectable {
   /** For a registry below the level of {@link AssetUse}. */
   private static final String PAGE_ON_WALL_CLOCK = PAGE.formatted("a.last_accessed_at < ?");
 
-  private static final String PAGE_ON_BOTH_CLOCKS = PAGE.formatted(AssetUse.IDLE);
-
-  private static final String PAGE_OUTSIDE_CHANNELS =
-      PAGE.formatted(
-          AssetUse.IDLE + " AND NOT EXISTS (SELECT 1 FROM channel_assets WHERE asset_id = a.id)");
+  private static final String NO_CHANNEL =
+      " AND NOT EXISTS (SELECT 1 FROM channel_assets WHERE asset_id = a.id)";
+  private static final String NO_SET =
+      " AND NOT EXISTS (SELECT 1 FROM set_members WHERE asset_id = a.id)";
 
   private Collectable() {}
 
@@ -51,7 +50,10 @@ public final class Collectable {
                 clockMillis,
                 limit)
             : sql.list(
-                !Feature.CHANNELS.isIn(formatLevel) ? PAGE_ON_BOTH_CLOCKS : PAGE_OUTSIDE_CHANNELS,
+                PAGE.formatted(
+                    AssetUse.IDLE
+                        + (Feature.CHANNELS.isIn(formatLevel) ? NO_CHANNEL : "")
+                        + (Feature.SETS.isIn(formatLevel) ? NO_SET : "")),
                 AssetRows::fromRow,
                 afterId,
                 AssetUse.fully(idle, clockMillis),

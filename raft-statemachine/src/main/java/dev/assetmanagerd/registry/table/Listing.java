@@ -115,6 +115,8 @@ public final class Listing {
     }
     if (typed) {
       builder.add(" AND a.type = ?", query.type().getNumber());
+    } else {
+      builder.add(" AND a.type" + SetRows.NO_FILE);
     }
     builder.probes(labels, "a.created_at", "a.id");
     builder.page(query, "a.created_at", "a.id");
@@ -130,6 +132,8 @@ public final class Listing {
     builder.add(" AND d.value = ?", labels.get(0).value());
     if (query.type() != AssetType.ASSET_TYPE_UNSPECIFIED) {
       builder.add(" AND d.type = ?", query.type().getNumber());
+    } else {
+      builder.add(" AND d.type" + SetRows.NO_FILE);
     }
     builder.add(" AND a.status <> 3");
     if (query.status() != AssetStatus.ASSET_STATUS_UNSPECIFIED) {

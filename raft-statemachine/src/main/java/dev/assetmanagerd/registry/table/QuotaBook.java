@@ -73,7 +73,30 @@ public final class QuotaBook {
       return null;
     }
     for (QuotaRow quota : rows.about(owner, asset.getLabelsMap(), time.formatLevel())) {
-      Outcome refusal = refusal(quota, reservationId, asset.getSizeBytes(), time);
+      Outcome refusal =
+          refusal(quota, reservationId, new QuotaRow.Amount(asset.getSizeBytes(), 1), time);
+      if (refusal != null) {
+        return refusal;
+      }
+    }
+    return null;
+  }
+
+  /** The same for several assets that come together, with their owners. */
+  public @Nullable Outcome refusal(
+      Map<Asset, String> owners, String reservationId, EntryTime time) {
+    Map<QuotaRow, QuotaRow.Amount> growth = new LinkedHashMap<>();
+    owners.forEach(
+        (asset, owner) ->
+            rows.about(owner, asset.getLabelsMap(), time.formatLevel())
+                .forEach(
+                    quota ->
+                        growth.merge(
+                            quota,
+                            new QuotaRow.Amount(asset.getSizeBytes(), 1),
+                            QuotaRow.Amount::plus)));
+    for (var entry : growth.entrySet()) {
+      Outcome refusal = refusal(entry.getKey(), reservationId, entry.getValue(), time);
       if (refusal != null) {
         return refusal;
       }
@@ -201,7 +224,7 @@ public final class QuotaBook {
     long least = Math.max(neededBytes, sql.integer(RESERVED_BYTES, id, time.clockMillis()));
     long bytes = Math.max(least, wantedBytes);
     for (QuotaRow quota : quotas) {
-      Outcome refusal = refusal(quota, id, least, time);
+      Outcome refusal = refusal(quota, id, new QuotaRow.Amount(least, 1), time);
       if (refusal != null) {
         return new Reservation(0, refusal);
       }
@@ -226,12 +249,19 @@ public final class QuotaBook {
   }
 
   private @Nullable Outcome refusal(
-      QuotaRow quota, String reservationId, long bytes, EntryTime time) {
+      QuotaRow quota, String reservationId, QuotaRow.Amount more, EntryTime time) {
+    long bytes = more.bytes();
     QuotaRow.Amount others = rows.reserved(quota.key(), reservationId, time.clockMillis());
-    if (quota.maxAssets() > 0 && quota.usedAssets() + others.assets() >= quota.maxAssets()) {
+    if (quota.maxAssets() > 0
+        && quota.usedAssets() + others.assets() + more.assets() > quota.maxAssets()) {
       return exceeded(
-          "the quota of %s is %d assets; %d are used and %d reserved, so there is no room for another"
-              .formatted(quota.key(), quota.maxAssets(), quota.usedAssets(), others.assets()));
+          "the quota of %s is %d assets; %d are used and %d reserved, so there is no room for %s"
+              .formatted(
+                  quota.key(),
+                  quota.maxAssets(),
+                  quota.usedAssets(),
+                  others.assets(),
+                  more.assets() == 1 ? "another" : more.assets() + " more"));
     }
     if (quota.maxBytes() > 0 && bytes > quota.maxBytes() - quota.usedBytes() - others.bytes()) {
       return exceeded(

@@ -340,14 +340,14 @@ public final class SharedDirectoryBlobStore implements BlobStore {
   }
 
   private void publish(Path staged, Path target, long sizeBytes) throws IOException {
-    FileModes.setPermissions(staged, "r--r--r--");
+    String mode = FileModes.seal(staged);
     DurableFiles.syncFile(staged);
     try {
       StaleHandles.retryingAction(() -> rename(staged, target, sizeBytes));
     } catch (AtomicMoveNotSupportedException e) {
       Path copy = staging.newFile();
       try {
-        FileModes.copy(staged, copy, "r--r--r--");
+        FileModes.copy(staged, copy, mode);
         StaleHandles.retryingAction(() -> rename(copy, target, sizeBytes));
       } finally {
         DurableFiles.discard(copy);

@@ -33,7 +33,7 @@ import org.slf4j.LoggerFactory;
  * The directory of a cache.
  *
  * <pre>
- *   ab/abcd…            verified blobs, mode 0444
+ *   ab/abcd…            verified blobs, mode 0444, or 0400 if they are secret
  *   blocks/             their block indexes, see {@link IndexFiles}
  *   partial/            files that are being fetched or deleted; the next start deletes them
  *   quarantine/         damaged files, for people to look at
@@ -207,9 +207,9 @@ final class CacheFiles implements AutoCloseable {
     }
   }
 
-  /** Flushes a complete file and makes it read-only for everybody. */
-  void seal(Path file) throws IOException {
-    FileModes.setPermissions(file, "r--r--r--");
+  /** Flushes a complete file and makes it read-only. */
+  void seal(Path file, boolean secret) throws IOException {
+    FileModes.setPermissions(file, secret ? FileModes.SECRET : "r--r--r--");
     DurableFiles.syncFile(file);
   }
 

@@ -211,7 +211,7 @@ final class Download {
       flight.learned.accept(found.sparse());
     }
     try {
-      files.seal(blob.path());
+      files.seal(blob.path(), flight.secret);
       files.makeDirectoryOf(flight.digest);
     } catch (IOException e) {
       throw new CacheDiskException("cannot finish a file of the cache", e);

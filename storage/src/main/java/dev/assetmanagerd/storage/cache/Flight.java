@@ -24,6 +24,7 @@ final class Flight {
   final long sizeBytes;
   final Supplier<List<Sha256>> similar;
   final String sparseDigest;
+  final boolean secret;
   final @Nullable Consumer<String> learned;
   final ByteCounts counts = new ByteCounts();
 
@@ -44,6 +45,7 @@ final class Flight {
     this.sizeBytes = wanted.sizeBytes();
     this.similar = wanted.similar();
     this.sparseDigest = wanted.sparseDigest();
+    this.secret = wanted.secret();
     this.learned = wanted.learned();
     this.contents = contents;
   }

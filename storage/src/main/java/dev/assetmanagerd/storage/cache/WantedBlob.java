@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param sparseDigest verifies the bytes instead of their SHA-256, unless it is empty
  * @param learned gets the sparse digest after a fetch that has computed the SHA-256; null if nobody
  *     needs it
+ * @param secret whether other users must not read the file
  */
 public record WantedBlob(
     Sha256 digest,
@@ -23,12 +24,13 @@ public record WantedBlob(
     List<BlobSource> sources,
     Supplier<List<Sha256>> similar,
     String sparseDigest,
-    @Nullable Consumer<String> learned) {
+    @Nullable Consumer<String> learned,
+    boolean secret) {
   public WantedBlob {
     sources = List.copyOf(sources);
   }
 
   public WantedBlob(Sha256 digest, long sizeBytes, List<BlobSource> sources) {
-    this(digest, sizeBytes, sources, List::of, "", null);
+    this(digest, sizeBytes, sources, List::of, "", null, false);
   }
 }

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.storage.file;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.base.DurableFiles;
 import java.io.IOException;
 import java.nio.file.FileAlreadyExistsException;
@@ -12,6 +13,8 @@ import java.nio.file.attribute.PosixFilePermissions;
 
 /** Reads the attributes of files, and gives them exact permissions regardless of the umask. */
 public final class FileModes {
+  public static final String SECRET = "r--------";
+
   private FileModes() {}
 
   /**
@@ -48,5 +51,19 @@ public final class FileModes {
   /** Returns the attributes of a path. A symbolic link is not followed. */
   public static BasicFileAttributes lstat(Path path) throws IOException {
     return Files.readAttributes(path, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
+  }
+
+  /**
+   * Makes a blob read-only. Everybody may read it, unless its maker has given it the mode {@link
+   * #SECRET}. Returns the mode.
+   */
+  @CanIgnoreReturnValue
+  public static String seal(Path file) throws IOException {
+    String mode =
+        Files.getPosixFilePermissions(file).equals(PosixFilePermissions.fromString(SECRET))
+            ? SECRET
+            : "r--r--r--";
+    setPermissions(file, mode);
+    return mode;
   }
 }

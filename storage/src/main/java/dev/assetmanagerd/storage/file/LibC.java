@@ -40,6 +40,10 @@ public interface LibC extends Library {
 
   int statfs(String path, long[] result);
 
+  long getxattr(String path, String name, byte[] value, long size);
+
+  int setxattr(String path, String name, byte[] value, long size, int flags);
+
   private static @Nullable LibC load() {
     if (!Platform.isLinux()) {
       return null;

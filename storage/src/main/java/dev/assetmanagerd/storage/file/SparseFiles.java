@@ -50,8 +50,8 @@ public final class SparseFiles {
   private SparseFiles() {}
 
   /** A part of a file that may have other bytes than zeros. */
-  private record Data(long start, long end) {
-    long bytes() {
+  public record Data(long start, long end) {
+    public long bytes() {
       return end - start;
     }
   }
@@ -257,7 +257,7 @@ public final class SparseFiles {
   }
 
   /** Returns the whole file if the file system does not know its holes. */
-  private static List<Data> findData(Path file) throws IOException {
+  public static List<Data> findData(Path file) throws IOException {
     List<Data> whole = List.of(new Data(0, Files.size(file)));
     LibC libC = LibC.INSTANCE;
     if (libC == null) {

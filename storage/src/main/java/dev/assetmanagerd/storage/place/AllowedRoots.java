@@ -13,6 +13,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The directories that files may be placed in. A path is followed one component at a time, so that
@@ -57,9 +58,10 @@ final class AllowedRoots {
    *
    * @param directory absolute and normalised
    * @param held gets the directory and those above it, up to the root
-   * @param created gets the directories that were created, outer ones first
+   * @param created gets the directories that were created, outer ones first; null to create none
    */
-  HeldPath enter(Path directory, HeldPaths held, List<Created> created) throws IOException {
+  HeldPath enter(Path directory, HeldPaths held, @Nullable List<Created> created)
+      throws IOException {
     Path root = rootOf(directory);
     if (!Files.isDirectory(root)) {
       Files.createDirectories(root); // slow if it exists, because it throws and catches
@@ -75,10 +77,11 @@ final class AllowedRoots {
   }
 
   private HeldPath step(
-      HeldPath parent, Path name, Path directory, HeldPaths held, List<Created> created)
+      HeldPath parent, Path name, Path directory, HeldPaths held, @Nullable List<Created> created)
       throws IOException {
     Path path = parent.path().resolve(name);
-    boolean made = !Files.exists(path, LinkOption.NOFOLLOW_LINKS) && make(path, created);
+    boolean made =
+        created != null && !Files.exists(path, LinkOption.NOFOLLOW_LINKS) && make(path, created);
     HeldPath next = held.add(parent.child(name));
     Inode found = next.inode();
     if (found.attributes().isSymbolicLink()) {

@@ -157,7 +157,7 @@ final class ContentStamp {
     return content + " " + Files.getLastModifiedTime(file).to(TimeUnit.NANOSECONDS);
   }
 
-  private static UserDefinedFileAttributeView view(Path file) {
+  static UserDefinedFileAttributeView view(Path file) {
     UserDefinedFileAttributeView view =
         Files.getFileAttributeView(file, UserDefinedFileAttributeView.class);
     if (view == null) {

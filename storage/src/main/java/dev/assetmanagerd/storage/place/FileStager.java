@@ -5,10 +5,12 @@ import static dev.assetmanagerd.storage.place.LinkedBlobs.READ_ONLY;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.file.FileModes;
 import dev.assetmanagerd.storage.file.Reflink;
+import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.place.Copier.Copy;
 import dev.assetmanagerd.storage.place.PlacementException.Reason;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.RandomAccessFile;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
@@ -60,6 +62,7 @@ final class FileStager {
 
   /** A clone or copy that has not got its permissions yet. */
   private record Unfinished(
+      PlacementItem item,
       Copy copy,
       long sizeBytes,
       boolean cloned,
@@ -102,10 +105,51 @@ final class FileStager {
         throw new PlacementException(Reason.IN_THE_WAY, name, "is a directory", null);
       }
       if (item.source() instanceof PlacementSource.OfBytes source) {
-        return stageBytes(source, item.mode(), existing);
+        Staged staged = stageBytes(source, item.mode(), existing);
+        // A power cut may have left an empty file.
+        if (!item.origin().isEmpty()
+            && staged.temp() != null
+            && existing != null
+            && existing.size() > 0) {
+          throw inTheWay(item, name);
+        }
+        return staged;
       }
-      return stageFile((PlacementSource.OfFile) item.source(), item.mode(), existing);
+      if (existing != null && !item.origin().isEmpty()) {
+        if (!Origins.isOn(existing, item.origin())
+            || !access.owner().map(existing::isOf).orElse(true)) {
+          throw inTheWay(item, name);
+        }
+        return staged(null, existing.size());
+      }
+      return item.source() instanceof PlacementSource.OfBlocks blocks
+          ? stageBlocks(item, blocks)
+          : stageFile(item, (PlacementSource.OfFile) item.source(), existing);
     }
+  }
+
+  private static PlacementException inTheWay(PlacementItem item, Path name) {
+    return new PlacementException(
+        Reason.IN_THE_WAY,
+        name,
+        "exists, and was not placed for this owner as "
+            + item.origin()
+            + "; use a new directory, or empty this one",
+        null);
+  }
+
+  private Staged stageBlocks(PlacementItem item, PlacementSource.OfBlocks blocks)
+      throws IOException {
+    Path temp = staging.newFile();
+    try (RandomAccessFile file = new RandomAccessFile(temp.toFile(), "rw")) {
+      file.setLength(blocks.sizeBytes());
+      for (var data : blocks.data().entrySet()) {
+        SparseFiles.write(file.getChannel(), data.getValue().duplicate(), data.getKey());
+      }
+    }
+    Origins.put(temp, item.origin());
+    handOver(temp, access.permissions(), access.owner());
+    return new Staged(PlacementMethod.COPIED, temp, blocks.sizeBytes());
   }
 
   static Inode source(Path source) throws IOException {
@@ -117,13 +161,13 @@ final class FileStager {
   }
 
   private Staged stageFile(
-      PlacementSource.OfFile file, PlacementMode mode, @Nullable Inode existing)
+      PlacementItem item, PlacementSource.OfFile file, @Nullable Inode existing)
       throws IOException {
     Inode source = source(file.path());
     Made made =
-        switch (mode) {
-          case LINK -> stageLink(file, source, existing);
-          case COPY -> stageOwn(file, source, existing);
+        switch (item.mode()) {
+          case LINK -> stageLink(item, file, source, existing);
+          case COPY -> stageOwn(item, file, source, existing);
         };
     return staged(made, source.size());
   }
@@ -131,10 +175,19 @@ final class FileStager {
   private static void finish(Unfinished file) throws IOException {
     Copy copy = file.copy();
     checkSize(copy.source().path(), file.sizeBytes(), copy.file());
-    if (file.permissions().equals(READ_ONLY)) {
+    if (file.item().mode() == PlacementMode.LINK) {
       LinkedBlobs.checkCopy(copy.source(), copy.file());
     }
-    stamp(copy, file.cloned(), file.stamp());
+    if (file.item().extendTo() > file.sizeBytes()) {
+      try (RandomAccessFile extended = new RandomAccessFile(copy.file().toFile(), "rw")) {
+        extended.setLength(file.item().extendTo());
+      }
+    }
+    if (file.item().origin().isEmpty()) {
+      stamp(copy, file.cloned(), file.stamp());
+    } else {
+      Origins.put(copy.file(), file.item().origin());
+    }
     handOver(copy.file(), file.permissions(), file.owner());
   }
 
@@ -171,32 +224,52 @@ final class FileStager {
   }
 
   private @Nullable Made stageLink(
-      PlacementSource.OfFile file, Inode source, @Nullable Inode existing) throws IOException {
-    if (LinkedBlobs.isLinkable(source)) {
-      if (existing != null && existing.isSameAs(source)) {
+      PlacementItem item, PlacementSource.OfFile file, Inode source, @Nullable Inode existing)
+      throws IOException {
+    // Bytes that are secret in one asset may be public in another. Its VM needs a known user to
+    // share them.
+    boolean secret =
+        SecretBlobs.isSecret(source)
+            && (item.secret() || access.owner().isPresent())
+            && file.isBlob();
+    if (secret || LinkedBlobs.isLinkable(source)) {
+      boolean needsGrant = secret && access.owner().isPresent();
+      if (existing != null && existing.isSameAs(source) && (!needsGrant || grant(file.path()))) {
         return null;
       }
       Path temp = staging.newFile();
-      if (tryLink(file.path(), temp)) {
+      if (tryLink(file.path(), temp) && (!needsGrant || grant(temp))) {
         checkSize(file.path(), source.size(), temp);
         return new Made(PlacementMethod.LINKED, temp);
       }
     }
+    Set<PosixFilePermission> permissions = item.secret() ? SecretBlobs.OWNER_READS : READ_ONLY;
     if (existing != null
         && !existing.isSameAs(source)
-        && existing.permissions().equals(READ_ONLY)
+        && existing.permissions().equals(permissions)
         && isSameContent(file, source, existing, false)) {
       return null;
     }
-    return create(file, source, false, READ_ONLY, Optional.empty());
+    return create(
+        item, file, source, permissions, item.secret() ? access.owner() : Optional.empty());
+  }
+
+  private boolean grant(Path link) throws IOException {
+    return SecretBlobs.grant(link, access.owner().orElseThrow().uid());
   }
 
   private @Nullable Made stageOwn(
-      PlacementSource.OfFile file, Inode source, @Nullable Inode existing) throws IOException {
+      PlacementItem item, PlacementSource.OfFile file, Inode source, @Nullable Inode existing)
+      throws IOException {
     if (existing != null && isGuestsOwn(existing) && isSameContent(file, source, existing, true)) {
       return null;
     }
-    return create(file, source, true, access.permissions(), access.owner());
+    return create(
+        item,
+        file,
+        source,
+        item.secret() ? SecretBlobs.OWNER_WRITES : access.permissions(),
+        access.owner());
   }
 
   /**
@@ -210,17 +283,19 @@ final class FileStager {
   }
 
   private Made create(
+      PlacementItem item,
       PlacementSource.OfFile file,
       Inode source,
-      boolean writable,
       Set<PosixFilePermission> permissions,
       Optional<FileOwner> owner)
       throws IOException {
     Path temp = staging.newFile();
+    boolean writable = item.mode() == PlacementMode.COPY;
     String stamp = ContentStamp.ofPlaced(file, writable); // now: the blob may be restored meanwhile
     boolean cloned = reflink.tryClone(file.path(), temp);
     unfinished.add(
-        new Unfinished(new Copy(file, temp), source.size(), cloned, stamp, permissions, owner));
+        new Unfinished(
+            item, new Copy(file, temp), source.size(), cloned, stamp, permissions, owner));
     return new Made(cloned ? PlacementMethod.REFLINKED : PlacementMethod.COPIED, temp);
   }
 

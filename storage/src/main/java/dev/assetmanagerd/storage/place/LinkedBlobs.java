@@ -32,7 +32,7 @@ final class LinkedBlobs {
     return source.permissions().equals(READ_ONLY) && isOurs(source);
   }
 
-  private static boolean isOurs(Inode source) {
+  static boolean isOurs(Inode source) {
     return source.uid() == ROOT || source.uid() == Inode.ownUid();
   }
 
@@ -42,9 +42,7 @@ final class LinkedBlobs {
    */
   static void checkCopy(PlacementSource.OfFile blob, Path copy) throws IOException {
     Inode source = FileStager.source(blob.path());
-    if (isLinkable(source)
-        || blob.content().isEmpty()
-        || !String.valueOf(blob.path().getFileName()).startsWith(blob.content())) {
+    if (isLinkable(source) || SecretBlobs.isSecret(source) || !blob.isBlob()) {
       return;
     }
     String state =

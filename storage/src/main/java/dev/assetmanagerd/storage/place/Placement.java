@@ -34,8 +34,8 @@ import java.util.function.BooleanSupplier;
  *       none appears, and new directories are removed.
  *   <li>Requests can be repeated. A link to the same source stays, and so does a separate file with
  *       the right content, permissions and (if given) owner. A writable file whose content has
- *       changed is replaced atomically. Processes that have the old file open keep it; others that
- *       open the path get the requested content.
+ *       changed is replaced atomically, unless its item has an origin. Processes that have the old
+ *       file open keep it; others that open the path get the requested content.
  *   <li>Files need not survive a power cut, which ends the VM, too. But a later request never takes
  *       what is left of a file for the whole.
  * </ul>
@@ -100,6 +100,12 @@ public final class Placement {
   /** Returns whether a directory is itself an allowed root, going by its name. */
   public boolean isRoot(Path directory) {
     return roots.all().contains(directory.normalize());
+  }
+
+  /** Opens a VM's directory to copy files out of it. */
+  public VmFiles open(Path directory) throws IOException {
+    checkTarget(directory);
+    return new VmFiles(roots, directory.normalize());
   }
 
   /** Returns the copies that are made in advance; empty if none are. */
@@ -224,6 +230,7 @@ public final class Placement {
     for (PlacementItem item : items) {
       wanted.add(item.fileName());
       wanted.add(item.mode());
+      wanted.add(item.origin());
       wanted.add(
           item.source() instanceof PlacementSource.OfBytes source
               ? ByteBuffer.wrap(source.bytes())
@@ -237,7 +244,9 @@ public final class Placement {
       FileStager.source(file.path());
       return SparseFiles.dataBytes(file.path());
     }
-    return ((PlacementSource.OfBytes) source).bytes().length;
+    return source instanceof PlacementSource.OfBlocks blocks
+        ? blocks.dataBytes()
+        : ((PlacementSource.OfBytes) source).bytes().length;
   }
 
   private static PlacementException translate(

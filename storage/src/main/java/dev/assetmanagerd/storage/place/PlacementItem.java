@@ -9,8 +9,22 @@ import java.nio.file.Path;
  * @param fileName its name in the target directory: no separators, no leading dot, no control
  *     characters, at most 255 bytes
  * @param mode how the file will be used
+ * @param secret whether only the VM's user may read it
+ * @param extendTo the size of a copy, if that is more than its source has
+ * @param origin if not empty, no file is replaced. One that was placed with this origin stays, with
+ *     all that the VM has written to it. Any other fails the request
  */
-public record PlacementItem(PlacementSource source, String fileName, PlacementMode mode) {
+public record PlacementItem(
+    PlacementSource source,
+    String fileName,
+    PlacementMode mode,
+    boolean secret,
+    long extendTo,
+    String origin) {
+  public PlacementItem(PlacementSource source, String fileName, PlacementMode mode) {
+    this(source, fileName, mode, false, 0, "");
+  }
+
   /** Creates an item from a local file. */
   public PlacementItem(Path source, String fileName, PlacementMode mode) {
     this(new PlacementSource.OfFile(source, ""), fileName, mode);

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.storage.place;
 
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
@@ -48,6 +49,11 @@ public sealed interface PlacementSource {
       return content + " " + version + " " + path;
     }
 
+    /** Whether a store or a cache has made it. These name files by their digest. */
+    boolean isBlob() {
+      return !content.isEmpty() && String.valueOf(path.getFileName()).startsWith(content);
+    }
+
     /** Returns the stamps of copies that were made from the file as it is now. */
     List<String> validStamps() throws IOException {
       return content.isEmpty() ? List.of() : List.of(stamp(true), stamp(false));
@@ -75,4 +81,13 @@ public sealed interface PlacementSource {
   // An array in a record compares by identity, so callers that compare these look at the bytes.
   @SuppressWarnings("ArrayRecordComponent")
   record OfBytes(String name, byte[] bytes) implements PlacementSource {}
+
+  /**
+   * A large file with little data, which is in memory by its offsets. It is always the VM's own.
+   */
+  record OfBlocks(long sizeBytes, Map<Long, ByteBuffer> data) implements PlacementSource {
+    public int dataBytes() {
+      return data.values().stream().mapToInt(ByteBuffer::remaining).sum();
+    }
+  }
 }

@@ -43,6 +43,10 @@ public final class Digests implements ByteSink {
     return new Digests(true, false);
   }
 
+  public static Digests sparse() {
+    return new Digests(false, true);
+  }
+
   /** Computes all digests that a blob of this size has. */
   public static Digests all(long sizeBytes) {
     return new Digests(true, sizeBytes >= SparseDigest.MIN_BLOB_BYTES);

@@ -1,0 +1,203 @@
+package dev.assetmanagerd.host.prepare;
+
+import com.google.common.collect.Iterables;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.api.v1.Disk;
+import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
+import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.PrepareHeaders;
+import dev.assetmanagerd.host.prepare.AssetSource.Found;
+import dev.assetmanagerd.set.HostFacts;
+import dev.assetmanagerd.set.Manifests;
+import dev.assetmanagerd.set.SetContent;
+import dev.assetmanagerd.set.v1.Manifest;
+import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.set.v1.Variant;
+import dev.assetmanagerd.storage.place.PlacementItem;
+import dev.assetmanagerd.storage.place.PlacementMode;
+import dev.assetmanagerd.storage.place.PlacementSource;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/** The files that one call asks for: those of its assets, of its set, and its disks. */
+final class Layout {
+  /**
+   * The file of an asset.
+   *
+   * @param named what the call has named: the asset itself, or its set
+   */
+  record Entry(Found named, Asset asset, SetFile file) {
+    boolean isMember() {
+      return SetContent.isSet(named.asset());
+    }
+
+    PlacementItem item(Path source) {
+      String origin =
+          file.getShared() || (!isMember() && file.getExtendToBytes() == 0)
+              ? ""
+              : "a copy of "
+                  + asset.getChecksum()
+                  + " with "
+                  + Math.max(file.getSizeBytes(), file.getExtendToBytes())
+                  + " bytes";
+      return new PlacementItem(
+          new PlacementSource.OfFile(source, asset.getChecksum()),
+          file.getName(),
+          file.getShared() ? PlacementMode.LINK : PlacementMode.COPY,
+          file.getSecret(),
+          file.getExtendToBytes(),
+          origin);
+    }
+  }
+
+  final List<Found> found;
+  final FileNames names;
+  final List<Entry> entries = new ArrayList<>();
+
+  /** Their sizes, by name. */
+  final Map<String, Long> emptyDisks = new LinkedHashMap<>();
+
+  /** Is placed first, and keeps the files of other sets out of the directory. */
+  Optional<PlacementItem> manifest = Optional.empty();
+
+  private final Map<String, String> channelAssets = new HashMap<>();
+  private final Map<String, String> nameOfAsset = new HashMap<>();
+  private final boolean hasDisks;
+
+  Layout(
+      PrepareAssetsRequest request,
+      PrepareHeaders headers,
+      List<Found> found,
+      PrepareOptions options,
+      HostFacts host) {
+    this.found = found;
+    this.hasDisks = request.getDisksCount() > 0;
+    for (int i = 0; i < found.size(); i++) {
+      if (Fields.isChannel(request.getAssetIds(i))) {
+        channelAssets.put(request.getAssetIds(i), found.get(i).asset().getId());
+      }
+    }
+    Map<String, String> targetNames = headers.resolved(channelAssets).targetNames();
+    this.names = new FileNames(targetNames);
+    for (Found named : found) {
+      Asset asset = named.asset();
+      if (!SetContent.isSet(asset)) {
+        addAsset(named, options.mode(asset.getType()));
+      } else if (targetNames.containsKey(asset.getId())) {
+        throw ApiErrors.invalid(
+            PrepareHeaders.TARGET_NAMES_NAME,
+            asset.getId(),
+            "is a set, which names its files itself");
+      } else {
+        addSet(named, named.content().variant(host, request.getMonitor()));
+      }
+    }
+    request.getDisksList().forEach(this::addDisk);
+  }
+
+  private void addAsset(Found named, PlacementMode mode) {
+    Asset asset = named.asset();
+    String name = names.claimFile(asset);
+    nameOfAsset.put(asset.getId(), name);
+    entries.add(
+        new Entry(
+            named,
+            asset,
+            SetFile.newBuilder()
+                .setName(name)
+                .setSizeBytes(asset.getSizeBytes())
+                .setShared(mode == PlacementMode.LINK)
+                .setSecret(asset.getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE)
+                .build()));
+  }
+
+  private void addSet(Found set, Variant variant) {
+    String id = set.asset().getId();
+    if (manifest.isPresent()) {
+      throw ApiErrors.invalid("asset_ids", id, "is a second set; a directory holds only one");
+    }
+    nameOfAsset.put(id, names.claim(Manifests.FILE_NAME, set.asset()));
+    byte[] json = Manifests.write(Manifest.newBuilder().addVariants(variant).build()).toByteArray();
+    manifest =
+        Optional.of(
+            new PlacementItem(
+                new PlacementSource.OfBytes(Manifests.FILE_NAME, json),
+                Manifests.FILE_NAME,
+                PlacementMode.LINK,
+                false,
+                0,
+                "the manifest of set " + id));
+    for (SetFile file : variant.getFilesList()) {
+      names.claim(file.getName(), set.asset());
+      if (file.getEmpty()) {
+        emptyDisks.put(file.getName(), file.getSizeBytes());
+      } else {
+        entries.add(new Entry(set, set.member(file), file));
+      }
+    }
+  }
+
+  private void addDisk(Disk disk) {
+    String name = disk.getName();
+    int at = Iterables.indexOf(entries, entry -> entry.file().getName().equals(name));
+    if (disk.hasEmptyBytes() == (at >= 0)) {
+      throw ApiErrors.invalid(
+          "disks",
+          name,
+          at >= 0
+              ? "is the file of an asset, so it cannot be empty"
+              : "is not the file of an asset; those are "
+                  + entries.stream().map(entry -> entry.file().getName()).toList());
+    }
+    if (disk.hasEmptyBytes()) {
+      Manifests.check(
+          "disks",
+          SetFile.newBuilder()
+              .setName(name)
+              .setEmpty(true)
+              .setSizeBytes(disk.getEmptyBytes())
+              .build());
+      emptyDisks.put(name, disk.getEmptyBytes());
+      return;
+    }
+    Entry entry = entries.get(at);
+    SetFile file =
+        entry.file().toBuilder()
+            .setShared(disk.getShared())
+            .setExtendToBytes(disk.getExtendToBytes())
+            .build();
+    Manifests.check("disks", file);
+    entries.set(at, new Entry(entry.named(), entry.asset(), file));
+  }
+
+  /** In the order of the entries. */
+  List<Asset> assets() {
+    return entries.stream().map(Entry::asset).toList();
+  }
+
+  PrepareAssetsResponse response(Path directory, List<PlacementItem> placed) {
+    PrepareAssetsResponse.Builder response =
+        PrepareAssetsResponse.newBuilder().putAllChannelAssets(channelAssets);
+    found.stream()
+        .map(named -> named.asset().getId())
+        .forEach(
+            id ->
+                response.putAssetPaths(
+                    id, directory.resolve(nameOfAsset.getOrDefault(id, "")).toString()));
+    if (hasDisks || manifest.isPresent()) {
+      placed.forEach(
+          item ->
+              response.putFilePaths(
+                  item.fileName(), directory.resolve(item.fileName()).toString()));
+    }
+    return response.build();
+  }
+}

@@ -1,0 +1,111 @@
+package dev.assetmanagerd.transfer;
+
+import com.google.protobuf.ByteString;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.asset.AssetReads;
+import dev.assetmanagerd.call.Answers;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.set.Manifests;
+import dev.assetmanagerd.set.SetContent;
+import dev.assetmanagerd.set.v1.AwaitSnapshotRequest;
+import dev.assetmanagerd.set.v1.CreateSetRequest;
+import dev.assetmanagerd.set.v1.CreateSetResponse;
+import dev.assetmanagerd.set.v1.GetSetRequest;
+import dev.assetmanagerd.set.v1.GetSetResponse;
+import dev.assetmanagerd.set.v1.PublishSnapshotRequest;
+import dev.assetmanagerd.set.v1.PublishSnapshotResponse;
+import dev.assetmanagerd.set.v1.SetServiceGrpc;
+import dev.assetmanagerd.set.v1.UploadSetRequest;
+import io.grpc.stub.StreamObserver;
+import java.util.List;
+import java.util.concurrent.Executor;
+
+/**
+ * Makes and describes sets.
+ *
+ * @param threads wait for the store; may refuse a call
+ */
+record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Executor threads)
+    implements SetServiceGrpc.AsyncService {
+  @Override
+  public void createSet(CreateSetRequest request, StreamObserver<CreateSetResponse> response) {
+    Answers.answerOn(
+        threads,
+        "manifest",
+        response,
+        () -> {
+          try (SetDraft draft = new SetDraft(node, CallScope.current(), request, false)) {
+            return draft.publish();
+          }
+        });
+  }
+
+  @Override
+  public StreamObserver<UploadSetRequest> uploadSet(StreamObserver<CreateSetResponse> response) {
+    return node.uploads()
+        .start(response, () -> new SetUploadCall(node, new UploadChunks(chunks), false));
+  }
+
+  @Override
+  public StreamObserver<UploadSetRequest> uploadSnapshot(
+      StreamObserver<CreateSetResponse> response) {
+    return node.uploads()
+        .start(response, () -> new SetUploadCall(node, new UploadChunks(chunks), true));
+  }
+
+  @Override
+  public void getSet(GetSetRequest request, StreamObserver<GetSetResponse> response) {
+    Answers.answer(
+        request,
+        response,
+        (scope, asked) ->
+            node.registry()
+                .read(
+                    scope,
+                    node.registry().deadline(),
+                    view -> describe(view, Fields.idOrChannel("id", asked.getId()))));
+  }
+
+  private static GetSetResponse describe(RegistryView view, String reference) {
+    Asset set = AssetReads.found(view, "id", AssetReads.resolved(view, "id", reference));
+    if (!SetContent.isSet(set) || set.getStatus() == AssetStatus.ASSET_STATUS_DELETING) {
+      throw ApiErrors.notFound(
+          "id: asset "
+              + ApiErrors.quoted(set.getId())
+              + (SetContent.isSet(set) ? " is being deleted" : " is not a set"));
+    }
+    List<Asset> members = view.sets().members(set);
+    SetContent content =
+        SetContent.of(
+            set, view.metadata(set.getId()).orElse(ByteString.EMPTY), SetContent.idsOf(members));
+    return GetSetResponse.newBuilder()
+        .setAsset(set)
+        .addAllMembers(members)
+        .setManifest(
+            Manifests.map(
+                content.manifest(),
+                file -> file.toBuilder().setAssetId(content.idOf(file)).build()))
+        .build();
+  }
+
+  @Override
+  public void publishSnapshot(
+      PublishSnapshotRequest request, StreamObserver<PublishSnapshotResponse> response) {
+    response.onError(notAnAgent());
+  }
+
+  @Override
+  public void awaitSnapshot(
+      AwaitSnapshotRequest request, StreamObserver<CreateSetResponse> response) {
+    response.onError(notAnAgent());
+  }
+
+  private static RuntimeException notAnAgent() {
+    return ApiErrors.failedPrecondition(
+        "this is a node; call the agent of the VM's host, or use \"set upload --snapshot\"");
+  }
+}

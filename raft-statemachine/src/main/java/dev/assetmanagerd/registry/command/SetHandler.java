@@ -1,0 +1,156 @@
+package dev.assetmanagerd.registry.command;
+
+import static dev.assetmanagerd.registry.command.CommandType.command;
+
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetOrBuilder;
+import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.RegisterAsset;
+import dev.assetmanagerd.log.v1.RegisterSet;
+import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.log.v1.SetMember;
+import dev.assetmanagerd.registry.audit.Audit;
+import dev.assetmanagerd.registry.model.EntryTime;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.AssetRows;
+import dev.assetmanagerd.registry.table.BlobRows;
+import dev.assetmanagerd.registry.table.LeaseHosts;
+import dev.assetmanagerd.registry.table.QuotaBook;
+import dev.assetmanagerd.registry.table.SetRows;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** Registers a set together with its new files, its channel and its lease. */
+final class SetHandler {
+  static final RegistryFeature<SetHandler> FEATURE =
+      new RegistryFeature<>(
+          SetHandler::new,
+          List.of(
+              command(
+                  RegisterSet.class,
+                  Feature.SETS,
+                  Audit.id((RegisterSet command) -> command.getSet().getAsset().getId())
+                      .onSuccess(
+                          (command, outcome) -> AssetHandler.event(command.getSet(), outcome)),
+                  SetHandler::register)),
+          List.of(SetRows.TABLE));
+
+  private final Sql sql;
+  private final AssetHandler assets;
+  private final LeaseHandler leases;
+  private final BlobRows blobs;
+
+  SetHandler(HandlerContext context) {
+    this.sql = context.sql();
+    this.assets = new AssetHandler(context);
+    this.leases = new LeaseHandler(context);
+    this.blobs = new BlobRows(sql);
+  }
+
+  Outcome register(RegisterSet command, EntryTime time) {
+    String id = command.getSet().getAsset().getId();
+    boolean isNew = AssetRows.find(sql, id).isEmpty();
+    Outcome refusal = malformed(command, isNew, time);
+    if (refusal == null && isNew) {
+      refusal = refusal(command, time);
+    }
+    // The set goes first, because only it can still be rejected.
+    Outcome outcome = refusal == null ? assets.register(command.getSet(), time) : refusal;
+    if (!outcome.hasAssetRegistered()) {
+      return outcome;
+    }
+    if (isNew) {
+      addMembers(id, command, time);
+    }
+    command.getFilesList().forEach(file -> blobs.unreserve(file.getReservationId()));
+    if (command.hasLease()
+        && leases
+            .acquireOne(
+                command.getLease().toBuilder().setAssetId(id).clearSessionId().build(), time)
+            .hasLeaseGranted()) {
+      new LeaseHosts(sql).recordImported(command.getLease().getLeaseId(), time);
+    }
+    return outcome;
+  }
+
+  private void addMembers(String id, RegisterSet command, EntryTime time) {
+    SetRows sets = new SetRows(sql, time.formatLevel());
+    command.getMembersList().forEach(member -> sets.add(id, member.getAssetId()));
+    for (RegisterAsset file : command.getFilesList()) {
+      var unused =
+          assets.register(
+              RegisterAsset.newBuilder()
+                  .setAsset(file.getAsset())
+                  .setSparseDigest(file.getSparseDigest())
+                  .build(),
+              time);
+      sets.add(id, file.getAsset().getId());
+    }
+  }
+
+  private @Nullable Outcome malformed(RegisterSet command, boolean isNew, EntryTime time) {
+    RegisterAsset set = command.getSet();
+    if (set.getAsset().getType() != AssetType.ASSET_TYPE_SET || !set.getUploadId().isEmpty()) {
+      return Outcomes.invalid("set", "it needs the type SET, and no upload");
+    }
+    String leaseId = command.getLease().getLeaseId();
+    if (command.hasLease() && (leaseId.isEmpty() || (isNew && leases.exists(leaseId)))) {
+      return Outcomes.invalid("lease.lease_id", "the id \"" + leaseId + "\" is empty or taken");
+    }
+    Outcome refusal = leases.refusal(command.getLease().getTtlSeconds(), "", 1, time);
+    return refusal != null ? refusal : AssetHandler.malformed(set.getAsset(), time.formatLevel());
+  }
+
+  private @Nullable Outcome refusal(RegisterSet command, EntryTime time) {
+    for (SetMember member : command.getMembersList()) {
+      if (AssetRows.find(sql, member.getAssetId())
+          .filter(
+              asset ->
+                  isMember(asset, member)
+                      && asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE)
+          .isEmpty()) {
+        return Outcomes.rejected(
+            Rule.RULE_ASSET_NOT_FOUND,
+            "manifest",
+            "the member \"" + member.getAssetId() + "\" is deleted, replaced or without its bytes");
+      }
+    }
+    Map<Asset, String> owners =
+        new LinkedHashMap<>(Map.of(command.getSet().getAsset(), time.caller()));
+    Set<String> ids = new HashSet<>(Set.of(command.getSet().getAsset().getId()));
+    for (RegisterAsset file : command.getFilesList()) {
+      Asset asset = file.getAsset();
+      if (!SetRows.isFile(asset)
+          || !ids.add(asset.getId())
+          || AssetRows.find(sql, asset.getId()).isPresent()) {
+        return Outcomes.invalid(
+            "files", "\"" + asset.getId() + "\" needs a new id, and the type of a set's file");
+      }
+      Outcome refusal = AssetHandler.malformed(asset, time.formatLevel());
+      refusal =
+          refusal != null
+              ? refusal
+              : assets.unprotected(file, blobs.reservation(file.getReservationId()), time);
+      if (refusal != null) {
+        return refusal;
+      }
+      owners.put(asset, time.caller());
+    }
+    return new QuotaBook(sql).refusal(owners, command.getSet().getQuotaReservationId(), time);
+  }
+
+  /** Whether an asset that has a member's id can stand for it. */
+  static boolean isMember(AssetOrBuilder asset, SetMember member) {
+    return asset.getChecksum().equals(member.getChecksum())
+        && asset.getType() != AssetType.ASSET_TYPE_SET
+        && asset.getStatus() != AssetStatus.ASSET_STATUS_DELETING;
+  }
+}

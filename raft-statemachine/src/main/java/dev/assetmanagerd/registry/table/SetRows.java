@@ -1,0 +1,73 @@
+package dev.assetmanagerd.registry.table;
+
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetOrBuilder;
+import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.sql.Sql;
+import java.util.List;
+
+/**
+ * The members of sets. A set loses them when it is marked for deletion. Below their format level,
+ * there are none.
+ */
+public record SetRows(Sql sql, int formatLevel) {
+  public static final Table TABLE =
+      Table.table(
+          Feature.SETS,
+          "set_members",
+          "SELECT set_id, asset_id FROM set_members ORDER BY set_id, asset_id",
+          "TT",
+          "CREATE TABLE set_members (set_id TEXT NOT NULL, asset_id TEXT NOT NULL, PRIMARY KEY (set_id, asset_id)) STRICT, WITHOUT ROWID",
+          "CREATE INDEX set_members_by_asset ON set_members (asset_id, set_id)");
+
+  /** The opposite of {@link #isFile}, for a column of types. */
+  static final String NO_FILE = " NOT IN (6, 7)";
+
+  /** Whether an asset was uploaded for a set. */
+  public static boolean isFile(AssetOrBuilder asset) {
+    return asset.getType() == AssetType.ASSET_TYPE_SET_FILE
+        || asset.getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE;
+  }
+
+  /** Sorted by id; empty if the asset is no set. */
+  public List<Asset> members(AssetOrBuilder set) {
+    return set.getType() != AssetType.ASSET_TYPE_SET
+        ? List.of()
+        : ids("SELECT asset_id FROM set_members WHERE set_id = ? ORDER BY asset_id", set.getId())
+            .stream()
+            .flatMap(id -> AssetRows.find(sql, id).stream())
+            .map(Asset.Builder::build)
+            .toList();
+  }
+
+  /** The ids of the first sets that have an asset. */
+  public List<String> holders(String assetId, int limit) {
+    return ids(
+        "SELECT set_id FROM set_members WHERE asset_id = ? ORDER BY set_id LIMIT ?",
+        assetId,
+        limit);
+  }
+
+  /** Whether a leased set has these bytes. */
+  public boolean isLeased(String checksum) {
+    return !ids(
+            "SELECT s.id FROM assets AS a CROSS JOIN set_members ON asset_id = a.id CROSS JOIN assets AS s ON s.id = set_id WHERE a.checksum = ? AND s.lease_count > 0 LIMIT 1",
+            checksum)
+        .isEmpty();
+  }
+
+  private List<String> ids(String query, Object... arguments) {
+    return Feature.SETS.isIn(formatLevel)
+        ? sql.list(query, row -> row.text(1), arguments)
+        : List.of();
+  }
+
+  public void add(String setId, String assetId) {
+    sql.update("INSERT OR IGNORE INTO set_members VALUES (?, ?)", setId, assetId);
+  }
+
+  public void remove(String setId, String assetId) {
+    sql.updateOne("DELETE FROM set_members WHERE set_id = ? AND asset_id = ?", setId, assetId);
+  }
+}

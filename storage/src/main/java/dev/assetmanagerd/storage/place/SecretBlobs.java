@@ -1,0 +1,80 @@
+package dev.assetmanagerd.storage.place;
+
+import dev.assetmanagerd.storage.file.FileModes;
+import dev.assetmanagerd.storage.file.LibC;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermission;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Set;
+import java.util.TreeSet;
+
+/**
+ * Lets VMs of different users share a blob that nobody else may read. Each user gets an entry in
+ * its POSIX ACL.
+ */
+final class SecretBlobs {
+  static final Set<PosixFilePermission> OWNER_READS =
+      PosixFilePermissions.fromString(FileModes.SECRET);
+  static final Set<PosixFilePermission> OWNER_WRITES = PosixFilePermissions.fromString("rw-------");
+
+  /** With an ACL, the bits of the group show its mask. */
+  private static final Set<PosixFilePermission> WITH_ACL =
+      PosixFilePermissions.fromString("r--r-----");
+
+  // The format is that of linux/posix_acl_xattr.h. An entry has a tag, permissions and an id.
+  private static final String ATTRIBUTE = "system.posix_acl_access";
+  private static final int VERSION = 2;
+  private static final int ENTRY_BYTES = 8;
+  private static final int MAX_BYTES = 16 << 10;
+  private static final short OWNER = 1;
+  private static final short USER = 2;
+  private static final short GROUP = 4;
+  private static final short MASK = 0x10;
+  private static final short OTHERS = 0x20;
+  private static final short READ = 4;
+  private static final short NOTHING = 0;
+
+  private SecretBlobs() {}
+
+  static boolean isSecret(Inode blob) {
+    return LinkedBlobs.isOurs(blob)
+        && (blob.permissions().equals(OWNER_READS) || blob.permissions().equals(WITH_ACL));
+  }
+
+  /**
+   * Lets a user read a new link. If it is the only one, the users of earlier VMs lose their right.
+   *
+   * @return false if the file system has no ACLs, or no room for another entry
+   */
+  static synchronized boolean grant(Path link, int uid) throws IOException {
+    LibC libC = LibC.INSTANCE;
+    if (libC == null) {
+      return false;
+    }
+    byte[] bytes = new byte[MAX_BYTES + ENTRY_BYTES];
+    ByteBuffer acl = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
+    long length =
+        FileStager.source(link).links() > 2
+            ? libC.getxattr(link.toString(), ATTRIBUTE, bytes, MAX_BYTES)
+            : 0;
+    Set<Integer> users = new TreeSet<>();
+    for (int at = Integer.BYTES; at < length; at += ENTRY_BYTES) {
+      if (acl.getShort(at) == USER) {
+        users.add(acl.getInt(at + Integer.BYTES));
+      }
+    }
+    if (!users.add(uid)) {
+      return true;
+    }
+    acl.putInt(VERSION).putShort(OWNER).putShort(READ).putInt(-1);
+    users.forEach(user -> acl.putShort(USER).putShort(READ).putInt(user));
+    acl.putShort(GROUP).putShort(NOTHING).putInt(-1);
+    acl.putShort(MASK).putShort(READ).putInt(-1);
+    acl.putShort(OTHERS).putShort(NOTHING).putInt(-1);
+    return acl.position() <= MAX_BYTES
+        && libC.setxattr(link.toString(), ATTRIBUTE, bytes, acl.position(), 0) == 0;
+  }
+}
