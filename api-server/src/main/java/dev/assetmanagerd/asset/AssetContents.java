@@ -9,6 +9,7 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.host.files.AssetErrors;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.image.ImageCheck;
 import dev.assetmanagerd.image.ImageContent;
@@ -82,7 +83,7 @@ public final class AssetContents {
       }
       return content;
     } catch (NoSuchFileException e) {
-      throw AssetFiles.missing(asset);
+      throw AssetErrors.missing(asset);
     }
   }
 

@@ -2,6 +2,7 @@ package dev.assetmanagerd.transfer;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.host.files.AssetErrors;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStat;
@@ -63,7 +64,7 @@ final class AssetStreams {
         return ofFile(here.get(), offset);
       }
       BlobReader store = files.reader(asset);
-      checkAttested(AssetFiles.stat(store, asset), asset);
+      checkAttested(AssetErrors.stat(store, asset), asset);
       if (isMostlyZeros(asset)) {
         try {
           return ofFile(files.hold(asset, timeout), offset);
@@ -76,7 +77,7 @@ final class AssetStreams {
       }
       return ofFile(files.holdVerified(asset, timeout, false), offset);
     } catch (NoSuchFileException e) {
-      throw AssetFiles.missing(asset);
+      throw AssetErrors.missing(asset);
     }
   }
 
@@ -106,7 +107,7 @@ final class AssetStreams {
     if (stat.digest().isPresent()
         && !asset.getChecksum().isEmpty()
         && !stat.digest().get().hex().equals(asset.getChecksum())) {
-      throw AssetFiles.wrong(asset);
+      throw AssetErrors.wrong(asset);
     }
   }
 

@@ -10,7 +10,7 @@ import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.PacedStream;
 import dev.assetmanagerd.call.RegistryAccess;
-import dev.assetmanagerd.host.files.AssetFiles;
+import dev.assetmanagerd.host.files.AssetErrors;
 import dev.assetmanagerd.lease.WorkingLeases;
 import dev.assetmanagerd.packing.Packer;
 import dev.assetmanagerd.packing.v1.PackedChunk;
@@ -220,7 +220,7 @@ final class Downloads {
   private void verify(Asset asset, String sparseDigest, Digests.Result found) throws IOException {
     if (!found.matches(asset.getChecksum(), sparseDigest)) {
       streams.recheck(asset, fetchTimeout());
-      throw AssetFiles.wrong(asset);
+      throw AssetErrors.wrong(asset);
     }
     if (sparseDigest.isEmpty()) {
       recorded.put(found.sha256(), found.sparse());

@@ -14,6 +14,7 @@ import java.io.UncheckedIOException;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.KeyPair;
 import java.security.KeyPairGenerator;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -45,6 +46,7 @@ abstract class HostFixture {
   Path directory;
   TestNode node;
   TestRelay network;
+  KeyPair signer;
   private @Nullable NodeServer server;
 
   @BeforeAll
@@ -53,7 +55,8 @@ abstract class HostFixture {
     node = new TestNode(directory.resolve("node"));
     network = new TestRelay(2, node.port);
     Files.writeString(directory.resolve("policy"), policyFor("none"));
-    byte[] key = KeyPairGenerator.getInstance("Ed25519").generateKeyPair().getPublic().getEncoded();
+    signer = KeyPairGenerator.getInstance("Ed25519").generateKeyPair();
+    byte[] key = signer.getPublic().getEncoded();
     Files.writeString(
         directory.resolve("key.pub"),
         "-----BEGIN PUBLIC KEY-----\n"

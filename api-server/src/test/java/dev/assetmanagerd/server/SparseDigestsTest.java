@@ -42,6 +42,24 @@ class SparseDigestsTest extends HostFixture {
   }
 
   @Test
+  void blobWithoutADigestGetsOneWhenANodeReadsItWhole() throws Exception {
+    byte[] bytes = image(7 * MIB);
+    Path file = Files.write(node.blobs().resolve("by-hand"), bytes);
+    node.run(
+        "asset",
+        "register",
+        "by-hand",
+        "--id=older",
+        "--name=older",
+        "--type=kernel",
+        "--checksum=" + TestWeb.sha256(bytes));
+
+    node.run("asset", "download", "older", "--to=" + directory.resolve("older"));
+
+    soon(() -> assertThat(recorded("older")).contains(SparseDigest.of(file)));
+  }
+
+  @Test
   void callerCannotChooseTheDigest() throws Exception {
     HttpRequest put =
         HttpRequest.newBuilder(

@@ -8,15 +8,12 @@ import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.storage.blob.BlobReader;
-import dev.assetmanagerd.storage.blob.BlobStat;
-import dev.assetmanagerd.storage.blob.InvalidLocationException;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.BlobSource;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.cache.LocalBlobs;
 import dev.assetmanagerd.storage.cache.WantedBlob;
 import dev.assetmanagerd.storage.cache.WrongBytesException;
-import dev.assetmanagerd.storage.http.HttpSourceException;
 import dev.assetmanagerd.storage.index.BlockIndex;
 import dev.assetmanagerd.storage.index.ByteCounts;
 import io.grpc.Context;
@@ -30,7 +27,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -46,7 +42,6 @@ import org.jspecify.annotations.Nullable;
  * cache from all others. Thread-safe; blocks for I/O.
  */
 public final class AssetFiles {
-  private static final String BACKEND_PREFIX = "STORAGE_BACKEND_";
 
   private final Map<StorageBackend, BlobReader> readers;
   private final LocalCopies copies;
@@ -152,7 +147,7 @@ public final class AssetFiles {
         new ArrayList<>(copies.peers().apply(new Sha256(asset.getChecksum())));
     sources.add(
         new StoreSource(
-            backendName(asset),
+            AssetErrors.backendName(asset),
             reader(asset),
             asset.getLocation(),
             new Sha256(asset.getChecksum())));
@@ -210,7 +205,7 @@ public final class AssetFiles {
                   trustedDigest(asset, signed),
                   timeout);
       if (!right) {
-        throw wrong(asset);
+        throw AssetErrors.wrong(asset);
       }
       return file;
     } finally {
@@ -334,7 +329,7 @@ public final class AssetFiles {
           "asset "
               + asset.getId()
               + ": this node is not configured to read from backend "
-              + backendName(asset));
+              + AssetErrors.backendName(asset));
     }
     return store;
   }
@@ -367,74 +362,11 @@ public final class AssetFiles {
           timeout,
           Context.current()::isCancelled);
     } catch (NoSuchFileException e) {
-      throw missing(asset);
+      throw AssetErrors.missing(asset);
     } catch (WrongBytesException e) {
       throw ApiErrors.dataLoss("asset " + asset.getId() + ": " + e.getMessage());
     } catch (IOException e) {
-      throw explained(asset, e);
-    }
-  }
-
-  /** Failures of web sources need more explanation than failures of our own store. */
-  private IOException explained(Asset asset, IOException failure) {
-    String about = "asset " + asset.getId() + ": ";
-    for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
-      if (cause instanceof HttpSourceException source) {
-        throw source.kind() == HttpSourceException.Kind.CHANGED
-            ? ApiErrors.dataLoss(about + source.getMessage())
-            : ApiErrors.ofSource(about, source);
-      }
-      if (cause instanceof StatusRuntimeException ofNode && remote != null) {
-        throw ofNode;
-      }
-      if (cause instanceof InvalidLocationException refused) {
-        throw ApiErrors.failedPrecondition(
-            about + "this node may not read it any more: " + refused.getMessage());
-      }
-    }
-    return failure;
-  }
-
-  private static String backendName(Asset asset) {
-    String name = asset.getBackend().name();
-    return name.startsWith(BACKEND_PREFIX)
-        ? name.substring(BACKEND_PREFIX.length()).toLowerCase(Locale.ROOT)
-        : name;
-  }
-
-  /** Returns the error for an asset whose bytes are not in storage. */
-  public static RuntimeException missing(Asset asset) {
-    return ApiErrors.dataLoss("asset " + asset.getId() + ": its bytes are not in storage");
-  }
-
-  /** Returns the error for an asset whose stored bytes are wrong. */
-  public static RuntimeException wrong(Asset asset) {
-    return ApiErrors.dataLoss(
-        "asset "
-            + asset.getId()
-            + ": the bytes in storage do not have its checksum; upload it again or restore its blob");
-  }
-
-  /** Asks the store about the asset's bytes. Throws if they are missing or have another size. */
-  public static BlobStat stat(BlobReader store, Asset asset) throws IOException {
-    Optional<BlobStat> stat = store.stat(asset.getLocation());
-    if (stat.isEmpty()) {
-      throw missing(asset);
-    }
-    checkSize(asset, stat.get().sizeBytes());
-    return stat.get();
-  }
-
-  private static void checkSize(Asset asset, long storedBytes) {
-    if (storedBytes != asset.getSizeBytes()) {
-      throw ApiErrors.dataLoss(
-          "asset "
-              + asset.getId()
-              + ": "
-              + storedBytes
-              + " bytes are in storage, but "
-              + asset.getSizeBytes()
-              + " were registered");
+      throw AssetErrors.explained(asset, e, remote != null);
     }
   }
 
@@ -449,13 +381,13 @@ public final class AssetFiles {
                           "asset "
                               + asset.getId()
                               + ": its store has no files on this host, and this node has no cache"));
-      checkSize(asset, Files.size(file));
+      AssetErrors.checkSize(asset, Files.size(file));
       if (isDamaged(asset, file)) {
-        throw wrong(asset);
+        throw AssetErrors.wrong(asset);
       }
       return new FileOfStore(file);
     } catch (NoSuchFileException e) {
-      throw missing(asset);
+      throw AssetErrors.missing(asset);
     }
   }
 

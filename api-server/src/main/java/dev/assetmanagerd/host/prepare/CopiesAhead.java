@@ -4,6 +4,7 @@ import com.google.common.cache.CacheBuilder;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.host.files.AssetErrors;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.place.PlacementException;
@@ -173,7 +174,7 @@ public final class CopiesAhead implements AutoCloseable {
             "{} is damaged: it does not have the checksum of asset {}", file.path(), asset.getId());
         throw files.isCached(asset)
             ? ApiErrors.unavailable("the cached file was damaged; the next call fetches it again")
-            : AssetFiles.wrong(asset);
+            : AssetErrors.wrong(asset);
       }
       // A plain IOException would be reported as a failure of the blob store.
       throw ApiErrors.unavailable(

@@ -31,6 +31,7 @@ public final class Main {
           "rollout",
           "fleet",
           "agent",
+          "sets",
           "import",
           "footprint");
 
@@ -88,6 +89,7 @@ public final class Main {
       case "rollout" -> new RolloutBench(options, report).run();
       case "agent" -> new AgentBench(options, report, quick).run();
       case "fleet", "swarm" -> new FleetBench(options, report, quick).run(name);
+      case "sets" -> new SetBench(report, options.directory().resolve("sets")).run();
       case "import" -> new ImportBench(options, report).run();
       case "membership" -> new MembershipBench(options, report).run();
       case "join" -> new JoinBench(options, report).run();

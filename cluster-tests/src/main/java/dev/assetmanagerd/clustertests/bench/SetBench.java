@@ -1,0 +1,127 @@
+package dev.assetmanagerd.clustertests.bench;
+
+import com.google.common.base.Stopwatch;
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.clustertests.ChildProcess;
+import dev.assetmanagerd.clustertests.ClusterOptions;
+import dev.assetmanagerd.clustertests.Encryption;
+import dev.assetmanagerd.clustertests.TestCluster;
+import dev.assetmanagerd.clustertests.bench.Metald.Wait;
+import dev.assetmanagerd.clustertests.client.RandomContent;
+import java.io.IOException;
+import java.nio.file.FileStore;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Future;
+
+/**
+ * Prepares a set with a shared base of 1 GiB and an empty disk of 10 GiB at an agent, beside cp and
+ * etcd.
+ */
+record SetBench(Report report, Path directory) {
+  private static final String LAUNCHER = System.getProperty("bench.launcher.new");
+  private static final int VMS = 100;
+  private static final int ROUNDS = 5;
+
+  @SuppressWarnings("try")
+  void run() throws Exception {
+    report.heading("A hundred VMs from one set");
+    try (TestCluster cluster =
+            TestCluster.start(
+                ClusterOptions.of(3, directory).withLastingLeaders().with("SCRUB_RATE", "0"),
+                Path.of(LAUNCHER));
+        Agents agents = new Agents(cluster, directory.resolve("agents"), 1);
+        ChildProcess process =
+            agents.startReal(agents.first(), Encryption.NONE, Map.of("SCRUB_RATE", "0"))) {
+      Path files = Files.createDirectory(directory.resolve("files"));
+      Files.copy(new RandomContent(1, 1L << 30).open(), files.resolve("base"));
+      String at = " --endpoint " + agents.first().apiAddress();
+      time(LAUNCHER + " set upload " + files + " --id vm --shared base --empty scratch=10GiB" + at);
+      time(
+          LAUNCHER
+              + " asset prepare vm --target "
+              + agents.jails(agents.first()).resolve("first")
+              + at);
+      bursts(agents, files.resolve("base"));
+      Optional<Path> etcd = EtcdCluster.binary();
+      if (etcd.isPresent()) {
+        single(agents, etcd.get());
+      }
+    }
+  }
+
+  private void bursts(Agents agents, Path base) throws Exception {
+    List<Double> bursts = new ArrayList<>();
+    List<Double> copies = new ArrayList<>();
+    List<Double> mib = new ArrayList<>();
+    FileStore disk = Files.getFileStore(directory);
+    ExecutorService threads = Threads.pool("vm-%d", VMS);
+    Callable<Wait> vm =
+        () -> {
+          try (LightHttp agent = new LightHttp(agents.first().apiAddress())) {
+            return prepare(agents, agent);
+          }
+        };
+    for (int round = 0; round < ROUNDS; round++) {
+      time("sync");
+      long free = disk.getUnallocatedSpace();
+      Stopwatch watch = Stopwatch.createStarted();
+      for (Future<Wait> call : threads.invokeAll(Collections.nCopies(VMS, vm))) {
+        var unused = call.get();
+      }
+      bursts.add(watch.elapsed().toMillis() / 1e3);
+      time("sync");
+      mib.add((free - disk.getUnallocatedSpace()) / (double) (1 << 20));
+      copies.add(time("cp " + base + " " + directory.resolve("copy" + round)) + time("sync"));
+    }
+    threads.shutdown();
+    report.line(
+        "%d prepares at once on %s take %s s and %s MiB. That is %s times one cp with sync.",
+        VMS,
+        disk.type(),
+        new Spread(bursts).text("%.2f"),
+        new Spread(mib).text("%.0f"),
+        new Spread(bursts).over(new Spread(copies)).text("%.2f"));
+  }
+
+  private void single(Agents agents, Path binary) throws Exception {
+    try (EtcdCluster etcd = EtcdCluster.start(binary, directory.resolve("etcd"));
+        LightHttp member = new LightHttp(etcd.follower());
+        LightHttp agent = new LightHttp(agents.first().apiAddress())) {
+      List<Wait> ours = new ArrayList<>();
+      List<Wait> theirs = new ArrayList<>();
+      StartBench.alternate(
+          20, () -> prepare(agents, agent), ours, () -> StartBench.readsAndPut(member), theirs);
+      report.line(
+          "One prepare takes %s ms (p50, p99), %s times three reads and a put of etcd.",
+          StartBench.percentiles(ours, Wait::whole), StartBench.ratio(ours, theirs));
+    }
+  }
+
+  private static Wait prepare(Agents agents, LightHttp agent) throws IOException {
+    String request =
+        "{\"assetIds\": [\"vm\"], \"targetPath\": \"%s/%s\"}"
+            .formatted(agents.jails(agents.first()), UUID.randomUUID());
+    long begin = System.nanoTime();
+    String answer = agent.post("/asset.v1.AssetManagerService/PrepareAssets", request);
+    double millis = (System.nanoTime() - begin) / 1e6;
+    if (!answer.contains("scratch")) {
+      throw new IOException(answer);
+    }
+    return new Wait(0, millis, millis);
+  }
+
+  @CanIgnoreReturnValue
+  private double time(String line) {
+    return MeasuredCommand.ofLine(line, directory).seconds();
+  }
+}
