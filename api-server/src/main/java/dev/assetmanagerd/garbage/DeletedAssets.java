@@ -22,15 +22,17 @@ import dev.assetmanagerd.log.v1.DeletedPurged;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.PurgeDeleted;
 import dev.assetmanagerd.log.v1.UndeleteAsset;
+import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.table.DeletedRows;
+import dev.assetmanagerd.registry.table.DeletedRows.Deletion;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.Sha256;
 import io.grpc.Deadline;
 import java.io.IOException;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 
 /** Lists the assets that can be undeleted, brings them back, and purges them early. */
 final class DeletedAssets {
@@ -100,14 +102,16 @@ final class DeletedAssets {
     String id = Fields.id("asset_id", request.getAssetId());
     UndeleteAsset.Builder undelete =
         UndeleteAsset.newBuilder().setAssetId(id).setNumber(request.getNumber());
-    Optional<DeletedAsset> atPath =
-        registry
-            .readLinearizableAndWait(
-                registry.deadline(), view -> view.deleted().find(id, request.getNumber()))
-            .filter(deleted -> isAtOwnPath(deleted.getAsset()));
-    if (atPath.isPresent() && registry.replayed(scope, registry.deadline()).isEmpty()) {
-      checkUnchanged(scope, atPath.get().getAsset());
-      undelete.setNumber(atPath.get().getNumber());
+    List<Deletion> returning =
+        registry.readLinearizableAndWait(
+            registry.deadline(), view -> returning(view, id, request.getNumber()));
+    List<Asset> atPaths =
+        returning.stream().map(one -> one.record().getAsset()).filter(this::isAtOwnPath).toList();
+    if (!atPaths.isEmpty() && registry.replayed(scope, registry.deadline()).isEmpty()) {
+      for (Asset asset : atPaths) {
+        checkUnchanged(scope, asset);
+      }
+      undelete.setNumber(returning.get(0).number());
     }
     Outcome outcome =
         registry.proposeAndWait(
@@ -117,6 +121,19 @@ final class DeletedAssets {
     return UndeleteAssetResponse.newBuilder()
         .setAsset(outcome.getAssetUndeleted().getAsset())
         .build();
+  }
+
+  /** A deletion, followed by those of the members that come back with it. */
+  private static List<Deletion> returning(RegistryView view, String id, long number) {
+    return view.deleted().deletion(id, number).stream()
+        .flatMap(
+            named ->
+                Stream.concat(
+                    Stream.of(named),
+                    named.record().getMembersList().stream()
+                        .filter(member -> view.asset(member.getAssetId()).isEmpty())
+                        .flatMap(member -> view.deleted().deletion(member).stream())))
+        .toList();
   }
 
   /** After a deletion, the owner of a registered path may put another file there. */

@@ -292,12 +292,13 @@ final class GarbageCollection {
     return Idle.at(clock.instant().getEpochSecond(), seconds);
   }
 
-  /** Returns one batch of candidates, shortened to the maximum size. */
+  /** Returns one batch of candidates, shortened so that they fit with the files of their sets. */
   private List<Asset> page(RegistryView view, Idle idle, @Nullable Asset after, int maxBytes) {
     List<Asset> kept = new ArrayList<>();
     int bytes = 0;
     for (Asset asset : view.collectable(idle, after, batch)) {
       bytes += asset.getSerializedSize();
+      bytes += view.sets().files(asset).stream().mapToInt(Asset::getSerializedSize).sum();
       if (bytes > maxBytes && !kept.isEmpty()) {
         break;
       }
@@ -310,6 +311,7 @@ final class GarbageCollection {
   private GarbageCollectResponse dryRun(RegistryView view, long idleSeconds, boolean now) {
     Idle idle = idle(idleSeconds);
     List<Asset> going = new ArrayList<>();
+    FilesOfSets files = new FilesOfSets(view);
     int bytes = 0;
     Asset after = null;
     while (bytes <= Pages.MAX_BYTES - ROOM_BYTES) {
@@ -317,8 +319,9 @@ final class GarbageCollection {
       if (page.isEmpty()) {
         break;
       }
-      going.addAll(page);
-      bytes += page.stream().mapToInt(Asset::getSerializedSize).sum();
+      List<Asset> withFiles = files.addedTo(page);
+      going.addAll(withFiles);
+      bytes += withFiles.stream().mapToInt(Asset::getSerializedSize).sum();
       after = last(page);
     }
     return GarbageCollectResponse.newBuilder()

@@ -3,9 +3,11 @@ package dev.assetmanagerd.garbage;
 import static dev.assetmanagerd.server.ServiceFixture.bytes;
 import static dev.assetmanagerd.server.ServiceFixture.kernel;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.awaitility.Awaitility.await;
 
+import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.AcquireAssetRequest;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
@@ -15,10 +17,17 @@ import dev.assetmanagerd.api.v1.GarbageCollectResponse;
 import dev.assetmanagerd.api.v1.ListAssetsRequest;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.garbage.v1.GarbageServiceGrpc;
+import dev.assetmanagerd.garbage.v1.ListDeletedAssetsRequest;
+import dev.assetmanagerd.garbage.v1.UndeleteAssetRequest;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.RegisterAsset;
 import dev.assetmanagerd.log.v1.ReserveBlob;
 import dev.assetmanagerd.server.ServiceFixture;
+import dev.assetmanagerd.set.v1.CreateSetRequest;
+import dev.assetmanagerd.set.v1.GetSetRequest;
+import dev.assetmanagerd.set.v1.SetServiceGrpc;
+import dev.assetmanagerd.set.v1.UploadSetRequest;
 import io.grpc.Deadline;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
@@ -77,6 +86,62 @@ class CollectingTest {
     assertThat(service.module.metric("assetmanager_gc_assets")).isEqualTo(3);
     assertThat(service.module.metric("assetmanager_gc_bytes")).isEqualTo(30);
     assertThat(service.module.metric("assetmanager_gc_duration")).isPositive();
+  }
+
+  @Test
+  void setsAreCollectedAsTheDryRunSaysAndComeBackInTheListedOrder() {
+    restart(Map.of("UNDELETE_WINDOW", "1h"));
+    var sets = SetServiceGrpc.newBlockingStub(service.channel());
+    uploadSet("a", bytes(10, 1));
+    uploadSet("c", bytes(10, 2));
+    var shared = sets.getSet(GetSetRequest.newBuilder().setId("a").build()).getManifest();
+    sets.createSet(CreateSetRequest.newBuilder().setId("b").setManifest(shared).build());
+    acquire(sets.getSet(GetSetRequest.newBuilder().setId("c").build()).getMembers(0).getId(), 0);
+    service.registry.pass(Duration.ofDays(8));
+
+    var dry = service.stub().garbageCollect(COLLECT.toBuilder().setDryRun(true).build());
+    var real = service.stub().garbageCollect(COLLECT);
+
+    for (var run : List.of(dry, real)) {
+      assertThat(run.getDeletedAssetsList())
+          .extracting(Asset::getId)
+          .containsExactly("a", "b", shared.getVariants(0).getFiles(0).getAssetId(), "c");
+    }
+    assertThat(dry.getBytesFreed()).isEqualTo(real.getBytesFreed());
+    var garbage = GarbageServiceGrpc.newBlockingStub(service.channel());
+    for (var deleted :
+        garbage.listDeletedAssets(ListDeletedAssetsRequest.getDefaultInstance()).getAssetsList()) {
+      garbage.undeleteAsset(
+          UndeleteAssetRequest.newBuilder()
+              .setAssetId(deleted.getAsset().getId())
+              .setNumber(deleted.getNumber())
+              .build());
+    }
+    assertThat(sets.getSet(GetSetRequest.newBuilder().setId("b").build()).getManifest())
+        .isEqualTo(shared);
+  }
+
+  private void uploadSet(String id, byte[] disk) {
+    var first = UploadSetRequest.newBuilder();
+    first
+        .getSetBuilder()
+        .setId(id)
+        .getManifestBuilder()
+        .addVariantsBuilder()
+        .addFilesBuilder()
+        .setName("disk")
+        .setSizeBytes(disk.length);
+    var call = SetServiceGrpc.newBlockingV2Stub(service.channel()).uploadSet();
+    assertThatCode(
+            () -> {
+              call.write(first.build());
+              call.write(UploadSetRequest.newBuilder().setChunk(ByteString.copyFrom(disk)).build());
+              call.write(
+                  UploadSetRequest.newBuilder().setEndDigest(ServiceFixture.sha256(disk)).build());
+              call.halfClose();
+              call.read();
+            })
+        .doesNotThrowAnyException();
   }
 
   @Test

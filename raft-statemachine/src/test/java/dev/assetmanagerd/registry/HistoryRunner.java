@@ -194,6 +194,10 @@ final class HistoryRunner implements AutoCloseable {
             .toList(),
         model.deleted.texts());
     for (String id : model.assets.byId.keySet()) {
+      equal(
+          "members of " + id,
+          view.sets().members(model.assets.existing(id)).stream().map(ModelSets::member).toList(),
+          model.sets.of(id));
       equal("revision of " + id, view.labelRevision(id), model.labels.revision(id));
       equal(
           "signatures of " + id, view.signatures(id), List.copyOf(model.assets.signatures.get(id)));

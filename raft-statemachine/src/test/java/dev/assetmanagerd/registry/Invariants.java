@@ -16,6 +16,11 @@ final class Invariants {
 
   private static final Map<String, String> LEVEL_FOUR = new LinkedHashMap<>();
 
+  private static final Map<String, String> LEVEL_SIX =
+      Map.of(
+          "a set or its member is deleted",
+          "SELECT set_id FROM set_members WHERE (SELECT count(*) FROM assets WHERE id IN (set_id, asset_id) AND status <> 3) < 2");
+
   static {
     CHEAP.put(
         "an asset has a wrong lease count",
@@ -106,6 +111,9 @@ final class Invariants {
     }
     if (Migrations.level(sql) >= 4) {
       check(sql, LEVEL_FOUR);
+    }
+    if (Migrations.level(sql) >= 6) {
+      check(sql, LEVEL_SIX);
     }
   }
 

@@ -29,6 +29,7 @@ final class Model {
   final ModelChannels channels = new ModelChannels(this);
   final ModelLabels labels = new ModelLabels(this);
   final ModelDeleted deleted = new ModelDeleted(this);
+  final ModelSets sets = new ModelSets(this);
   private final ModelImports imports = new ModelImports(this);
 
   /** The cluster clock. */
@@ -107,6 +108,7 @@ final class Model {
     return switch (command.getKindCase()) {
       case REGISTER_ASSET ->
           assets.register(command.getRegisterAsset(), command.getOrigin().getCaller());
+      case REGISTER_SET -> sets.register(command.getRegisterSet(), command.getOrigin().getCaller());
       case RECORD_DIGEST -> "digest recorded";
       case TOUCH_ASSETS -> assets.touch(command.getTouchAssets());
       case MARK_DELETING -> assets.mark(command.getMarkDeleting());

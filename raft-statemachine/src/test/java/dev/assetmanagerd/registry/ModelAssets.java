@@ -15,7 +15,9 @@ import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.RemoveSignatures;
 import dev.assetmanagerd.log.v1.TouchAssets;
 import dev.assetmanagerd.registry.ModelBlobs.Reservation;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -51,7 +53,7 @@ final class ModelAssets {
     return Summaries.asset(existing(id).clone().setReferenceCount(model.leases.count(id)).build());
   }
 
-  private Asset.Builder existing(String id) {
+  Asset.Builder existing(String id) {
     return Objects.requireNonNull(byId.get(id), id);
   }
 
@@ -163,8 +165,7 @@ final class ModelAssets {
     return same ? null : Model.no(Rule.RULE_ASSET_EXISTS, "asset.id");
   }
 
-  private @Nullable String refused(
-      Asset wanted, String reservationId, @Nullable Reservation reservation) {
+  @Nullable String refused(Asset wanted, String reservationId, @Nullable Reservation reservation) {
     if (!reservationId.isEmpty()) {
       if (reservation == null) {
         return Model.no(Rule.RULE_RESERVATION_EXPIRED, "reservation_id");
@@ -244,8 +245,16 @@ final class ModelAssets {
     List<String> refused = new ArrayList<>();
     long freed = 0;
     boolean purged = false;
-    for (String id : command.getAssetIdsList()) {
-      String why = whyNot(id, command);
+    Deque<String> named = new ArrayDeque<>(command.getAssetIdsList());
+    Deque<String> files = new ArrayDeque<>();
+    MarkDeleting ofFiles = MarkDeleting.newBuilder().setReason(command.getReason()).build();
+    while (!named.isEmpty() || !files.isEmpty()) {
+      boolean withItsSet = !files.isEmpty();
+      String id = withItsSet ? files.remove() : named.remove();
+      String why = whyNot(id, withItsSet ? ofFiles : command);
+      if (withItsSet && why != null) {
+        continue;
+      }
       if (command.getPurgeDeleted()
           && (why == null || !byId.containsKey(id) || existing(id).getStatus() == DELETING)) {
         purged |= model.deleted.purgeAllOf(id);
@@ -270,6 +279,7 @@ final class ModelAssets {
           : blobs.condemnUnlessNeeded(asset.getLocation())) {
         freed += asset.getSizeBytes();
       }
+      files.addAll(model.sets.dissolve(id));
     }
     return "marked "
         + marked
@@ -290,6 +300,9 @@ final class ModelAssets {
     }
     if (model.channels.keeps(id, command.getReason() == MarkDeleting.Reason.REASON_GARBAGE)) {
       return "WHY_IN_CHANNEL 0";
+    }
+    if (model.sets.members.containsValue(id)) {
+      return "WHY_IN_SET 0";
     }
     int holding = model.leases.holding(id);
     if (holding > 0 && !command.getEndLeases()) {

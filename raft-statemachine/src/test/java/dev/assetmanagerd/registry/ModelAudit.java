@@ -86,7 +86,7 @@ final class ModelAudit {
   private static boolean changed(Command command, String outcome) {
     return switch (command.getKindCase()) {
       case RESERVE_QUOTA -> false;
-      case REGISTER_ASSET -> !outcome.endsWith(" existed");
+      case REGISTER_ASSET, REGISTER_SET -> !outcome.endsWith(" existed");
       case MARK_DELETING -> !outcome.startsWith("marked [] not []");
       case PURGE_DELETED -> !outcome.startsWith("purged deleted []");
       case RELEASE_LEASES -> !outcome.startsWith("released []");

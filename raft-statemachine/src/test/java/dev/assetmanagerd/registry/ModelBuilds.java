@@ -2,6 +2,7 @@ package dev.assetmanagerd.registry;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.log.v1.AdvanceBuild;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.RequestBuild;
@@ -70,7 +71,11 @@ final class ModelBuilds {
     Asset.Builder found =
         model.assets.byId.values().stream()
             .filter(asset -> asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE)
-            .filter(asset -> c.getTypeValue() == 0 || c.getTypeValue() == asset.getTypeValue())
+            .filter(
+                asset ->
+                    c.getTypeValue() == 0
+                        ? !ModelSets.isFile(asset)
+                        : c.getTypeValue() == asset.getTypeValue())
             .filter(asset -> carries(asset, c.getSelectorMap()))
             .max(
                 Comparator.comparing(Asset.Builder::getCreatedAt)
@@ -126,6 +131,9 @@ final class ModelBuilds {
   }
 
   void made(Asset.Builder asset) {
+    if (asset.getType() == AssetType.ASSET_TYPE_SET || ModelSets.isFile(asset)) {
+      return;
+    }
     for (Build build : builds.values()) {
       boolean named =
           !build.buildId.isEmpty()

@@ -2,14 +2,18 @@ package dev.assetmanagerd.registry;
 
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetOrBuilder;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.log.v1.PurgeDeleted;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.log.v1.SetMember;
 import dev.assetmanagerd.log.v1.UndeleteAsset;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Optional;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** The assets that can be undeleted, in a plain map. */
@@ -20,6 +24,7 @@ final class ModelDeleted {
       String owner,
       long revision,
       List<ByteString> signatures,
+      List<SetMember> members,
       long until) {}
 
   final TreeMap<Long, Entry> entries = new TreeMap<>();
@@ -40,6 +45,7 @@ final class ModelDeleted {
             model.quotas.owners.getOrDefault(id, ""),
             model.labels.revision(id),
             List.copyOf(model.assets.signatures.get(id)),
+            model.sets.of(id),
             model.after(millis)));
   }
 
@@ -65,13 +71,37 @@ final class ModelDeleted {
     if (entry == null) {
       return Model.no(Rule.RULE_ASSET_NOT_FOUND, "asset_id");
     }
-    Asset asset = entry.asset();
+
     if (model.assets.byId.containsKey(id)) {
       return Model.no(Rule.RULE_ASSET_EXISTS, "asset_id");
     }
-    if (!model.quotas.fits(asset, entry.owner(), "")) {
+    List<Entry> all = new ArrayList<>();
+    for (SetMember member : entry.members()) {
+      AssetOrBuilder asset = model.assets.byId.get(member.getAssetId());
+      if (asset == null) {
+        latest(member).ifPresent(all::add);
+        asset = latest(member).map(Entry::asset).orElse(null);
+      }
+      if (asset == null || !ModelSets.standsFor(asset, member)) {
+        return Model.no(Rule.RULE_ASSET_NOT_AVAILABLE, "asset_id");
+      }
+    }
+    all.add(entry);
+    if (!model.quotas.fits(
+        all.stream().collect(Collectors.toMap(Entry::asset, Entry::owner)), "")) {
       return ModelQuotas.exceeded();
     }
+    all.forEach(this::restore);
+    return "undeleted " + model.assets.text(id);
+  }
+
+  private Optional<Entry> latest(SetMember member) {
+    return live().filter(entry -> ModelSets.member(entry.asset()).equals(member)).findFirst();
+  }
+
+  private void restore(Entry entry) {
+    Asset asset = entry.asset();
+    String id = asset.getId();
     if (model.assets.blobs.condemned.contains(asset.getLocation())) {
       throw new AssertionError("the blob of a deleted asset was condemned: " + asset);
     }
@@ -85,7 +115,7 @@ final class ModelDeleted {
     if (asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE) {
       model.builds.made(back);
     }
-    return "undeleted " + model.assets.text(id);
+    entry.members().forEach(member -> model.sets.members.put(id, member.getAssetId()));
   }
 
   void replacedBy(Asset asset) {
@@ -123,11 +153,26 @@ final class ModelDeleted {
                 .toList();
     List<String> ids = new ArrayList<>();
     for (Entry entry : due.subList(0, Math.min(due.size(), c.getLimit()))) {
-      entries.remove(entry.number());
-      model.assets.blobs.condemnUnlessNeeded(entry.asset().getLocation());
+      drop(entry);
+      if (!c.getAssetId().isEmpty()) {
+        entry.members().forEach(this::dropFileOfNoSet);
+      }
       ids.add(entry.asset().getId());
     }
     return "purged deleted " + ids + Summaries.more(due.size() > ids.size());
+  }
+
+  private void dropFileOfNoSet(SetMember member) {
+    if (entries.values().stream()
+        .flatMap(entry -> entry.members().stream())
+        .noneMatch(other -> other.getAssetId().equals(member.getAssetId()))) {
+      latest(member).filter(entry -> ModelSets.isFile(entry.asset())).ifPresent(this::drop);
+    }
+  }
+
+  private void drop(Entry entry) {
+    entries.remove(entry.number());
+    model.assets.blobs.condemnUnlessNeeded(entry.asset().getLocation());
   }
 
   /** The latest first. */

@@ -5,6 +5,7 @@ import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.label.v1.Edit;
 import dev.assetmanagerd.log.v1.ChangeLabels;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -36,7 +37,17 @@ final class ModelLabels {
     }
     Map<String, Map<String, String>> before = new LinkedHashMap<>();
     BooleanSupplier overgrown = model.quotas.watchGrowth();
+    List<Edit> edits = new ArrayList<>(c.getEditsList());
     for (Edit edit : c.getEditsList()) {
+      model
+          .sets
+          .ownFiles(edit.getAssetId())
+          .forEach(id -> edits.add(edit.toBuilder().setAssetId(id).build()));
+    }
+    for (Edit edit : edits) {
+      if (before.containsKey(edit.getAssetId())) {
+        continue;
+      }
       Asset.Builder asset = asset(edit.getAssetId());
       before.put(edit.getAssetId(), Map.copyOf(asset.getLabelsMap()));
       edit.getRemoveList().forEach(asset::removeLabels);
@@ -49,7 +60,8 @@ final class ModelLabels {
     before.forEach(
         (id, labels) ->
             revisions.merge(id, labels.equals(asset(id).getLabelsMap()) ? 0L : 1L, Long::sum));
-    return "labels " + before.keySet().stream().map(this::revision).toList();
+    return "labels "
+        + before.keySet().stream().limit(c.getEditsCount()).map(this::revision).toList();
   }
 
   private Asset.Builder asset(String id) {

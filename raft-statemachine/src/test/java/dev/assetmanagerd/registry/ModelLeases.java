@@ -160,7 +160,7 @@ final class ModelLeases {
     return lease.ttlSeconds == 0 ? null : lease.until - model.clock;
   }
 
-  private @Nullable String lifeRefused(long ttlSeconds, String session) {
+  @Nullable String lifeRefused(long ttlSeconds, String session) {
     if (ttlSeconds < 0 || ttlSeconds > (Long.MAX_VALUE - model.clock) / 1000) {
       return Model.no(Rule.RULE_INVALID, "ttl_seconds");
     }
@@ -200,6 +200,13 @@ final class ModelLeases {
     leases.put(id, lease);
     model.assets.use(assetId);
     return model.assets.text(assetId);
+  }
+
+  /** Takes a lease that any host may release, if it can be taken. */
+  void acquireForAnyHost(AcquireAsset c) {
+    if (acquire(c).startsWith("granted")) {
+      Objects.requireNonNull(leases.get(c.getLeaseId())).owner = null;
+    }
   }
 
   private String acquire(AcquireAsset c) {

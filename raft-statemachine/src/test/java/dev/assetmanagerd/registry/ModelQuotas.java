@@ -98,6 +98,24 @@ final class ModelQuotas {
         .allMatch(limit -> fits(limit, reservation, asset.getSizeBytes()));
   }
 
+  /** The same for assets that come together, with their owners. */
+  boolean fits(Map<Asset, String> all, String reservation) {
+    for (Limit limit : limits.values()) {
+      LongSummaryStatistics sizes =
+          all.entrySet().stream()
+              .filter(one -> limit.isAbout(one.getValue(), one.getKey().getLabelsMap()))
+              .mapToLong(one -> one.getKey().getSizeBytes())
+              .summaryStatistics();
+      long count = used(limit).size() + sizes.getCount() + reserved(limit, reservation).size();
+      if (sizes.getCount() > 0
+          && (!fits(limit, reservation, sizes.getSum())
+              || (limit.assets > 0 && count > limit.assets))) {
+        return false;
+      }
+    }
+    return true;
+  }
+
   /** Returns a test of whether a quota has grown since this call, and is now beyond its limit. */
   BooleanSupplier watchGrowth() {
     List<BooleanSupplier> tests = new ArrayList<>();

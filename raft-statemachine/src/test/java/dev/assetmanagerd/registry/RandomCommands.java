@@ -26,6 +26,7 @@ import dev.assetmanagerd.log.v1.OpenUpload;
 import dev.assetmanagerd.log.v1.Origin;
 import dev.assetmanagerd.log.v1.RecordDigest;
 import dev.assetmanagerd.log.v1.RegisterAsset;
+import dev.assetmanagerd.log.v1.RegisterSet;
 import dev.assetmanagerd.log.v1.ReleaseLeases;
 import dev.assetmanagerd.log.v1.RenewLeases;
 import dev.assetmanagerd.log.v1.RequestBuild;
@@ -60,6 +61,7 @@ final class RandomCommands {
     quotas = new RandomQuotas(random);
     rollouts = new RandomRollouts(random, this::assetId);
     often(16, this::register);
+    often(10, this::registerSet);
     often(12, this::acquire);
     often(5, this::release);
     often(6, this::mark);
@@ -170,6 +172,46 @@ final class RandomCommands {
                 .setAsset(asset)
                 .setSignature(rollouts.signature())
                 .addAllMoreSignatures(rollouts.moreSignatures()));
+  }
+
+  private Command.Builder registerSet() {
+    RegisterSet.Builder set =
+        RegisterSet.newBuilder()
+            .setSet(
+                partOfSet(AssetType.ASSET_TYPE_SET).setQuotaReservationId(quotas.reservationId()));
+    for (int i = random.nextInt(3); i > 0; i--) {
+      set.addFiles(
+          partOfSet(
+              random.nextBoolean()
+                  ? AssetType.ASSET_TYPE_SET_FILE
+                  : AssetType.ASSET_TYPE_SNAPSHOT_FILE));
+    }
+    if (set.getFilesCount() == 0 || random.nextInt(4) == 0) {
+      int number = random.nextInt(ASSETS);
+      set.addMembers(ModelSets.member(asset(number, number % CONTENTS)));
+    }
+    if (random.nextInt(4) == 0) {
+      set.getLeaseBuilder()
+          .setLeaseId(leaseId())
+          .setAcquiredBy(holder())
+          .setTtlSeconds(ttlSeconds());
+    }
+    return Command.newBuilder()
+        .setOrigin(Origin.newBuilder().setCaller(quotas.caller()))
+        .setRegisterSet(set);
+  }
+
+  private RegisterAsset.Builder partOfSet(AssetType type) {
+    int number = random.nextInt(ASSETS);
+    int content = number % CONTENTS;
+    Asset.Builder asset =
+        asset(number, content)
+            .setType(random.nextInt(40) == 0 ? type() : type)
+            .setLocation(location(content));
+    labels(asset);
+    return RegisterAsset.newBuilder()
+        .setAsset(asset)
+        .setReservationId(random.nextInt(8) == 0 ? reservationId(content) : "");
   }
 
   private Asset.Builder asset(int number, int content) {

@@ -19,7 +19,6 @@ import dev.assetmanagerd.log.v1.RegisterAsset;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.TouchAssets;
 import dev.assetmanagerd.registry.audit.Audit;
-import dev.assetmanagerd.registry.model.AssetSize;
 import dev.assetmanagerd.registry.model.EntryTime;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.model.Outcomes;
@@ -114,7 +113,7 @@ final class AssetHandler {
 
   Outcome register(RegisterAsset command, EntryTime time) {
     Asset wanted = command.getAsset();
-    Outcome malformed = malformed(wanted, time.formatLevel());
+    Outcome malformed = AssetFields.malformed(wanted, time.formatLevel());
     if (malformed != null) {
       return malformed;
     }
@@ -238,7 +237,7 @@ final class AssetHandler {
     if (tooMany != null) {
       return tooMany;
     }
-    Asset asset = stamped(wanted, time);
+    Asset asset = AssetFields.stamped(wanted, time);
     insert(asset, time);
     new DeletedRows(sql, time).removeReplacedBy(asset);
     quotas.added(asset, caller, time);
@@ -284,41 +283,12 @@ final class AssetHandler {
     return Outcome.newBuilder().setDigestRecorded(DigestRecorded.getDefaultInstance()).build();
   }
 
-  /** The reason to reject an invalid asset; null if it is valid. */
-  static @Nullable Outcome malformed(Asset asset, int formatLevel) {
-    if (asset.getId().isEmpty()) {
-      return Outcomes.invalid("asset.id", "the asset has no id");
-    }
-    if (asset.getTypeValue() <= 0) {
-      return Outcomes.invalid("asset.type", "the asset has no type");
-    }
-    if (asset.getBackendValue() <= 0) {
-      return Outcomes.invalid("asset.backend", "the asset has no storage backend");
-    }
-    if (asset.getLocation().isEmpty()) {
-      return Outcomes.invalid("asset.location", "the asset has no location");
-    }
-    if (asset.getSizeBytes() < 0) {
-      return Outcomes.invalid("asset.size_bytes", asset.getSizeBytes() + " is negative");
-    }
-    if (asset.getCreatedAt() < 0) {
-      return Outcomes.invalid("asset.created_at", asset.getCreatedAt() + " is negative");
-    }
-    if (asset.getLastAccessedAt() < 0) {
-      return Outcomes.invalid("asset.last_accessed_at", asset.getLastAccessedAt() + " is negative");
-    }
-    if (asset.containsLabels("")) {
-      return Outcomes.invalid("asset.labels", "a label has an empty key");
-    }
-    return AssetSize.refusal("asset.size_bytes", asset.getSizeBytes(), formatLevel);
-  }
-
   private Outcome idTaken(
       RegisterAsset command, Asset holder, Optional<Reservation> liveReservation, EntryTime time) {
     Asset wanted = command.getAsset();
     boolean uploaded = !command.getReservationId().isEmpty();
     if (holder.getStatus() == AssetStatus.ASSET_STATUS_DELETING) {
-      return sameBlob(holder, wanted, uploaded)
+      return AssetFields.sameBlob(holder, wanted, uploaded)
           ? locationBeingDeleted(wanted)
           : Outcomes.rejected(
               Rule.RULE_ASSET_NOT_AVAILABLE,
@@ -326,7 +296,7 @@ final class AssetHandler {
               "the asset \"" + holder.getId() + "\" is being deleted");
     }
     Asset compared = LabelRows.comparable(sql, wanted, holder, time.formatLevel());
-    if (!content(holder, uploaded).equals(content(compared, uploaded))) {
+    if (!AssetFields.content(holder, uploaded).equals(AssetFields.content(compared, uploaded))) {
       return Outcomes.rejected(
           Rule.RULE_ASSET_EXISTS,
           "asset.id",
@@ -378,32 +348,9 @@ final class AssetHandler {
         .build();
   }
 
-  /** For an upload, the checksums are compared, because the registry chose the location. */
-  private static boolean sameBlob(Asset one, Asset other, boolean uploaded) {
-    return one.getBackendValue() == other.getBackendValue()
-        && (uploaded
-            ? one.getChecksum().equals(other.getChecksum())
-            : one.getLocation().equals(other.getLocation()));
-  }
-
   private static Outcome registered(Asset asset, boolean existed) {
     return Outcome.newBuilder()
         .setAssetRegistered(AssetRegistered.newBuilder().setAsset(asset).setExisted(existed))
-        .build();
-  }
-
-  /**
-   * The part of an asset that must be equal in repeated registrations. It leaves out the creator,
-   * the times, the status, the leases, and the location that the registry chose for an upload.
-   */
-  static Asset content(Asset asset, boolean uploaded) {
-    return asset.toBuilder()
-        .setLocation(uploaded ? "" : asset.getLocation())
-        .clearStatus()
-        .clearCreatedBy()
-        .clearCreatedAt()
-        .clearLastAccessedAt()
-        .clearReferenceCount()
         .build();
   }
 
@@ -412,19 +359,6 @@ final class AssetHandler {
         Rule.RULE_LOCATION_BEING_DELETED,
         "asset.location",
         "an asset at \"" + wanted.getLocation() + "\" is being deleted; try again when it is gone");
-  }
-
-  /** The asset with its initial status and times. */
-  private static Asset stamped(Asset wanted, EntryTime time) {
-    Asset.Builder asset = wanted.toBuilder();
-    asset.setStatus(AssetStatus.ASSET_STATUS_AVAILABLE).setReferenceCount(0);
-    if (asset.getCreatedAt() == 0) {
-      asset.setCreatedAt(time.wallSeconds());
-    }
-    if (asset.getLastAccessedAt() == 0) {
-      asset.setLastAccessedAt(time.wallSeconds());
-    }
-    return asset.build();
   }
 
   private void insert(Asset asset, EntryTime time) {

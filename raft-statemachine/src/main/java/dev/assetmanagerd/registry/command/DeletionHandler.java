@@ -180,6 +180,9 @@ final class DeletionHandler {
       sets.remove(id, member.getId());
       if (SetRows.isFile(member)) {
         markFile(member, command, time, marked);
+      } else {
+        // It was in use through the set, so it is not garbage at once.
+        AssetUse.note(sql, member.getId(), time);
       }
     }
   }
@@ -191,7 +194,11 @@ final class DeletionHandler {
       Asset file, MarkDeleting ofSet, EntryTime time, DeletionMarked.Builder marked) {
     int refused = marked.getRefusedCount();
     mark(
-        file.getId(), ofSet.toBuilder().clearMinIdleSeconds().build(), time.caller(), time, marked);
+        file.getId(),
+        ofSet.toBuilder().clearMinIdleSeconds().clearEndLeases().build(),
+        time.caller(),
+        time,
+        marked);
     if (marked.getRefusedCount() > refused) {
       marked.removeRefused(refused);
     }

@@ -45,7 +45,7 @@ final class ImportRules {
 
   ImportResult ofAsset(ImportAssets.Item item, long clockMillis, int formatLevel) {
     Asset asset = item.getAsset();
-    Outcome malformed = AssetHandler.malformed(asset, Feature.IMPORTS.level());
+    Outcome malformed = AssetFields.malformed(asset, Feature.IMPORTS.level());
     if (malformed != null) {
       return skipped(Reason.REASON_INVALID, malformed.getRejection().getMessage());
     }
@@ -87,7 +87,7 @@ final class ImportRules {
    * which a repair may have changed, and facts about the bytes that {@code wanted} does not have.
    */
   private static Asset content(Asset asset, Asset wanted) {
-    Asset.Builder content = AssetHandler.content(asset, true).toBuilder().clearBackend();
+    Asset.Builder content = AssetFields.content(asset, true).toBuilder().clearBackend();
     if (wanted.getSizeBytes() == 0) {
       content.clearSizeBytes();
     }
@@ -172,7 +172,7 @@ final class ImportRules {
 
   /**
    * If the command has an idempotency key, all replicas store the message, see {@code Replies}. So
-   * the texts here and in {@link AssetHandler#malformed} may only change with the format level.
+   * the texts here and in {@link AssetFields#malformed} may only change with the format level.
    */
   private static ImportResult result(Verdict verdict, Reason reason, String message) {
     return ImportResult.newBuilder()

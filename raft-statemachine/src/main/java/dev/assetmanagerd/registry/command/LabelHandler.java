@@ -21,12 +21,15 @@ import dev.assetmanagerd.registry.table.Listing;
 import dev.assetmanagerd.registry.table.QuotaBook;
 import dev.assetmanagerd.registry.table.QuotaBook.Relabelled;
 import dev.assetmanagerd.registry.table.SearchIndex;
+import dev.assetmanagerd.registry.table.SetRows;
 import dev.assetmanagerd.registry.table.Table;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** Changes the labels of several assets at once. */
@@ -95,6 +98,7 @@ public final class LabelHandler {
       }
       assets.add(asset);
     }
+    assets.addAll(filesOfSets(edits, assets, time));
     Outcome exceeded = quotas.relabel(assets, time);
     if (exceeded != null) {
       return exceeded;
@@ -107,9 +111,32 @@ public final class LabelHandler {
         SearchIndex.update(sql, asset.after().getId(), time);
         changes.relabelled(asset.before());
       }
-      changed.addRevisions(revision);
+      if (changed.getRevisionsCount() < edits.size()) {
+        changed.addRevisions(revision);
+      }
     }
     return Outcome.newBuilder().setLabelsChanged(changed).build();
+  }
+
+  /**
+   * The edit of a set also applies to the files that only it holds, because they have the bytes
+   * that quotas count. A file is left out if it has an edit of its own, or no room for the labels.
+   */
+  private List<Relabelled> filesOfSets(List<Edit> edits, List<Relabelled> named, EntryTime time) {
+    SetRows sets = new SetRows(sql, time.formatLevel());
+    Set<String> ids = edits.stream().map(Edit::getAssetId).collect(Collectors.toSet());
+    List<Relabelled> files = new ArrayList<>();
+    for (int i = 0; i < edits.size(); i++) {
+      for (Asset file : sets.files(named.get(i).before())) {
+        Asset after = edited(file, edits.get(i));
+        if (!ids.contains(file.getId())
+            && sets.holders(file.getId(), 2).size() == 1
+            && after.getLabelsCount() <= Listing.LABELS_MAX) {
+          files.add(new Relabelled(file, after));
+        }
+      }
+    }
+    return files;
   }
 
   private @Nullable Outcome refusal(String field, Edit edit, Relabelled asset, EntryTime time) {

@@ -196,7 +196,7 @@ final class LeaseHandler {
     return lease.renewed(ttlMillis, endsAt);
   }
 
-  boolean exists(String leaseId) {
+  private boolean exists(String leaseId) {
     return sql.first(LEASE_EXISTS, row -> true, leaseId).isPresent();
   }
 

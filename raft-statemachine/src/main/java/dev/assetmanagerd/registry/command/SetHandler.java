@@ -18,7 +18,9 @@ import dev.assetmanagerd.registry.model.Outcomes;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.AssetRows;
 import dev.assetmanagerd.registry.table.BlobRows;
+import dev.assetmanagerd.registry.table.DeletedRows;
 import dev.assetmanagerd.registry.table.LeaseHosts;
+import dev.assetmanagerd.registry.table.LeaseRow;
 import dev.assetmanagerd.registry.table.QuotaBook;
 import dev.assetmanagerd.registry.table.SetRows;
 import java.util.HashSet;
@@ -41,7 +43,7 @@ final class SetHandler {
                       .onSuccess(
                           (command, outcome) -> AssetHandler.event(command.getSet(), outcome)),
                   SetHandler::register)),
-          List.of(SetRows.TABLE));
+          List.of(SetRows.TABLE, DeletedRows.MEMBERS));
 
   private final Sql sql;
   private final AssetHandler assets;
@@ -58,7 +60,7 @@ final class SetHandler {
   Outcome register(RegisterSet command, EntryTime time) {
     String id = command.getSet().getAsset().getId();
     boolean isNew = AssetRows.find(sql, id).isEmpty();
-    Outcome refusal = malformed(command, isNew, time);
+    Outcome refusal = malformed(command, time);
     if (refusal == null && isNew) {
       refusal = refusal(command, time);
     }
@@ -96,17 +98,21 @@ final class SetHandler {
     }
   }
 
-  private @Nullable Outcome malformed(RegisterSet command, boolean isNew, EntryTime time) {
+  private @Nullable Outcome malformed(RegisterSet command, EntryTime time) {
     RegisterAsset set = command.getSet();
     if (set.getAsset().getType() != AssetType.ASSET_TYPE_SET || !set.getUploadId().isEmpty()) {
       return Outcomes.invalid("set", "it needs the type SET, and no upload");
     }
     String leaseId = command.getLease().getLeaseId();
-    if (command.hasLease() && (leaseId.isEmpty() || (isNew && leases.exists(leaseId)))) {
+    boolean taken =
+        LeaseRow.find(sql, leaseId)
+            .filter(lease -> !lease.assetId().equals(set.getAsset().getId()))
+            .isPresent();
+    if (command.hasLease() && (leaseId.isEmpty() || taken)) {
       return Outcomes.invalid("lease.lease_id", "the id \"" + leaseId + "\" is empty or taken");
     }
     Outcome refusal = leases.refusal(command.getLease().getTtlSeconds(), "", 1, time);
-    return refusal != null ? refusal : AssetHandler.malformed(set.getAsset(), time.formatLevel());
+    return refusal != null ? refusal : AssetFields.malformed(set.getAsset(), time.formatLevel());
   }
 
   private @Nullable Outcome refusal(RegisterSet command, EntryTime time) {
@@ -134,7 +140,7 @@ final class SetHandler {
         return Outcomes.invalid(
             "files", "\"" + asset.getId() + "\" needs a new id, and the type of a set's file");
       }
-      Outcome refusal = AssetHandler.malformed(asset, time.formatLevel());
+      Outcome refusal = AssetFields.malformed(asset, time.formatLevel());
       refusal =
           refusal != null
               ? refusal

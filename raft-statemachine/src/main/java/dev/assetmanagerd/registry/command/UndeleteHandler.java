@@ -160,7 +160,7 @@ final class UndeleteHandler {
     for (SetMember member : deletion.get().record().getMembersList()) {
       Optional<Asset.Builder> live = AssetRows.find(sql, member.getAssetId());
       Optional<DeletedRows.Deletion> deleted =
-          live.isPresent() ? Optional.empty() : rows.deletion(member.getAssetId(), 0);
+          live.isPresent() ? Optional.empty() : rows.deletion(member);
       if (live.or(() -> deleted.map(found -> found.record().getAsset().toBuilder()))
           .filter(asset -> SetHandler.isMember(asset, member))
           .isEmpty()) {
@@ -233,13 +233,14 @@ final class UndeleteHandler {
     return any;
   }
 
-  /** Purges the files that went with a set. One that went later belongs to another set. */
+  /** Purges the deleted files of a purged set, unless another deleted set needs them. */
   private void purgeFiles(DeletedRows rows, DeletedRows.Deletion set, EntryTime time) {
     for (SetMember member : set.record().getMembersList()) {
-      rows.deletion(member.getAssetId(), 0)
+      rows.deletion(member)
           .filter(
               file ->
-                  SetRows.isFile(file.record().getAsset()) && file.expiresAt() == set.expiresAt())
+                  SetRows.isFile(file.record().getAsset())
+                      && !rows.isInDeletedSet(member.getAssetId()))
           .ifPresent(file -> purge(rows, file, time));
     }
   }

@@ -22,9 +22,13 @@ public final class AssetSearch {
   /** How many rows are tried for each match that is wanted, before all candidates are collected. */
   private static final int TRIED_PER_MATCH = 10;
 
+  private static final String OF_TYPE = "(type = ?1 OR (?1 = 0 AND type" + SetRows.NO_FILE + "))";
   private static final String COUNT =
-      "SELECT (SELECT total(assets) FROM type_counts WHERE ?1 IN (0, type))"
-          + " - (SELECT count(*) FROM assets INDEXED BY assets_deleting WHERE status = 3 AND ?1 IN (0, type))";
+      "SELECT (SELECT total(assets) FROM type_counts WHERE "
+          + OF_TYPE
+          + ") - (SELECT count(*) FROM assets INDEXED BY assets_deleting WHERE status = 3 AND "
+          + OF_TYPE
+          + ")";
 
   /** The last asset of a page, with the value by which it is sorted. */
   public record Position(String value, long createdAt, String id) {

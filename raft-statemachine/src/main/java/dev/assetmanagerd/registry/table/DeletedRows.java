@@ -5,6 +5,7 @@ import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.garbage.v1.DeletedAsset;
 import dev.assetmanagerd.log.v1.DeletedRecord;
 import dev.assetmanagerd.log.v1.PurgeDeleted;
+import dev.assetmanagerd.log.v1.SetMember;
 import dev.assetmanagerd.quota.v1.Quota;
 import dev.assetmanagerd.registry.model.EntryTime;
 import dev.assetmanagerd.registry.model.Feature;
@@ -21,6 +22,16 @@ import java.util.Optional;
  * them out.
  */
 public final class DeletedRows {
+  /** Finds the deleted sets that need an asset to come back. */
+  public static final Table MEMBERS =
+      Table.table(
+          Feature.SETS,
+          "deleted_members",
+          "SELECT number, asset_id FROM deleted_members ORDER BY number, asset_id",
+          "IT",
+          "CREATE TABLE deleted_members (number INTEGER NOT NULL REFERENCES deleted_assets (number) ON DELETE CASCADE, asset_id TEXT NOT NULL, PRIMARY KEY (number, asset_id)) STRICT, WITHOUT ROWID",
+          "CREATE INDEX deleted_members_by_asset ON deleted_members (asset_id)");
+
   private static final String SELECT = "SELECT number, expires_at, record FROM deleted_assets";
   private static final String FIND =
       SELECT
@@ -84,6 +95,22 @@ public final class DeletedRows {
     return exist
         ? sql.first(FIND, DeletedRows::fromRow, id, number, clockMillis)
         : Optional.empty();
+  }
+
+  /** The latest deletion of a member. Its id may have had other bytes since. */
+  public Optional<Deletion> deletion(SetMember member) {
+    return sql.first(
+        SELECT + " WHERE id = ? AND checksum = ? AND expires_at > ? ORDER BY number DESC LIMIT 1",
+        DeletedRows::fromRow,
+        member.getAssetId(),
+        member.getChecksum(),
+        clockMillis);
+  }
+
+  public boolean isInDeletedSet(String assetId) {
+    return sql.first(
+            "SELECT 1 FROM deleted_members WHERE asset_id = ? LIMIT 1", row -> true, assetId)
+        .isPresent();
   }
 
   /** Assets that can be undeleted, with numbers below the given one, the latest first. */
@@ -167,6 +194,9 @@ public final class DeletedRows {
         expiresAt,
         StoredMessages.encoded(record));
     asset.getLabelsMap().forEach((key, value) -> sql.updateOne(INSERT_LABEL, number, key, value));
+    for (SetMember member : record.getMembersList()) {
+      sql.updateOne("INSERT INTO deleted_members VALUES (?, ?)", number, member.getAssetId());
+    }
   }
 
   public void remove(Deletion deletion) {

@@ -59,6 +59,8 @@ public final class SearchFilter {
       String trigram = SearchIndex.trigramOfType(request.getTypeValue());
       conditions.add("substr(a.text, -3) = " + bind(trigram));
       inText.add(quoted(trigram));
+    } else if (hidesFiles(request)) {
+      conditions.add("unicode(substr(a.text, -1)) - 8" + SetRows.NO_FILE); // see trigramOfType
     }
     int byType = conditions.size();
     if (request.getIdsCount() > 0) {
@@ -86,6 +88,17 @@ public final class SearchFilter {
     words(request.getText()).forEach(this::addWord);
     request.getLabelSelectorMap().forEach(this::addLabel);
     atMostByType = conditions.size() == byType;
+  }
+
+  /**
+   * Whoever names ids, or looks for damage, also means the files of sets. If there are none, the
+   * condition is left out: it makes SQLite read each row that an offset skips.
+   */
+  private boolean hidesFiles(FindAssetsRequest request) {
+    return request.getIdsCount() == 0
+        && request.getStatus() != AssetStatus.ASSET_STATUS_ERROR
+        && sql.integer("SELECT total(assets) FROM type_counts WHERE NOT type" + SetRows.NO_FILE)
+            > 0;
   }
 
   /** The words of a search text. */

@@ -41,6 +41,11 @@ public record SetRows(Sql sql, int formatLevel) {
             .toList();
   }
 
+  /** The members that were uploaded for a set, and go with their last one. */
+  public List<Asset> files(AssetOrBuilder set) {
+    return members(set).stream().filter(SetRows::isFile).toList();
+  }
+
   /** The ids of the first sets that have an asset. */
   public List<String> holders(String assetId, int limit) {
     return ids(

@@ -40,6 +40,8 @@ public final class Survey {
     if (request.getTypeValue() != 0) {
       from.append(" AND a.type = ?");
       arguments.add(request.getTypeValue());
+    } else {
+      from.append(" AND a.type" + SetRows.NO_FILE);
     }
     request
         .getLabelSelectorMap()

@@ -1,0 +1,126 @@
+package dev.assetmanagerd.registry;
+
+import com.google.common.collect.SetMultimap;
+import com.google.common.collect.TreeMultimap;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetOrBuilder;
+import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.log.v1.RegisterAsset;
+import dev.assetmanagerd.log.v1.RegisterSet;
+import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.log.v1.SetMember;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** Sets in a plain map. */
+final class ModelSets {
+  final SetMultimap<String, String> members = TreeMultimap.create();
+  private final Model model;
+
+  ModelSets(Model model) {
+    this.model = model;
+  }
+
+  static boolean isFile(AssetOrBuilder asset) {
+    return asset.getType().name().endsWith("_FILE");
+  }
+
+  static SetMember member(AssetOrBuilder asset) {
+    return SetMember.newBuilder()
+        .setAssetId(asset.getId())
+        .setChecksum(asset.getChecksum())
+        .build();
+  }
+
+  static boolean standsFor(AssetOrBuilder asset, SetMember member) {
+    return member(asset).equals(member)
+        && asset.getType() != AssetType.ASSET_TYPE_SET
+        && asset.getStatus() != AssetStatus.ASSET_STATUS_DELETING;
+  }
+
+  List<SetMember> of(String set) {
+    return members.get(set).stream().map(id -> member(model.assets.existing(id))).toList();
+  }
+
+  /** The files that no other set has. */
+  List<String> ownFiles(String set) {
+    return members.get(set).stream()
+        .filter(
+            id ->
+                isFile(model.assets.existing(id))
+                    && Collections.frequency(members.values(), id) == 1)
+        .toList();
+  }
+
+  /** Returns the files that have lost their last set. */
+  List<String> dissolve(String set) {
+    List<String> files = ownFiles(set);
+    members.removeAll(set).stream()
+        .filter(id -> !isFile(model.assets.existing(id)))
+        .forEach(model.assets::use);
+    return files;
+  }
+
+  String register(RegisterSet c, String caller) {
+    String id = c.getSet().getAsset().getId();
+    if (c.getSet().getAsset().getType() != AssetType.ASSET_TYPE_SET) {
+      return Model.no(Rule.RULE_INVALID, "set");
+    }
+    ModelLeases.Lease lease = model.leases.leases.get(c.getLease().getLeaseId());
+    if (lease != null && !lease.asset.equals(id)) {
+      return Model.no(Rule.RULE_INVALID, "lease.lease_id");
+    }
+    boolean isNew = !model.assets.byId.containsKey(id);
+    String refused = model.leases.lifeRefused(c.getLease().getTtlSeconds(), "");
+    refused = refused == null && isNew ? refused(c, caller) : refused;
+    String outcome = refused == null ? model.assets.register(c.getSet(), caller) : refused;
+    if (outcome.startsWith("no: ")) {
+      return outcome;
+    }
+    if (isNew) {
+      c.getMembersList().forEach(member -> members.put(id, member.getAssetId()));
+      for (RegisterAsset file : c.getFilesList()) {
+        var unused = model.assets.register(file.toBuilder().clearReservationId().build(), caller);
+        members.put(id, file.getAsset().getId());
+      }
+    }
+    c.getFilesList()
+        .forEach(file -> model.assets.blobs.reservations.remove(file.getReservationId()));
+    model.leases.acquireForAnyHost(c.getLease().toBuilder().setAssetId(id).build());
+    return outcome;
+  }
+
+  private @Nullable String refused(RegisterSet c, String caller) {
+    for (SetMember member : c.getMembersList()) {
+      Asset.Builder asset = model.assets.byId.get(member.getAssetId());
+      if (asset == null
+          || !standsFor(asset, member)
+          || asset.getStatus() == AssetStatus.ASSET_STATUS_ERROR) {
+        return Model.no(Rule.RULE_ASSET_NOT_FOUND, "manifest");
+      }
+    }
+    Map<Asset, String> all = new HashMap<>(Map.of(c.getSet().getAsset(), caller));
+    for (RegisterAsset file : c.getFilesList()) {
+      String id = file.getAsset().getId();
+      if (!isFile(file.getAsset())
+          || model.assets.byId.containsKey(id)
+          || all.keySet().stream().anyMatch(other -> other.getId().equals(id))) {
+        return Model.no(Rule.RULE_INVALID, "files");
+      }
+      String reservation = file.getReservationId();
+      String refused =
+          model.assets.refused(file.getAsset(), reservation, model.assets.blobs.live(reservation));
+      if (refused != null) {
+        return refused;
+      }
+      all.put(file.getAsset(), caller);
+    }
+    return model.quotas.fits(all, c.getSet().getQuotaReservationId())
+        ? null
+        : ModelQuotas.exceeded();
+  }
+}

@@ -1,0 +1,176 @@
+package dev.assetmanagerd.registry;
+
+import static dev.assetmanagerd.registry.QuotaTestCommands.set;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.MarkDeleting;
+import dev.assetmanagerd.log.v1.PurgeDeleted;
+import dev.assetmanagerd.log.v1.RegisterAsset;
+import dev.assetmanagerd.log.v1.RegisterSet;
+import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.log.v1.UndeleteAsset;
+import dev.assetmanagerd.registry.table.AssetSearch;
+import dev.assetmanagerd.search.v1.FindAssetsRequest;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The set "s" has the file "f", which was uploaded for it, and the asset "kernel". */
+class SetRulesTest {
+  @AutoClose private TestRegistry registry;
+
+  @BeforeEach
+  void start(@TempDir Path directory) {
+    registry = new TestRegistry(directory.resolve("registry"));
+    registry.one(Commands.raiseFormatLevel(FormatLevels.HIGHEST));
+    registry.apply(Commands.register("kernel"), newSet("s", "kernel", "f"));
+  }
+
+  @Test
+  void rejectedSetLeavesNothing() {
+    registry.one(QuotaTestCommands.set(QuotaTestCommands.label("team", "a"), 0, 4));
+    String before = registry.hash();
+    assertThat(rule(newSet("t", "missing", "g"))).isEqualTo(Rule.RULE_ASSET_NOT_FOUND);
+    assertThat(rule(newSet("t", "s", "g"))).isEqualTo(Rule.RULE_ASSET_NOT_FOUND);
+    assertThat(rule(newSet("t", "kernel", "g", "f"))).isEqualTo(Rule.RULE_INVALID);
+    assertThat(rule(newSet("t", "kernel", "g", "h"))).isEqualTo(Rule.RULE_QUOTA_EXCEEDED);
+    assertThat(registry.hash()).isEqualTo(before);
+  }
+
+  @Test
+  void repeatedSetCannotClaimTheLeaseOfAnotherAsset() {
+    registry.one(Commands.acquire("kernel", "lease", 0));
+    Command.Builder again = newSet("s", "kernel", "g").toBuilder();
+    again.getRegisterSetBuilder().getLeaseBuilder().setLeaseId("lease");
+    assertThat(registry.rejection(again.build()).getField()).isEqualTo("lease.lease_id");
+  }
+
+  @Test
+  void fileGoesWithItsLastSetAndComesBackWithAny() {
+    registry.one(newSet("t", "f"));
+    assertThat(marked(Commands.mark(0, true, "f", "kernel"))).isEmpty();
+    assertThat(marked(setAside("s", "t"))).containsExactly("s", "t", "f");
+    registry.one(undelete("s"));
+    assertThat(registry.exists("f")).isTrue();
+  }
+
+  @Test
+  void forcingASetLeavesTheLeasesOfItsFiles() {
+    registry.one(Commands.acquire("f", "lease", 0));
+    assertThat(marked(Commands.mark(0, true, "s"))).containsExactly("s");
+  }
+
+  @Test
+  void endOfASetIsUseOfItsOtherMembers() {
+    registry.advanceClock(100_000);
+    assertThat(marked(Commands.mark(50, false, "s", "kernel"))).containsExactly("s", "f");
+  }
+
+  @Test
+  void fileIsPurgedWithItsLastDeletedSet() {
+    registry.apply(newSet("t", "f"), setAside("s", "t"), purgeDeleted("t"));
+    assertThat(registry.one(undelete("s")).hasAssetUndeleted()).isTrue();
+    registry.apply(setAside("s"), purgeDeleted("s"));
+    assertThat(rule(undelete("f"))).isEqualTo(Rule.RULE_ASSET_NOT_FOUND);
+  }
+
+  @Test
+  void setComesBackOnlyWithTheBytesThatItHad() {
+    Asset other =
+        Commands.asset("kernel").toBuilder()
+            .setChecksum("cd".repeat(32))
+            .setLocation("other")
+            .build();
+    registry.apply(setAside("s", "kernel"), Commands.register(other));
+    assertThat(rule(undelete("s"))).isEqualTo(Rule.RULE_ASSET_NOT_AVAILABLE);
+    assertThat(registry.exists("f")).isFalse();
+    registry.apply(setAside("kernel"), undelete("s"));
+    assertThat(registry.asset("kernel").getChecksum()).isEqualTo("ab".repeat(32));
+  }
+
+  @Test
+  void labelsOfASetReachTheFilesThatOnlyItHolds() {
+    registry.apply(
+        newSet("t", "f", "g"),
+        QuotaTestCommands.set(QuotaTestCommands.label("team", "full"), 0, 1));
+    assertThat(rule(giveTo("t", "full"))).isEqualTo(Rule.RULE_QUOTA_EXCEEDED);
+    assertThat(registry.one(giveTo("t", "b")).getLabelsChanged().getRevisionsList())
+        .containsExactly(1L);
+    assertThat(registry.asset("g").getLabelsMap()).containsEntry("team", "b");
+    assertThat(registry.asset("f").getLabelsMap()).containsEntry("team", "a");
+  }
+
+  @Test
+  void searchHidesFilesUnlessTheyAreAskedFor() {
+    assertThat(found(FindAssetsRequest.newBuilder())).containsExactly("s", "kernel");
+    assertThat(found(FindAssetsRequest.newBuilder().setText("team"))).containsExactly("s");
+    assertThat(found(FindAssetsRequest.newBuilder().setType(AssetType.ASSET_TYPE_SET_FILE)))
+        .containsExactly("f");
+    assertThat(found(FindAssetsRequest.newBuilder().addIds("f"))).containsExactly("f");
+  }
+
+  private List<String> found(FindAssetsRequest.Builder request) {
+    return registry
+        .database
+        .read(view -> new AssetSearch(view.context(), request.build(), null).find(10))
+        .getAssetsList()
+        .stream()
+        .map(Asset::getId)
+        .toList();
+  }
+
+  private Rule rule(Command command) {
+    return registry.rejection(command).getRule();
+  }
+
+  private List<String> marked(Command command) {
+    return registry.one(command).getDeletionMarked().getMarkedList().stream()
+        .map(Asset::getId)
+        .toList();
+  }
+
+  private static Command newSet(String id, String member, String... files) {
+    RegisterSet.Builder set =
+        RegisterSet.newBuilder()
+            .setSet(part(id, AssetType.ASSET_TYPE_SET))
+            .addMembers(ModelSets.member(Commands.asset(member)));
+    for (String file : files) {
+      set.addFiles(part(file, AssetType.ASSET_TYPE_SET_FILE));
+    }
+    return Command.newBuilder().setRegisterSet(set).build();
+  }
+
+  private static RegisterAsset.Builder part(String id, AssetType type) {
+    return RegisterAsset.newBuilder()
+        .setAsset(Commands.asset(id).toBuilder().setType(type).putLabels("team", "a"));
+  }
+
+  private static Command setAside(String... ids) {
+    return Command.newBuilder()
+        .setMarkDeleting(
+            MarkDeleting.newBuilder().addAllAssetIds(List.of(ids)).setUndeleteMillis(1000))
+        .build();
+  }
+
+  private static Command undelete(String id) {
+    return Command.newBuilder().setUndeleteAsset(UndeleteAsset.newBuilder().setAssetId(id)).build();
+  }
+
+  private static Command purgeDeleted(String id) {
+    return Command.newBuilder()
+        .setPurgeDeleted(PurgeDeleted.newBuilder().setAssetId(id).setLimit(10))
+        .build();
+  }
+
+  private static Command giveTo(String id, String team) {
+    Command.Builder command = Command.newBuilder();
+    command.getChangeLabelsBuilder().addEditsBuilder().setAssetId(id).putSet("team", team);
+    return command.build();
+  }
+}
