@@ -45,6 +45,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class SetUpload {
   /**
+   * A file whose bytes are sent.
+   *
    * @param baseId a similar asset; may be empty
    */
   public record NewFile(Path path, String baseId) {}
@@ -57,6 +59,8 @@ public final class SetUpload {
   private boolean plain;
 
   /**
+   * Sends nothing yet.
+   *
    * @param files in the order of the manifest
    */
   public SetUpload(

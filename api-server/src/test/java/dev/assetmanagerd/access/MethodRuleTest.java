@@ -41,7 +41,9 @@ class MethodRuleTest {
       Map<String, List<String>> byRoles = new LinkedHashMap<>();
       for (MethodDescriptor<?, ?> method : service.getMethods()) {
         String roles =
-            MethodRule.of(method).roles().stream().map(Role::name).collect(joining(", "));
+            MethodRule.of(method).roles().size() == Role.values().length
+                ? "any"
+                : MethodRule.of(method).roles().stream().map(Role::name).collect(joining(", "));
         byRoles
             .computeIfAbsent(roles.toLowerCase(Locale.ROOT), any -> new ArrayList<>())
             .add("`" + method.getBareMethodName() + "`");

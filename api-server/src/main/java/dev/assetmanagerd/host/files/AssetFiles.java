@@ -109,6 +109,8 @@ public final class AssetFiles {
   }
 
   /**
+   * The same for a member of a set.
+   *
    * @param signed whether a signature on its set needs the SHA-256
    */
   public LocalBlob hold(Asset asset, Duration timeout, boolean signed) throws IOException {
