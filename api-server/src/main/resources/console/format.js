@@ -1,6 +1,7 @@
 // Values as people read and write them.
 
-export const TYPES = ["kernel", "rootfs", "initrd", "disk-image"];
+export const UPLOAD_TYPES = ["kernel", "rootfs", "initrd", "disk-image"];
+export const TYPES = [...UPLOAD_TYPES, "set", "set-file", "snapshot-file"];
 
 /** @param {Int} value */
 export const number = (value) => Number(value ?? 0);

@@ -21,6 +21,16 @@ interface Asset {
   referenceCount: Int;
 }
 
+interface SetFile {
+  name: string;
+  sizeBytes: Int;
+  extendToBytes: Int;
+  shared?: boolean;
+  empty?: boolean;
+  secret?: boolean;
+  assetId?: string;
+}
+
 interface Lease {
   id: string;
   assetId: string;
@@ -201,6 +211,7 @@ interface Responses {
   "prefetch/LocateAsset": { asset: Asset; hosts?: Host[] };
   "prefetch/PrefetchAsset": object;
   "quota/ListQuotas": { quotas?: Quota[] };
+  "set/GetSet": { manifest: { variants: { requires?: Labels; files: SetFile[] }[] }; members?: Asset[] };
   "search/FindAssets": { assets?: Asset[]; total: Int; moreThanTotal?: boolean };
   "signature/GetSignatures": { signatures?: string[]; rule?: string; refusal?: string };
   "transfer/OpenUpload": Uploaded;

@@ -3,6 +3,7 @@
 /** The changes of the audit trail. @type {Labels} */
 export const ACTIONS = {
   register_asset: "Add asset",
+  register_set: "Add set",
   mark_deleting: "Delete asset",
   undelete_asset: "Undelete asset",
   purge_deleted: "Purge deleted assets",

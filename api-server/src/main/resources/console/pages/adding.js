@@ -4,7 +4,7 @@ import { forEach } from "../bulk.js";
 import { may } from "../caller.js";
 import { typeOf } from "../content.js";
 import { address, command, h, note, replace } from "../dom.js";
-import { TYPES, parseLabels, size } from "../format.js";
+import { UPLOAD_TYPES, parseLabels, size } from "../format.js";
 import { action, choice, field, tick } from "../forms.js";
 import { upload } from "../upload.js";
 
@@ -12,7 +12,7 @@ const SIGNATURE_BYTES_MAX = 64 << 10;
 
 const labelsField = () => field("Labels", "labels", { placeholder: "arch=x86_64, os=debian" });
 
-const typeField = () => choice("Type", "type", [["", "what the bytes are"], ...TYPES.map((type) => [type])]);
+const typeField = () => choice("Type", "type", [["", "what the bytes are"], ...UPLOAD_TYPES.map((type) => [type])]);
 
 /** @param {File} file */
 async function base64(file) {
@@ -68,7 +68,7 @@ export function uploadAction() {
       for (const file of left) {
         const type = form.type ?? (await typeOf(file));
         if (!type) throw new Error(`Type: the bytes of ${file.name} do not tell. Choose one.`);
-        types.set(file, TYPES.indexOf(type) + 1);
+        types.set(file, UPLOAD_TYPES.indexOf(type) + 1);
       }
       let id = "";
       await forEach(
@@ -118,7 +118,7 @@ export const pullAction = () =>
         source: source.trim(),
         [checksum.includes("://") ? "checksumsUrl" : "checksum"]: checksum.trim(),
         channel,
-        metadata: { name, type: TYPES.indexOf(type) + 1, labels: parseLabels(text), createdBy: "console" },
+        metadata: { name, type: UPLOAD_TYPES.indexOf(type) + 1, labels: parseLabels(text), createdBy: "console" },
       });
       location.hash = "builds";
     },

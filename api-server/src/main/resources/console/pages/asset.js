@@ -11,6 +11,7 @@ import { eventCard } from "./audit.js";
 import { deletion, undelete } from "./deleted.js";
 import { HOST_KINDS, hostCard } from "./hosts.js";
 import { leaseCard } from "./leases.js";
+import { inSet, isSet, variantCards } from "./sets.js";
 
 /** @param {Asset} asset */
 const saving = (asset) =>
@@ -94,7 +95,7 @@ async function details(id) {
       h(
         "div",
         { class: "row" },
-        !deleted && saving(asset),
+        !deleted && !isSet(asset) && saving(asset),
         may("operator") && (deleted ? undelete([{ asset }]) : await changes(asset)),
       ),
     ),
@@ -116,17 +117,24 @@ async function details(id) {
         "Bytes",
         pairs("facts", {
           Size: size(asset.sizeBytes),
-          ...(!deleted && { Content: await content(id) }),
+          ...(!deleted && !isSet(asset) && { Content: await content(id) }),
           Store: word(asset.backend),
           Location: h("code", {}, asset.location),
           "SHA-256": copyable(asset.checksum, "checksum"),
           Collection: reasons.map((reason) =>
-            h("p", {}, `${reason.message[0].toUpperCase()}${reason.message.slice(1)}.`),
+            h(
+              "p",
+              {},
+              reason.kind === "KIND_IN_SET"
+                ? inSet(reason.message)
+                : `${reason.message[0].toUpperCase()}${reason.message.slice(1)}.`,
+            ),
           ),
         }),
         command(`gc explain ${quoted(id)}`),
       ),
     ),
+    !deleted && isSet(asset) && (await variantCards(asset.id)),
   ];
 }
 

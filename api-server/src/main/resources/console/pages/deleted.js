@@ -7,6 +7,7 @@ import { age, assetCount, lasting, number, size, span, time } from "../format.js
 import { action, danger, following, redraw, tick } from "../forms.js";
 import { live } from "../live.js";
 import { channelsByAsset, identity, lookUp } from "../names.js";
+import { isSet } from "./sets.js";
 
 const IDS_SHOWN_MAX = 5;
 
@@ -72,7 +73,7 @@ export function deletion(assets, done) {
           assets.reduce((sum, each) => sum + (kept(each, force) ? 0 : number(each.sizeBytes)), 0),
         ),
         tick("Force: end the leases, even if VMs still use them", "force"),
-        note("The current or next target of a channel is never deleted."),
+        note("The current or next target of a channel is never deleted, nor is a member of a set."),
         following(({ force, now }) =>
           command(`asset delete ${ids(assets)}${force ? " --force" : ""}${now ? " --now" : ""}`),
         ),
@@ -106,6 +107,8 @@ export function deletion(assets, done) {
 /** @type {(deleted: {asset: Asset, number?: Int}[], dialog: Dialog) => Promise<string>} */
 async function bringBack(deleted, dialog) {
   const what = called(deleted.map(({ asset }) => asset));
+  // A set brings its members back, so their own calls would fail after it.
+  deleted.sort((a, b) => Number(isSet(a.asset)) - Number(isSet(b.asset)));
   await forEach(
     deleted,
     ({ asset }) => asset.id,

@@ -20,7 +20,7 @@ async function dryRun(query) {
     "garbage",
     () => [
       note(
-        `This deletes assets that are idle at that moment, and that no lease or channel keeps. The dry run listed ${count(deletedAssets.length)}.`,
+        `This deletes assets that are idle at that moment, and that no lease, channel or set keeps. The dry run listed ${count(deletedAssets.length)}.`,
       ),
       finality(() => bytesFreed),
       following(({ now }) => command(`gc --delete-unreferenced${now ? " --now" : ""}`, options)),
@@ -33,7 +33,7 @@ async function dryRun(query) {
   return [
     pairs("figures", { "Would be deleted": count(deletedAssets.length), "Would be freed": size(bytesFreed) }),
     card(
-      "Dry run: unused assets that no lease or channel keeps",
+      "Dry run: unused assets that no lease, channel or set keeps",
       deletedAssets.length > 0 && h("div", {}, collect),
       table("assets to collect", deletedAssets.slice(0, SHOWN_MAX), {
         Name: (asset) => identity(asset),

@@ -32,6 +32,8 @@ import dev.assetmanagerd.lease.v1.OpenSessionRequest;
 import dev.assetmanagerd.prefetch.v1.Agent;
 import dev.assetmanagerd.quota.v1.QuotaServiceGrpc;
 import dev.assetmanagerd.quota.v1.SetQuotaRequest;
+import dev.assetmanagerd.set.v1.CreateSetRequest;
+import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.storage.blob.Hashing;
 import java.io.IOException;
 import java.io.InputStream;
@@ -225,6 +227,28 @@ class ConsoleTest {
                     "return performance.getEntries().filter(e => /[.](js|css)$/.test(e.name))"
                         + ".reduce((sum, e) => sum + e.decodedBodySize, 0)"))
         .isBetween(10_000L, 200_000L);
+  }
+
+  @Test
+  void setShowsItsVariantsAndIsLinkedWithItsMembers() throws Exception {
+    upload("member", AssetType.ASSET_TYPE_KERNEL, Map.of());
+    var set = CreateSetRequest.newBuilder().setId("machine");
+    for (String arch : List.of("amd64", "arm64")) {
+      var variant = set.getManifestBuilder().addVariantsBuilder().putRequires("arch", arch);
+      variant.addFilesBuilder().setName("vmlinux").setAssetId("member").setShared(true);
+      variant.addFilesBuilder().setName("scratch").setEmpty(true).setSizeBytes(1L << 30);
+    }
+    client.over(channel -> SetServiceGrpc.newBlockingStub(channel).createSet(set.build()));
+
+    browser.open(cluster.follower(), "asset?id=member");
+    browser.type("dd a[title=machine]", Keys.ENTER);
+    browser.awaitText("h2", "Variant 2");
+    browser.picture("set");
+    assertThat(browser.texts("main").toString())
+        .contains("arch=arm64", "an empty disk", "a shared, read-only file");
+    assertThat(browser.violations()).isEmpty();
+    browser.type("td a[title=member]", Keys.ENTER);
+    browser.awaitText("h1", "member");
   }
 
   @Test
