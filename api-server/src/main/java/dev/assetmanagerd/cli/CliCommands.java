@@ -1,6 +1,7 @@
 package dev.assetmanagerd.cli;
 
 import com.google.common.collect.ImmutableMap;
+import dev.assetmanagerd.cli.asset.SetCommands;
 import dev.assetmanagerd.cli.asset.AgentCommands;
 import dev.assetmanagerd.cli.asset.AssetCommands;
 import dev.assetmanagerd.cli.asset.BuildCommands;
@@ -33,7 +34,8 @@ public final class CliCommands {
   private static final ImmutableMap<String, Class<?>> NOUNS =
       ImmutableMap.<String, Class<?>>builder()
           .put("asset", AssetCommands.class)
-          .put("channel", ChannelCommands.class)
+.put("set", SetCommands.class)
+.put("channel", ChannelCommands.class)
           .put("host", AgentCommands.class)
           .put("lease", LeaseCommands.class)
           .put("session", SessionCommands.class)

@@ -77,7 +77,7 @@ public final class NodeClient implements AutoCloseable {
   }
 
   /** The endpoint that was asked last. */
-  Endpoint lastEndpoint() {
+  public Endpoint lastEndpoint() {
     return endpoints.get(first);
   }
 

@@ -172,7 +172,7 @@ final class OptionTypes {
       new OptionType<>(
           "roles",
           "NAME=ROLE or NAME=ROLE+ROLE for each kind of caller, separated by commas; roles are"
-              + " reader, consumer, producer and operator",
+              + " reader, consumer, producer, operator, host and snapshotter",
           AccessPolicy::parse);
 
   static final OptionType<Map<String, String>> LABELS =

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.server;
 
+import java.util.function.Function;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -40,6 +41,7 @@ class AgentCommandsTest {
         assertThat(node.run("host", "list", "--hosts", "zone=b", "-o", "name")).isEmpty();
         assertThat(get(agent, err)).contains("\"k\"");
         assertThat(err.toString()).isEmpty();
+snapshotIsPublishedAndAwaited(agent);
       }
 
       assertThat(JsonParser.parseString(get(agent, err)).getAsJsonObject().keySet())
@@ -47,6 +49,17 @@ class AgentCommandsTest {
       assertThat(err.toString()).startsWith("warning: the agent has answered without the cluster");
     }
   }
+
+private static void snapshotIsPublishedAndAwaited(TestAgent agent) throws Exception {
+Files.writeString(agent.lastVm().resolve("mem.new"), "a secret");
+String publish = "set publish " + agent.lastVm() + " memory=mem.new --shared memory --monitor q7";
+Function<String, String> run = line -> agent.api.run(line.split(" ", -1));
+
+assertThat(run.apply(publish + " --id s1 --lease-for vm-1 --lease-ttl 1h")).containsPattern("s1 +durable +\\w{26}");
+assertThat(run.apply("set get s1")).contains("monitor=q7", "shared, secret");
+assertThat(run.apply(publish + " --id s2 --parent s1 --diff memory --no-wait")).contains("uploading");
+assertThat(run.apply("set wait s2 -o name")).isEqualToIgnoringNewLines("s2");
+}
 
   private static String get(TestAgent agent, StringWriter err) {
     String[] words = {"asset", "get", "k", "-o", "json", "--endpoint=127.0.0.1:" + agent.api.port};

@@ -86,36 +86,19 @@ final class DownloadCommand extends RemoteCommand {
     require(offset >= 0, "--offset: must not be negative, not %d", offset);
     require(length >= 0, "--length: must not be negative, not %d", length);
     OutputFile target = target();
-    try (DownloadSink sink = new DownloadSink(target, isWhole())) {
-      Asset asset = client.read(new Transfer(sink, target, target.isRegular())::run);
-      boolean right = isRight(sink, asset);
-      // An earlier run may have left bytes of another asset. Otherwise the node must learn of the
-      // damage.
-      if (!right && sink.restart()) {
-        asset = client.read(new Transfer(sink, target, false)::run);
-        right = isRight(sink, asset);
-      }
-      if (!right) {
-        sink.restart();
-        throw new CallFailedException(
-            Status.Code.DATA_LOSS, "the bytes do not have checksum " + asset.getChecksum());
-      }
-      sink.publish();
+try {
+DownloadHeader got = new Download(id, offset, length, "", progress, err()).to(target, client);
       if (target.isStandardOutput()) {
         return ExitCodes.OK;
       }
       print(
-          DownloadHeader.newBuilder()
-              .setAsset(asset)
-              .setOffset(offset)
-              .setLength(sink.receivedBytes())
-              .build(),
-          AssetTable.of(List.of(asset)));
+          got,
+          AssetTable.of(List.of(got.getAsset())));
       if (forPeople()) {
         out()
             .println(
                 "wrote "
-                    + Table.size(sink.receivedBytes())
+                    + Table.size(got.getLength())
                     + " to "
                     + Table.shown(target.toString()));
       }
@@ -126,14 +109,6 @@ final class DownloadCommand extends RemoteCommand {
       }
       throw e;
     }
-  }
-
-  private boolean isRight(DownloadSink sink, Asset asset) throws IOException {
-    return !isWhole() || asset.getChecksum().isEmpty() || sink.has(asset);
-  }
-
-  private boolean isWhole() {
-    return offset == 0 && length == 0;
   }
 
   private OutputFile target() throws IOException {
@@ -150,117 +125,4 @@ final class DownloadCommand extends RemoteCommand {
     return OutputFile.of(target);
   }
 
-  /** Receives an asset, or a range of it, into a sink. The next node continues after a failure. */
-  private final class Transfer {
-    private final DownloadSink sink;
-    private final OutputFile target;
-    private final boolean verifiesAlone;
-    private @Nullable Asset asset;
-
-    Transfer(DownloadSink sink, OutputFile target, boolean verifiesAlone) {
-      this.verifiesAlone = verifiesAlone;
-      this.target = target;
-      this.sink = sink;
-    }
-
-    /**
-     * Makes one attempt, at one node. Blocks until all bytes are in the sink.
-     *
-     * @throws StatusRuntimeException when the call fails; the sink keeps the bytes that were
-     *     received
-     * @throws CallFailedException when the bytes cannot be written, or belong to another asset
-     */
-    Asset run(Channel channel) {
-      Asset known = asset;
-      if (known != null && length > 0 && sink.receivedBytes() == length) {
-        return known; // the connection was lost after the last byte
-      }
-      try {
-        return receive(channel);
-      } catch (StatusRuntimeException e) {
-        try {
-          // An earlier run may have left more bytes than the asset has now.
-          if (e.getStatus().getCode() != Status.Code.OUT_OF_RANGE || !sink.isResumed()) {
-            throw e;
-          }
-          sink.restart();
-        } catch (IOException failure) {
-          throw cannotWrite(failure);
-        }
-        return receive(channel);
-      }
-    }
-
-    private Asset receive(Channel channel) {
-      var request =
-          DownloadAssetRequest.newBuilder()
-              .setId(asset == null ? id : asset.getId()) // a channel may have moved since
-              .setClientVerifies(verifiesAlone && isWhole())
-              .setAccept(Packer.accepted())
-              .setOffset(offset + sink.receivedBytes())
-              .setLength(length == 0 ? 0 : length - sink.receivedBytes())
-              .build();
-      Iterator<DownloadAssetResponse> messages =
-          TransferServiceGrpc.newBlockingStub(channel).downloadAsset(request);
-      DownloadHeader header = header(messages);
-      long done = sink.receivedBytes();
-      try (Progress shown =
-          progress.start(header.getAsset().getName(), done + header.getLength(), err())) {
-        shown.restart(done);
-        ByteSink bytes = sink.begin(header.getSparseDigest());
-        while (messages.hasNext()) {
-          DownloadAssetResponse message = messages.next();
-          Unpacker chunk =
-              message.hasPacked()
-                  ? new Unpacker(message.getPacked(), null)
-                  : new Unpacker(message.getChunk());
-          if (chunk.length() > done + header.getLength() - sink.receivedBytes()) {
-            throw new CallFailedException(
-                Status.Code.DATA_LOSS,
-                "the node sends more than the "
-                    + header.getLength()
-                    + " bytes that it has announced");
-          }
-          chunk.copyTo(bytes);
-          if (sink.receivedBytes() == done + header.getLength()) {
-            sink.flush();
-          }
-          shown.counts().add(chunk.movedBytes(), chunk.zeroBytes(), 0);
-          shown.sent(chunk.length());
-        }
-      } catch (BadChunkException e) {
-        throw new CallFailedException(
-            Status.Code.DATA_LOSS, "the node sent a bad chunk: " + e.getMessage());
-      } catch (IOException e) {
-        throw cannotWrite(e);
-      }
-      if (sink.receivedBytes() != done + header.getLength()) {
-        throw new CallFailedException(
-            Status.Code.DATA_LOSS,
-            "the node sent %d of %d bytes"
-                .formatted(sink.receivedBytes() - done, header.getLength()));
-      }
-      return header.getAsset();
-    }
-
-    private DownloadHeader header(Iterator<DownloadAssetResponse> messages) {
-      DownloadHeader header =
-          messages.hasNext() ? messages.next().getHeader() : DownloadHeader.getDefaultInstance();
-      if (header.getAsset().getId().isEmpty()) {
-        throw new CallFailedException(Status.Code.INTERNAL, "the node sent no header");
-      }
-      Asset before = asset;
-      if (before != null && !before.getChecksum().equals(header.getAsset().getChecksum())) {
-        throw new CallFailedException(
-            Status.Code.ABORTED, "asset " + id + " was replaced during the download");
-      }
-      asset = header.getAsset();
-      return header;
-    }
-
-    private CallFailedException cannotWrite(IOException failure) {
-      return new CallFailedException(
-          Status.Code.INTERNAL, "cannot write " + target + ": " + FileText.describe(failure));
-    }
-  }
 }

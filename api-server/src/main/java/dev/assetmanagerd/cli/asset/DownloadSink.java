@@ -28,11 +28,11 @@ import org.jspecify.annotations.Nullable;
  * pipe or a device is written in place, with its zeros. For one thread.
  */
 final class DownloadSink implements Closeable {
-  private final OutputFile target;
-  private final WritableByteChannel output;
+  private OutputFile target;
+  private WritableByteChannel output;
 
   /** The same as the output; null if that is written in place. */
-  private final @Nullable FileChannel partial;
+  private @Nullable FileChannel partial;
 
   private final ExecutorService threads = Threads.pool("download-%d", 2);
   private long receivedBytes;
@@ -79,6 +79,21 @@ final class DownloadSink implements Closeable {
   boolean isResumed() {
     return resumed;
   }
+
+/** Lets only the owner read the file. Call it before {@link #begin}. */
+void keepSecret() throws IOException {
+if (partial == null || running != null) { return; }
+target = target.secret();
+if (resumed) {
+Files.setPosixFilePermissions(target.resumablePart(), OutputFile.PRIVATE);
+return;
+}
+// A new file, because another user may have opened the empty one.
+Files.delete(target.resumablePart());
+partial.close();
+partial = locked(target);
+output = partial;
+}
 
   /** Returns what takes the next bytes. The first answer decides which digest is computed. */
   ByteSink begin(String sparseDigest) throws IOException {
@@ -144,8 +159,8 @@ final class DownloadSink implements Closeable {
   /** Keeps the bytes for the next run, if there are any. */
   @Override
   public void close() throws IOException {
-    try (output) {
-      if (output.isOpen()) {
+    try (WritableByteChannel last = output) {
+      if (last.isOpen()) {
         flush();
         if (partial != null && receivedBytes == 0) {
           Files.deleteIfExists(target.resumablePart());

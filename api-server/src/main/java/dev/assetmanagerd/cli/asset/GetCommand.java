@@ -18,6 +18,8 @@ import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
 import dev.assetmanagerd.lease.v1.ListLeasesRequest;
 import dev.assetmanagerd.prefetch.v1.LocateAssetRequest;
 import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
+import dev.assetmanagerd.set.SetContent;
+import dev.assetmanagerd.set.v1.SetFile;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -84,6 +86,9 @@ final class GetCommand extends RemoteCommand {
   /** An older node, or an agent without its cluster, answers only some of these calls. */
   private void describeUse(NodeClient client, Asset asset) {
     Map<String, Supplier<List<String>>> parts = new LinkedHashMap<>();
+    if (SetContent.isSet(asset)) {
+      parts.put("Files", () -> files(client, asset));
+    }
     parts.put("Channels", () -> AssetCommands.channels(client).get(asset.getId()));
     parts.put("Leases", () -> holders(client, asset));
     parts.put("Hosts", () -> hosts(client, asset));
@@ -99,7 +104,17 @@ final class GetCommand extends RemoteCommand {
       }
     }
     out().flush();
-    AssetCommands.content(client, asset.getId(), err()).ifPresent(words -> show("Content", words));
+    if (!SetContent.isSet(asset)) {
+      AssetCommands.content(client, asset.getId(), err())
+          .ifPresent(words -> show("Content", words));
+    }
+  }
+
+  /** A line for each variant. */
+  private static List<String> files(NodeClient client, Asset set) {
+    return Lists.transform(
+        SetCommands.get(client, set.getId()).getManifest().getVariantsList(),
+        variant -> String.join(", ", Lists.transform(variant.getFilesList(), SetFile::getName)));
   }
 
   private static List<String> holders(NodeClient client, Asset asset) {

@@ -1,7 +1,9 @@
 package dev.assetmanagerd.cli.asset;
 
+import java.util.function.BiConsumer;
 import com.google.common.base.Splitter;
 import com.google.protobuf.Struct;
+import dev.assetmanagerd.cli.base.Output;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
@@ -75,6 +77,10 @@ final class PrepareCommand extends ChangeCommand {
           "Names the file of an asset or channel. Default: vmlinux, rootfs.ext4, or the name of the blob. May be given several times.")
   private List<String> fileNames = new ArrayList<>();
 
+@Option(names = "--monitor", paramLabel = "TEXT", description = "The monitor and its version, for a set that requires one.")
+private String monitor = "";
+
+@Mixin private DiskOptions disks = new DiskOptions();
   @Mixin private LeaseCommands.SessionOption session = new LeaseCommands.SessionOption();
 
   /** Large assets may have to be copied. */
@@ -96,7 +102,7 @@ final class PrepareCommand extends ChangeCommand {
         PrepareAssetsRequest.newBuilder()
             .addAllAssetIds(ids)
             .setTargetPath(target.toAbsolutePath().toString())
-            .setPreparedFor(preparedFor)
+            .setPreparedFor(preparedFor).setMonitor(monitor).addAllDisks(disks.all())
             .build();
     AtomicReference<Metadata> headers = new AtomicReference<>();
     PrepareAssetsResponse response =
@@ -111,19 +117,21 @@ final class PrepareCommand extends ChangeCommand {
     Map<String, String> leases = leases(headers.get());
     List<String> placed =
         ids.stream().map(id -> response.getChannelAssetsOrDefault(id, id)).toList();
-    if (leases.isEmpty()) {
-      Table table = new Table("ID", "PATH").ids("ID");
-      placed.forEach(id -> table.add(id, response.getAssetPathsOrDefault(id, "-")));
-      return print(response, table);
-    }
-    Table table = new Table("ID", "PATH", "LEASE").ids("ID");
-    placed.forEach(
-        id -> table.add(id, response.getAssetPathsOrDefault(id, "-"), leases.getOrDefault(id, "")));
+if (request.getDisksCount() > 0 && response.getFilePathsCount() == 0) {
+throw new CallFailedException(Status.Code.FAILED_PRECONDITION, "this host runs an older program, which has placed the assets but ignored --shared, --empty and --extend" + (leases.isEmpty() ? "" : "; it has taken the leases " + String.join(", ", leases.values())));
+}
+Table table = (leases.isEmpty() ? new Table("ID", "PATH") : new Table("ID", "PATH", "LEASE")).ids("ID");
+BiConsumer<String, String> row = leases.isEmpty() ? table::add : (id, path) -> table.add(id, path, leases.getOrDefault(id, ""));
+placed.forEach(id -> row.accept(id, response.getAssetPathsOrDefault(id, "-")));
+if (output() != Output.name) {
+response.getFilePathsMap().values().stream().filter(path -> !response.getAssetPathsMap().containsValue(path)).sorted().forEach(path -> row.accept("", path));
+}
+if (leases.isEmpty()) { return print(response, table); }
     return print(
         Struct.newBuilder()
             .putFields("assetPaths", Structs.of(response.getAssetPathsMap()))
             .putFields("channelAssets", Structs.of(response.getChannelAssetsMap()))
-            .putFields("leases", Structs.of(leases))
+            .putFields("filePaths", Structs.of(response.getFilePathsMap())).putFields("leases", Structs.of(leases))
             .build(),
         table);
   }

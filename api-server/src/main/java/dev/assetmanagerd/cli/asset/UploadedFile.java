@@ -39,7 +39,7 @@ record UploadedFile(Path path, BasicFileAttributes before, boolean sparse, Futur
     return new UploadedFile(path, before, sparse, reading);
   }
 
-  private static String sha256(Path path) throws IOException {
+  static String sha256(Path path) throws IOException {
     Digests digests = Digests.sha256();
     SparseReader.copy(path, 0, Long.MAX_VALUE, digests);
     return digests.finish().sha256();

@@ -90,7 +90,7 @@ public final class AssetNames {
   }
 
   /** The id of the one asset with this name. If there are several, it prints them and fails. */
-  static String idOf(String name, boolean deleted, NodeClient client, PrintWriter err) {
+  public static String idOf(String name, boolean deleted, NodeClient client, PrintWriter err) {
     if (name.isEmpty()) {
       throw new CallFailedException(Status.Code.INVALID_ARGUMENT, "--name: must not be empty");
     }

@@ -30,13 +30,15 @@ public final class OutputFile {
   public static final OutputFile STANDARD_OUTPUT =
       new OutputFile(Path.of("/dev/stdout"), Kind.STANDARD_OUTPUT);
 
-  static final Set<PosixFilePermission> PRIVATE = PosixFilePermissions.fromString("rw-------");
+  public static final Set<PosixFilePermission> PRIVATE = PosixFilePermissions.fromString("rw-------");
   private static final Pattern DESCRIPTORS = Pattern.compile("/proc/\\d+(/task/\\d+)?/fd");
   private static final int MAX_LINKS = 40;
 
   private enum Kind {
     /** A regular file, or none yet. */
     REGULAR,
+/** The same, but only for its owner. */
+SECRET,
     /** A device or a FIFO. */
     SPECIAL,
     /** Such as {@code /dev/fd/3}. */
@@ -103,13 +105,15 @@ public final class OutputFile {
 
   /** Whether the file can be written under another name, and then be published. */
   public boolean isRegular() {
-    return kind == Kind.REGULAR;
-  }
+    return kind == Kind.REGULAR || kind == Kind.SECRET;}
+
+/** The same file, but its part has mode 0600, and keeps that when it replaces a file. */
+public OutputFile secret() { return isRegular() ? new OutputFile(path, Kind.SECRET) : this; }
 
   /** Opens the file itself, of any kind. Waits for the reader of a FIFO. */
   public OutputStream openInPlace() throws IOException {
     return switch (kind) {
-      case REGULAR -> Files.newOutputStream(path);
+      case REGULAR, SECRET -> Files.newOutputStream(path);
       case SPECIAL -> Files.newOutputStream(path, WRITE);
       case DESCRIPTOR -> Files.newOutputStream(path, APPEND); // the shell truncates, or not (>>)
       case STANDARD_OUTPUT -> new CheckedSystemOut();
@@ -125,7 +129,7 @@ public final class OutputFile {
   public FileChannel openResumablePart() throws IOException {
     Path part = resumablePart();
     requireRegularOrAbsent(part);
-    if (Files.notExists(path)) {
+    if (kind != Kind.SECRET && Files.notExists(path)) {
       return FileChannel.open(part, CREATE, READ, WRITE, NOFOLLOW_LINKS);
     }
     // The file to replace may be private.
@@ -138,7 +142,7 @@ public final class OutputFile {
   /** Gives a complete and flushed part the name of this file. */
   public void publish(Path part) throws IOException {
     requireRegularOrAbsent(path);
-    if (Files.exists(path)) {
+    if (kind != Kind.SECRET && Files.exists(path)) {
       FilePermissions.copy(path, part);
     }
     Files.move(part, path, StandardCopyOption.ATOMIC_MOVE);

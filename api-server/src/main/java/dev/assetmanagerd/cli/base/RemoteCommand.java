@@ -1,5 +1,6 @@
 package dev.assetmanagerd.cli.base;
 
+import io.grpc.StatusRuntimeException;
 import static dev.assetmanagerd.client.CallFailedException.NEEDS_TLS;
 
 import dev.assetmanagerd.client.CallFailedException;
@@ -66,6 +67,10 @@ public abstract class RemoteCommand extends PrintingCommand {
     } catch (CallFailedException e) {
       err().println(errorLine(e));
       return ExitCodes.of(e);
+} catch (StatusRuntimeException e) { // of a check that the command shares with the nodes
+CallFailedException failure = new CallFailedException(e.getStatus().getCode(), Table.shown(String.valueOf(e.getStatus().getDescription())));
+err().println(errorLine(failure));
+return ExitCodes.of(failure);
     } catch (BadFileException e) {
       err().println("error: data_loss: " + e.getMessage());
       return ExitCodes.INTEGRITY;
