@@ -46,7 +46,8 @@ final class TokenCommand implements Runnable {
               names = "--role",
               paramLabel = "ROLE",
               required = true,
-              description = "reader, consumer, producer, snapshotter or operator; may be given several times.")
+              description =
+                  "reader, consumer, producer, snapshotter or operator; may be given several times.")
           List<String> roles,
       @Option(
               names = "--days",

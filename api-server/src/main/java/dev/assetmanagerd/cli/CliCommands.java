@@ -1,7 +1,6 @@
 package dev.assetmanagerd.cli;
 
 import com.google.common.collect.ImmutableMap;
-import dev.assetmanagerd.cli.asset.SetCommands;
 import dev.assetmanagerd.cli.asset.AgentCommands;
 import dev.assetmanagerd.cli.asset.AssetCommands;
 import dev.assetmanagerd.cli.asset.BuildCommands;
@@ -9,6 +8,7 @@ import dev.assetmanagerd.cli.asset.ChannelCommands;
 import dev.assetmanagerd.cli.asset.GarbageCommand;
 import dev.assetmanagerd.cli.asset.OpenUploadCommands;
 import dev.assetmanagerd.cli.asset.QuotaCommands;
+import dev.assetmanagerd.cli.asset.SetCommands;
 import dev.assetmanagerd.cli.backup.BackupCommands;
 import dev.assetmanagerd.cli.backup.BackupFiles;
 import dev.assetmanagerd.cli.base.AssetNames;
@@ -34,8 +34,8 @@ public final class CliCommands {
   private static final ImmutableMap<String, Class<?>> NOUNS =
       ImmutableMap.<String, Class<?>>builder()
           .put("asset", AssetCommands.class)
-.put("set", SetCommands.class)
-.put("channel", ChannelCommands.class)
+          .put("set", SetCommands.class)
+          .put("channel", ChannelCommands.class)
           .put("host", AgentCommands.class)
           .put("lease", LeaseCommands.class)
           .put("session", SessionCommands.class)

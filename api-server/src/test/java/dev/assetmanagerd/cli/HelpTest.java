@@ -86,8 +86,8 @@ class HelpTest {
       assertThat(tab.apply("asset list --type=r")).containsExactly("rootfs");
       assertThat(tab.apply("asset get ap")).containsExactly("api-1", "api-2", "api/stable");
       assertThat(tab.apply("asset delete base ap")).containsExactly("api-1", "api-2");
-assertThat(tab.apply("set create a=base b=api/")).containsExactly("api/stable");
-assertThat(tab.apply("set upload r")).containsExactly("files");
+      assertThat(tab.apply("set create a=base b=api/")).containsExactly("api/stable");
+      assertThat(tab.apply("set upload r")).containsExactly("files");
       assertThat(tab.apply("channel move ")).containsExactly("api/stable");
       assertThat(tab.apply("asset get --name b")).containsExactly("base.img");
       assertThat(tab.apply("asset get name:b")).containsExactly("name:base.img");

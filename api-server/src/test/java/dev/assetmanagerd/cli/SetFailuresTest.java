@@ -1,97 +1,142 @@
 package dev.assetmanagerd.cli;
 
-import dev.assetmanagerd.set.v1.UploadSetRequest;
-import org.junit.jupiter.api.BeforeEach;
-import java.util.Map;
-import java.net.InetSocketAddress;
-import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
-import dev.assetmanagerd.set.Manifests;
-import java.net.InetAddress;
-import org.junit.jupiter.api.AfterEach;
-import java.util.concurrent.atomic.AtomicInteger;
-import dev.assetmanagerd.set.v1.CreateSetResponse;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
-import java.io.IOException;
-import dev.assetmanagerd.set.v1.SetServiceGrpc;
-import dev.assetmanagerd.set.v1.GetSetRequest;
-import com.google.common.hash.Hashing;
-import io.grpc.stub.StreamObserver;
-import dev.assetmanagerd.set.v1.GetSetResponse;
-import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
-import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.hash.Hashing;
+import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
+import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
+import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
+import dev.assetmanagerd.set.Manifests;
 import dev.assetmanagerd.set.v1.AwaitSnapshotRequest;
-import dev.assetmanagerd.set.v1.Manifest;
+import dev.assetmanagerd.set.v1.CreateSetResponse;
+import dev.assetmanagerd.set.v1.GetSetRequest;
+import dev.assetmanagerd.set.v1.GetSetResponse;
+import dev.assetmanagerd.set.v1.SetServiceGrpc;
+import dev.assetmanagerd.set.v1.UploadSetRequest;
 import io.grpc.Server;
 import io.grpc.Status;
 import io.grpc.netty.NettyServerBuilder;
+import io.grpc.stub.StreamObserver;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Commands for sets at a server that is older, fails, or gives wrong answers. */
 class SetFailuresTest {
-@TempDir Path directory;
-private final GetSetResponse.Builder set = GetSetResponse.newBuilder();
-private final AtomicInteger waits = new AtomicInteger();
-private Server server;
+  @TempDir Path directory;
+  private final GetSetResponse.Builder set = GetSetResponse.newBuilder();
+  private final AtomicInteger waits = new AtomicInteger();
+  private Server server;
 
-@BeforeEach void start() throws IOException {
-server = NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0)).addService(new Sets()).addService(new OlderAgent()).build().start();
+  @BeforeEach
+  void start() throws IOException {
+    server =
+        NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))
+            .addService(new Sets())
+            .addService(new OlderAgent())
+            .build()
+            .start();
+  }
+
+  @AfterEach
+  void stop() {
+    server.shutdownNow();
+  }
+
+  private CliRun run(String line) {
+    return CliRun.of((line + " --endpoint 127.0.0.1:" + server.getPort()).split(" ", -1));
+  }
+
+  @Test
+  void prepareFailsIfItsDisksWereIgnored() {
+    assertThat(run("asset prepare k --target " + directory).exitCode()).isZero();
+    CliRun run = run("asset prepare k --empty d=1GiB --target " + directory);
+    assertThat(run.err()).contains("older program");
+    assertThat(run.exitCode()).isEqualTo(5);
+  }
+
+  @Test
+  void downloadRefusesAWrongManifestAndANameWithAPath() {
+    set.getManifestBuilder().addVariantsBuilder().addFilesBuilder().setName("../x");
+    String download = "set download s --to " + directory.resolve("out");
+    assertThat(run(download).exitCode()).isEqualTo(8);
+    set.getAssetBuilder()
+        .setChecksum(
+            Hashing.sha256()
+                .hashBytes(Manifests.write(set.getManifest()).toByteArray())
+                .toString());
+    assertThat(run(download).err()).contains("../x");
+    assertThat(directory).isEmptyDirectory();
+  }
+
+  @Test
+  void waitAsksAgainUntilItsTimeIsUp() {
+    assertThat(run("set wait s").exitCode()).isZero();
+    assertThat(run("set wait s --timeout 200ms").exitCode()).isEqualTo(7);
+  }
+
+  @Test
+  void uploadGoesOnAtTheNextNode(@TempDir Path files) throws IOException {
+    Files.writeString(files.resolve("a"), "bytes");
+    try (RolloutNode next = new RolloutNode(directory, Map.of())) {
+      String id =
+          next.ok("set upload " + files + " -o name --endpoint 127.0.0.1:" + server.getPort());
+      assertThat(next.ok("asset list -o name")).isEqualTo(id);
+    }
+  }
+
+  private static <T> void answer(StreamObserver<T> response, T message) {
+    response.onNext(message);
+    response.onCompleted();
+  }
+
+  private final class Sets extends SetServiceGrpc.SetServiceImplBase {
+    @Override
+    public void getSet(GetSetRequest request, StreamObserver<GetSetResponse> response) {
+      answer(response, set.build());
+    }
+
+    @Override
+    public void awaitSnapshot(
+        AwaitSnapshotRequest request, StreamObserver<CreateSetResponse> response) {
+      if (waits.incrementAndGet() == 2) {
+        answer(response, CreateSetResponse.getDefaultInstance());
+      } else {
+        response.onError(Status.UNAVAILABLE.asException());
+      }
+    }
+
+    @Override
+    public StreamObserver<UploadSetRequest> uploadSet(StreamObserver<CreateSetResponse> response) {
+      return new StreamObserver<>() {
+        @Override
+        public void onNext(UploadSetRequest message) {}
+
+        @Override
+        public void onError(Throwable failure) {}
+
+        @Override
+        public void onCompleted() {
+          response.onError(Status.UNAVAILABLE.asException()); // the outcome is unknown
+        }
+      };
+    }
+  }
+
+  private static final class OlderAgent
+      extends AssetManagerServiceGrpc.AssetManagerServiceImplBase {
+    @Override
+    public void prepareAssets(
+        PrepareAssetsRequest request, StreamObserver<PrepareAssetsResponse> response) {
+      answer(response, PrepareAssetsResponse.getDefaultInstance());
+    }
+  }
 }
-
-@AfterEach void stop() { server.shutdownNow(); }
-
-private CliRun run(String line) { return CliRun.of((line + " --endpoint 127.0.0.1:" + server.getPort()).split(" ", -1)); }
-
-@Test void prepareFailsIfItsDisksWereIgnored() {
-assertThat(run("asset prepare k --target " + directory).exitCode()).isZero();
-CliRun run = run("asset prepare k --empty d=1GiB --target " + directory);
-assertThat(run.err()).contains("older program");
-assertThat(run.exitCode()).isEqualTo(5);
-}
-
-@Test void downloadRefusesAWrongManifestAndANameWithAPath() {
-set.getManifestBuilder().addVariantsBuilder().addFilesBuilder().setName("../x");
-String download = "set download s --to " + directory.resolve("out");
-assertThat(run(download).exitCode()).isEqualTo(8);
-set.getAssetBuilder().setChecksum(Hashing.sha256().hashBytes(Manifests.write(set.getManifest()).toByteArray()).toString());
-assertThat(run(download).err()).contains("../x");
-assertThat(directory).isEmptyDirectory();
-}
-
-@Test void waitAsksAgainUntilItsTimeIsUp() {
-assertThat(run("set wait s").exitCode()).isZero();
-assertThat(run("set wait s --timeout 200ms").exitCode()).isEqualTo(7);
-}
-
-@Test void uploadGoesOnAtTheNextNode(@TempDir Path files) throws IOException {
-Files.writeString(files.resolve("a"), "bytes");
-try (RolloutNode next = new RolloutNode(directory, Map.of())) {
-String id = next.ok("set upload " + files + " -o name --endpoint 127.0.0.1:" + server.getPort());
-assertThat(next.ok("asset list -o name")).isEqualTo(id);
-}}
-
-private static <T> void answer(StreamObserver<T> response, T message) { response.onNext(message); response.onCompleted(); }
-
-private final class Sets extends SetServiceGrpc.SetServiceImplBase {
-@Override public void getSet(GetSetRequest request, StreamObserver<GetSetResponse> response) { answer(response, set.build()); }
-
-@Override public void awaitSnapshot(AwaitSnapshotRequest request, StreamObserver<CreateSetResponse> response) {
-if (waits.incrementAndGet() == 2) { answer(response, CreateSetResponse.getDefaultInstance()); } else { response.onError(Status.UNAVAILABLE.asException()); }
-}
-
-@Override public StreamObserver<UploadSetRequest> uploadSet(StreamObserver<CreateSetResponse> response) {
-return new StreamObserver<>() {
-@Override public void onNext(UploadSetRequest message) {}
-
-@Override public void onError(Throwable failure) {}
-
-@Override public void onCompleted() { response.onError(Status.UNAVAILABLE.asException()); // the outcome is unknown
-}
-};}}
-
-private static final class OlderAgent extends AssetManagerServiceGrpc.AssetManagerServiceImplBase {
-@Override public void prepareAssets(PrepareAssetsRequest request, StreamObserver<PrepareAssetsResponse> response) { answer(response, PrepareAssetsResponse.getDefaultInstance()); }
-}}

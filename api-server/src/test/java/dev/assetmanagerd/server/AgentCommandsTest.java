@@ -1,6 +1,5 @@
 package dev.assetmanagerd.server;
 
-import java.util.function.Function;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -11,6 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -41,7 +41,7 @@ class AgentCommandsTest {
         assertThat(node.run("host", "list", "--hosts", "zone=b", "-o", "name")).isEmpty();
         assertThat(get(agent, err)).contains("\"k\"");
         assertThat(err.toString()).isEmpty();
-snapshotIsPublishedAndAwaited(agent);
+        snapshotIsPublishedAndAwaited(agent);
       }
 
       assertThat(JsonParser.parseString(get(agent, err)).getAsJsonObject().keySet())
@@ -50,16 +50,19 @@ snapshotIsPublishedAndAwaited(agent);
     }
   }
 
-private static void snapshotIsPublishedAndAwaited(TestAgent agent) throws Exception {
-Files.writeString(agent.lastVm().resolve("mem.new"), "a secret");
-String publish = "set publish " + agent.lastVm() + " memory=mem.new --shared memory --monitor q7";
-Function<String, String> run = line -> agent.api.run(line.split(" ", -1));
+  private static void snapshotIsPublishedAndAwaited(TestAgent agent) throws Exception {
+    Files.writeString(agent.lastVm().resolve("mem.new"), "a secret");
+    String publish =
+        "set publish " + agent.lastVm() + " memory=mem.new --shared memory --monitor q7";
+    Function<String, String> run = line -> agent.api.run(line.split(" ", -1));
 
-assertThat(run.apply(publish + " --id s1 --lease-for vm-1 --lease-ttl 1h")).containsPattern("s1 +durable +\\w{26}");
-assertThat(run.apply("set get s1")).contains("monitor=q7", "shared, secret");
-assertThat(run.apply(publish + " --id s2 --parent s1 --diff memory --no-wait")).contains("uploading");
-assertThat(run.apply("set wait s2 -o name")).isEqualToIgnoringNewLines("s2");
-}
+    assertThat(run.apply(publish + " --id s1 --lease-for vm-1 --lease-ttl 1h"))
+        .containsPattern("s1 +durable +\\w{26}");
+    assertThat(run.apply("set get s1")).contains("monitor=q7", "shared, secret");
+    assertThat(run.apply(publish + " --id s2 --parent s1 --diff memory --no-wait"))
+        .contains("uploading");
+    assertThat(run.apply("set wait s2 -o name")).isEqualToIgnoringNewLines("s2");
+  }
 
   private static String get(TestAgent agent, StringWriter err) {
     String[] words = {"asset", "get", "k", "-o", "json", "--endpoint=127.0.0.1:" + agent.api.port};

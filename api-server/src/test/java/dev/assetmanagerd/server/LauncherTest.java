@@ -115,11 +115,17 @@ class LauncherTest {
         .contains("-Dquote=\"", "--add-opens=java.base/java.io=ALL-UNNAMED");
   }
 
-@Test void transfersStartWithASmallHeapAndBothCompilers() throws Exception {
-for (String command : List.of("asset upload", "asset download", "set upload", "set download")) {
-for (String variable : List.of(OWN, "ASSETMANAGERD_COMMAND_JAVA_OPTS")) {
-assertThat(launch(Map.of(variable, "-Xmx24m"), command)).containsSubsequence("-Xmx128m", "-Xmx24m").contains("-Dio.netty.transport.noNative=true").doesNotContain("-XX:TieredStopAtLevel=1");
-}}}
+  @Test
+  void transfersStartWithASmallHeapAndBothCompilers() throws Exception {
+    for (String command : List.of("asset upload", "asset download", "set upload", "set download")) {
+      for (String variable : List.of(OWN, "ASSETMANAGERD_COMMAND_JAVA_OPTS")) {
+        assertThat(launch(Map.of(variable, "-Xmx24m"), command))
+            .containsSubsequence("-Xmx128m", "-Xmx24m")
+            .contains("-Dio.netty.transport.noNative=true")
+            .doesNotContain("-XX:TieredStopAtLevel=1");
+      }
+    }
+  }
 
   @Test
   void optionsInAFileCountLikeOthers() throws Exception {

@@ -1,16 +1,10 @@
 package dev.assetmanagerd.cli.asset;
 
-import java.io.PrintWriter;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
-import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.cli.base.AssetTable;
-import dev.assetmanagerd.cli.base.ExitCodes;
+import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.cli.base.OutputFile;
 import dev.assetmanagerd.cli.base.Progress;
-import dev.assetmanagerd.cli.base.RemoteCommand;
-import dev.assetmanagerd.cli.base.Table;
-import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.packing.BadChunkException;
@@ -26,26 +20,25 @@ import io.grpc.Channel;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.time.Duration;
+import java.io.PrintWriter;
 import java.util.Iterator;
-import java.util.List;
 import org.jspecify.annotations.Nullable;
-import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Option;
-import picocli.CommandLine.Parameters;
 
 /**
  * Writes an asset, or a range of it, to a file.
  *
  * @param checksum the SHA-256 that the bytes must have; if empty, the node's word counts
  */
-record Download(String id, long offset, long length, String checksum, Progress.Options progress, PrintWriter err) {
-/** Returns what was written. */
-@CanIgnoreReturnValue
-DownloadHeader to(OutputFile target, NodeClient client) throws IOException {
+record Download(
+    String id,
+    long offset,
+    long length,
+    String checksum,
+    Progress.Options progress,
+    PrintWriter err) {
+  /** Returns what was written. */
+  @CanIgnoreReturnValue
+  DownloadHeader to(OutputFile target, NodeClient client) throws IOException {
     try (DownloadSink sink = new DownloadSink(target, isWhole())) {
       Asset asset = client.read(new Transfer(sink, target, target.isRegular())::run);
       boolean right = isRight(sink, asset);
@@ -61,7 +54,13 @@ DownloadHeader to(OutputFile target, NodeClient client) throws IOException {
             Status.Code.DATA_LOSS, "the bytes do not have checksum " + asset.getChecksum());
       }
       sink.publish();
-return DownloadHeader.newBuilder().setAsset(asset).setOffset(offset).setLength(sink.receivedBytes()).build();}}
+      return DownloadHeader.newBuilder()
+          .setAsset(asset)
+          .setOffset(offset)
+          .setLength(sink.receivedBytes())
+          .build();
+    }
+  }
 
   private boolean isRight(DownloadSink sink, Asset asset) throws IOException {
     return !isWhole() || asset.getChecksum().isEmpty() || sink.has(asset);
@@ -128,8 +127,10 @@ return DownloadHeader.newBuilder().setAsset(asset).setOffset(offset).setLength(s
       try (Progress shown =
           progress.start(header.getAsset().getName(), done + header.getLength(), err)) {
         shown.restart(done);
-        if (header.getAsset().getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE) { sink.keepSecret(); }
-ByteSink bytes = sink.begin(checksum.isEmpty() ? header.getSparseDigest() : "");
+        if (header.getAsset().getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE) {
+          sink.keepSecret();
+        }
+        ByteSink bytes = sink.begin(checksum.isEmpty() ? header.getSparseDigest() : "");
         while (messages.hasNext()) {
           DownloadAssetResponse message = messages.next();
           Unpacker chunk =
@@ -171,9 +172,11 @@ ByteSink bytes = sink.begin(checksum.isEmpty() ? header.getSparseDigest() : "");
       if (header.getAsset().getId().isEmpty()) {
         throw new CallFailedException(Status.Code.INTERNAL, "the node sent no header");
       }
-if (!checksum.isEmpty() && !checksum.equals(header.getAsset().getChecksum())) {
-throw new CallFailedException(Status.Code.DATA_LOSS, "asset " + id + " does not have checksum " + checksum);}
-Asset before = asset;
+      if (!checksum.isEmpty() && !checksum.equals(header.getAsset().getChecksum())) {
+        throw new CallFailedException(
+            Status.Code.DATA_LOSS, "asset " + id + " does not have checksum " + checksum);
+      }
+      Asset before = asset;
       if (before != null && !before.getChecksum().equals(header.getAsset().getChecksum())) {
         throw new CallFailedException(
             Status.Code.ABORTED, "asset " + id + " was replaced during the download");

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.cli.asset;
 
-import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.cli.base.AssetTable;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.OutputFile;
@@ -10,25 +9,12 @@ import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
-import dev.assetmanagerd.packing.BadChunkException;
-import dev.assetmanagerd.packing.Packer;
-import dev.assetmanagerd.packing.Unpacker;
-import dev.assetmanagerd.storage.file.ByteSink;
-import dev.assetmanagerd.text.FileText;
-import dev.assetmanagerd.transfer.v1.DownloadAssetRequest;
-import dev.assetmanagerd.transfer.v1.DownloadAssetResponse;
 import dev.assetmanagerd.transfer.v1.DownloadHeader;
-import dev.assetmanagerd.transfer.v1.TransferServiceGrpc;
-import io.grpc.Channel;
-import io.grpc.Status;
-import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Iterator;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -86,21 +72,16 @@ final class DownloadCommand extends RemoteCommand {
     require(offset >= 0, "--offset: must not be negative, not %d", offset);
     require(length >= 0, "--length: must not be negative, not %d", length);
     OutputFile target = target();
-try {
-DownloadHeader got = new Download(id, offset, length, "", progress, err()).to(target, client);
+    try {
+      DownloadHeader got = new Download(id, offset, length, "", progress, err()).to(target, client);
       if (target.isStandardOutput()) {
         return ExitCodes.OK;
       }
-      print(
-          got,
-          AssetTable.of(List.of(got.getAsset())));
+      print(got, AssetTable.of(List.of(got.getAsset())));
       if (forPeople()) {
         out()
             .println(
-                "wrote "
-                    + Table.size(got.getLength())
-                    + " to "
-                    + Table.shown(target.toString()));
+                "wrote " + Table.size(got.getLength()) + " to " + Table.shown(target.toString()));
       }
       return ExitCodes.OK;
     } catch (CallFailedException e) {
@@ -124,5 +105,4 @@ DownloadHeader got = new Download(id, offset, length, "", progress, err()).to(ta
     require(!Files.isDirectory(target), "--to: %s is a directory", target);
     return OutputFile.of(target);
   }
-
 }

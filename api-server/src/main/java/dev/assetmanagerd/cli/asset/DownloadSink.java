@@ -80,20 +80,22 @@ final class DownloadSink implements Closeable {
     return resumed;
   }
 
-/** Lets only the owner read the file. Call it before {@link #begin}. */
-void keepSecret() throws IOException {
-if (partial == null || running != null) { return; }
-target = target.secret();
-if (resumed) {
-Files.setPosixFilePermissions(target.resumablePart(), OutputFile.PRIVATE);
-return;
-}
-// A new file, because another user may have opened the empty one.
-Files.delete(target.resumablePart());
-partial.close();
-partial = locked(target);
-output = partial;
-}
+  /** Lets only the owner read the file. Call it before {@link #begin}. */
+  void keepSecret() throws IOException {
+    if (partial == null || running != null) {
+      return;
+    }
+    target = target.secret();
+    if (resumed) {
+      Files.setPosixFilePermissions(target.resumablePart(), OutputFile.PRIVATE);
+      return;
+    }
+    // A new file, because another user may have opened the empty one.
+    Files.delete(target.resumablePart());
+    partial.close();
+    partial = locked(target);
+    output = partial;
+  }
 
   /** Returns what takes the next bytes. The first answer decides which digest is computed. */
   ByteSink begin(String sparseDigest) throws IOException {

@@ -41,7 +41,8 @@ final class ListCommand extends PagedCommand {
       paramLabel = "TYPE",
       converter = Values.Types.class,
       completionCandidates = Values.Types.class,
-      description = "Only this type: kernel, rootfs, initrd, disk-image, set, set-file or snapshot-file. The last two are listed only so.")
+      description =
+          "Only this type: kernel, rootfs, initrd, disk-image, set, set-file or snapshot-file. The last two are listed only so.")
   private AssetType type = AssetType.ASSET_TYPE_UNSPECIFIED;
 
   @Option(

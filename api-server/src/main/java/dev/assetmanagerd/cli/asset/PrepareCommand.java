@@ -1,13 +1,12 @@
 package dev.assetmanagerd.cli.asset;
 
-import java.util.function.BiConsumer;
 import com.google.common.base.Splitter;
 import com.google.protobuf.Struct;
-import dev.assetmanagerd.cli.base.Output;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
 import dev.assetmanagerd.cli.base.ChangeCommand;
+import dev.assetmanagerd.cli.base.Output;
 import dev.assetmanagerd.cli.base.Structs;
 import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.cli.lease.LeaseCommands;
@@ -23,6 +22,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -77,10 +77,13 @@ final class PrepareCommand extends ChangeCommand {
           "Names the file of an asset or channel. Default: vmlinux, rootfs.ext4, or the name of the blob. May be given several times.")
   private List<String> fileNames = new ArrayList<>();
 
-@Option(names = "--monitor", paramLabel = "TEXT", description = "The monitor and its version, for a set that requires one.")
-private String monitor = "";
+  @Option(
+      names = "--monitor",
+      paramLabel = "TEXT",
+      description = "The monitor and its version, for a set that requires one.")
+  private String monitor = "";
 
-@Mixin private DiskOptions disks = new DiskOptions();
+  @Mixin private DiskOptions disks = new DiskOptions();
   @Mixin private LeaseCommands.SessionOption session = new LeaseCommands.SessionOption();
 
   /** Large assets may have to be copied. */
@@ -102,7 +105,9 @@ private String monitor = "";
         PrepareAssetsRequest.newBuilder()
             .addAllAssetIds(ids)
             .setTargetPath(target.toAbsolutePath().toString())
-            .setPreparedFor(preparedFor).setMonitor(monitor).addAllDisks(disks.all())
+            .setPreparedFor(preparedFor)
+            .setMonitor(monitor)
+            .addAllDisks(disks.all())
             .build();
     AtomicReference<Metadata> headers = new AtomicReference<>();
     PrepareAssetsResponse response =
@@ -117,21 +122,36 @@ private String monitor = "";
     Map<String, String> leases = leases(headers.get());
     List<String> placed =
         ids.stream().map(id -> response.getChannelAssetsOrDefault(id, id)).toList();
-if (request.getDisksCount() > 0 && response.getFilePathsCount() == 0) {
-throw new CallFailedException(Status.Code.FAILED_PRECONDITION, "this host runs an older program, which has placed the assets but ignored --shared, --empty and --extend" + (leases.isEmpty() ? "" : "; it has taken the leases " + String.join(", ", leases.values())));
-}
-Table table = (leases.isEmpty() ? new Table("ID", "PATH") : new Table("ID", "PATH", "LEASE")).ids("ID");
-BiConsumer<String, String> row = leases.isEmpty() ? table::add : (id, path) -> table.add(id, path, leases.getOrDefault(id, ""));
-placed.forEach(id -> row.accept(id, response.getAssetPathsOrDefault(id, "-")));
-if (output() != Output.name) {
-response.getFilePathsMap().values().stream().filter(path -> !response.getAssetPathsMap().containsValue(path)).sorted().forEach(path -> row.accept("", path));
-}
-if (leases.isEmpty()) { return print(response, table); }
+    if (request.getDisksCount() > 0 && response.getFilePathsCount() == 0) {
+      throw new CallFailedException(
+          Status.Code.FAILED_PRECONDITION,
+          "this host runs an older program, which has placed the assets but ignored --shared, --empty and --extend"
+              + (leases.isEmpty()
+                  ? ""
+                  : "; it has taken the leases " + String.join(", ", leases.values())));
+    }
+    Table table =
+        (leases.isEmpty() ? new Table("ID", "PATH") : new Table("ID", "PATH", "LEASE")).ids("ID");
+    BiConsumer<String, String> row =
+        leases.isEmpty()
+            ? table::add
+            : (id, path) -> table.add(id, path, leases.getOrDefault(id, ""));
+    placed.forEach(id -> row.accept(id, response.getAssetPathsOrDefault(id, "-")));
+    if (output() != Output.name) {
+      response.getFilePathsMap().values().stream()
+          .filter(path -> !response.getAssetPathsMap().containsValue(path))
+          .sorted()
+          .forEach(path -> row.accept("", path));
+    }
+    if (leases.isEmpty()) {
+      return print(response, table);
+    }
     return print(
         Struct.newBuilder()
             .putFields("assetPaths", Structs.of(response.getAssetPathsMap()))
             .putFields("channelAssets", Structs.of(response.getChannelAssetsMap()))
-            .putFields("filePaths", Structs.of(response.getFilePathsMap())).putFields("leases", Structs.of(leases))
+            .putFields("filePaths", Structs.of(response.getFilePathsMap()))
+            .putFields("leases", Structs.of(leases))
             .build(),
         table);
   }

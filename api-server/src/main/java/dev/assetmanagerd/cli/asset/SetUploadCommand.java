@@ -1,136 +1,171 @@
 package dev.assetmanagerd.cli.asset;
 
-import java.util.List;
-import java.util.concurrent.atomic.AtomicLong;
-import io.grpc.StatusRuntimeException;
-import dev.assetmanagerd.text.FileText;
-import java.util.TreeMap;
-import java.util.Comparator;
-import java.nio.file.LinkOption;
-import java.io.IOException;
-import java.util.stream.Collectors;
-import dev.assetmanagerd.storage.file.ByteSink;
-import java.util.ArrayList;
-import java.util.Map;
-import dev.assetmanagerd.set.v1.Manifest;
-import dev.assetmanagerd.set.v1.Variant;
-import dev.assetmanagerd.set.v1.SetFile;
-import dev.assetmanagerd.set.v1.CreateSetRequest;
-import dev.assetmanagerd.set.v1.SetServiceGrpc;
-import picocli.CommandLine.Command;
-import picocli.CommandLine.Option;
-import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Mixin;
-import dev.assetmanagerd.cli.base.Progress;
-import dev.assetmanagerd.client.NodeClient;
-import dev.assetmanagerd.client.CallFailedException;
-import io.grpc.Status;
-import java.time.Duration;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.cli.base.Progress;
+import dev.assetmanagerd.client.CallFailedException;
+import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.set.Manifests;
 import dev.assetmanagerd.set.SetUpload;
+import dev.assetmanagerd.set.v1.CreateSetRequest;
+import dev.assetmanagerd.set.v1.Manifest;
+import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.set.v1.SetServiceGrpc;
+import dev.assetmanagerd.set.v1.Variant;
+import dev.assetmanagerd.storage.file.ByteSink;
+import dev.assetmanagerd.text.FileText;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Collectors;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
 
 /** {@code set upload}. */
-@Command(name = "upload", description = {"Stores the files of a directory as a set, all or nothing.", "A set.json there gives sharing, disks and requirements; options override it. An empty disk that exists as a file is uploaded, because a VM may have written to it."})
+@Command(
+    name = "upload",
+    description = {
+      "Stores the files of a directory as a set, all or nothing.",
+      "A set.json there gives sharing, disks and requirements; options override it. An empty disk that exists as a file is uploaded, because a VM may have written to it."
+    })
 final class SetUploadCommand extends NewSetCommand {
-private static final int MAX_MANIFEST_BYTES = 1 << 20;
+  private static final int MAX_MANIFEST_BYTES = 1 << 20;
 
-@Parameters(paramLabel = "DIR", description = "Has only regular files.")
-private Path directory = Path.of("");
+  @Parameters(paramLabel = "DIR", description = "Has only regular files.")
+  private Path directory = Path.of("");
 
-@Option(names = "--base", paramLabel = "ID|CHANNEL", description = "A similar set. Blocks that its files of the same names have are not sent.")
-private String base = "";
+  @Option(
+      names = "--base",
+      paramLabel = "ID|CHANNEL",
+      description = "A similar set. Blocks that its files of the same names have are not sent.")
+  private String base = "";
 
-@Option(names = "--snapshot", description = "The files are secret. Not for a diff snapshot, whose holes would become zeros: use \"set publish --diff\".")
-private boolean snapshot;
+  @Option(
+      names = "--snapshot",
+      description =
+          "The files are secret. Not for a diff snapshot, whose holes would become zeros: use \"set publish --diff\".")
+  private boolean snapshot;
 
-@Mixin private Progress.Options progress = new Progress.Options();
+  @Mixin private Progress.Options progress = new Progress.Options();
 
-@Override public Duration defaultTimeout() { return Duration.ofHours(24); }
+  @Override
+  public Duration defaultTimeout() {
+    return Duration.ofHours(24);
+  }
 
-@Override List<Variant> variants(NodeClient client) throws IOException {
-Map<String, SetFile.Builder> files = listed();
-Variant described = files.remove(Manifests.FILE_NAME) == null ? Variant.getDefaultInstance() : described();
-for (SetFile was : described.getFilesList()) {
-String name = was.getName();
-require(snapshot || !was.getSecret(), "set.json: \"%s\" is secret; add --snapshot", name);
-SetFile.Builder file = files.get(name);
-if (file == null) {
-require(was.getEmpty(), "set.json: \"%s\" is missing in %s", name, directory);
-files.put(name, was.toBuilder());
-} else {
-boolean grows = !snapshot && was.getExtendToBytes() >= file.getSizeBytes();
-file.setShared(was.getShared()).setExtendToBytes(grows ? was.getExtendToBytes() : 0);
-}}
-Variant.Builder variant = described.toBuilder().clearFiles();
-files.values().forEach(variant::addFiles);
-return List.of(variant.build());
+  @Override
+  List<Variant> variants(NodeClient client) throws IOException {
+    Map<String, SetFile.Builder> files = listed();
+    Variant described =
+        files.remove(Manifests.FILE_NAME) == null ? Variant.getDefaultInstance() : described();
+    for (SetFile was : described.getFilesList()) {
+      String name = was.getName();
+      require(snapshot || !was.getSecret(), "set.json: \"%s\" is secret; add --snapshot", name);
+      SetFile.Builder file = files.get(name);
+      if (file == null) {
+        require(was.getEmpty(), "set.json: \"%s\" is missing in %s", name, directory);
+        files.put(name, was.toBuilder());
+      } else {
+        boolean grows = !snapshot && was.getExtendToBytes() >= file.getSizeBytes();
+        file.setShared(was.getShared()).setExtendToBytes(grows ? was.getExtendToBytes() : 0);
+      }
+    }
+    Variant.Builder variant = described.toBuilder().clearFiles();
+    files.values().forEach(variant::addFiles);
+    return List.of(variant.build());
+  }
+
+  private Map<String, SetFile.Builder> listed() throws IOException {
+    require(Files.isDirectory(directory), "DIR: %s is not a directory", directory);
+    Map<String, SetFile.Builder> files = new TreeMap<>();
+    try (var paths = Files.newDirectoryStream(directory)) {
+      for (Path path : paths) {
+        require(
+            Files.isRegularFile(path, LinkOption.NOFOLLOW_LINKS),
+            "DIR: %s is not a regular file",
+            path);
+        require(Files.isReadable(path), "DIR: %s is not readable", path);
+        String name = String.valueOf(path.getFileName());
+        files.put(
+            name,
+            SetFile.newBuilder().setName(name).setSizeBytes(Files.size(path)).setSecret(snapshot));
+      }
+    }
+    return files;
+  }
+
+  private Variant described() throws IOException {
+    Path path = directory.resolve(Manifests.FILE_NAME);
+    require(Files.size(path) <= MAX_MANIFEST_BYTES, "%s: is larger than 1 MiB", path);
+    try {
+      Manifest manifest = Manifests.read(FileText.decode(Files.readAllBytes(path)));
+      int count = manifest.getVariantsCount();
+      require(count == 1, "%s: has %d variants; a directory holds one", path, count);
+      if (manifest.getVariants(0).getFilesCount() > 0) { // it may have only requirements
+        Manifests.check(manifest);
+      }
+      return manifest.getVariants(0);
+    } catch (StatusRuntimeException e) {
+      throw usage(path + ": " + e.getStatus().getDescription());
+    }
+  }
+
+  @Override
+  void complete(NodeClient client, SetFile.Builder file) throws IOException {
+    file.setChecksum(UploadedFile.sha256(directory.resolve(file.getName())));
+  }
+
+  @Override
+  Asset store(NodeClient client, CreateSetRequest request) {
+    Variant variant = request.getManifest().getVariants(0);
+    Map<String, String> bases = base.isEmpty() ? Map.of() : bases(client, variant);
+    List<SetUpload.NewFile> files = new ArrayList<>();
+    long bytes = 0;
+    for (SetFile file : variant.getFilesList()) {
+      if (Manifests.isNew(file)) {
+        String name = file.getName();
+        files.add(new SetUpload.NewFile(directory.resolve(name), bases.getOrDefault(name, "")));
+        bytes += file.getSizeBytes();
+      }
+    }
+    var method =
+        snapshot ? SetServiceGrpc.getUploadSnapshotMethod() : SetServiceGrpc.getUploadSetMethod();
+    try (Progress shown = progress.start(directory.toString(), bytes, err())) {
+      return changeOnce(
+          client,
+          channel -> {
+            shown.restart(0);
+            try {
+              // One step behind, because bytes are seen before they are counted as moved or reused.
+              AtomicLong last = new AtomicLong();
+              Asset set =
+                  new SetUpload(method, request, files, shown.counts())
+                      .send(channel, ByteSink.counting(seen -> shown.sent(last.getAndSet(seen))));
+              shown.sent(last.get());
+              return set;
+            } catch (IOException e) {
+              throw new CallFailedException(Status.Code.INTERNAL, FileText.describe(e));
+            }
+          });
+    }
+  }
+
+  /** Ids by file name. A variant with the same requirements is likely the most similar. */
+  private Map<String, String> bases(NodeClient client, Variant own) {
+    return SetCommands.get(client, base).getManifest().getVariantsList().stream()
+        .sorted(Comparator.comparing(each -> !each.getRequiresMap().equals(own.getRequiresMap())))
+        .flatMap(each -> each.getFilesList().stream())
+        .collect(Collectors.toMap(SetFile::getName, SetFile::getAssetId, (first, later) -> first));
+  }
 }
-
-private Map<String, SetFile.Builder> listed() throws IOException {
-require(Files.isDirectory(directory), "DIR: %s is not a directory", directory);
-Map<String, SetFile.Builder> files = new TreeMap<>();
-try (var paths = Files.newDirectoryStream(directory)) {
-for (Path path : paths) {
-require(Files.isRegularFile(path, LinkOption.NOFOLLOW_LINKS), "DIR: %s is not a regular file", path);
-require(Files.isReadable(path), "DIR: %s is not readable", path);
-String name = String.valueOf(path.getFileName());
-files.put(name, SetFile.newBuilder().setName(name).setSizeBytes(Files.size(path)).setSecret(snapshot));
-}}
-return files;
-}
-
-private Variant described() throws IOException {
-Path path = directory.resolve(Manifests.FILE_NAME);
-require(Files.size(path) <= MAX_MANIFEST_BYTES, "%s: is larger than 1 MiB", path);
-try {
-Manifest manifest = Manifests.read(FileText.decode(Files.readAllBytes(path)));
-int count = manifest.getVariantsCount();
-require(count == 1, "%s: has %d variants; a directory holds one", path, count);
-if (manifest.getVariants(0).getFilesCount() > 0) { // it may have only requirements
-Manifests.check(manifest);
-}
-return manifest.getVariants(0);
-} catch (StatusRuntimeException e) {
-throw usage(path + ": " + e.getStatus().getDescription());
-}}
-
-@Override void complete(NodeClient client, SetFile.Builder file) throws IOException {
-file.setChecksum(UploadedFile.sha256(directory.resolve(file.getName())));
-}
-
-@Override Asset store(NodeClient client, CreateSetRequest request) {
-Variant variant = request.getManifest().getVariants(0);
-Map<String, String> bases = base.isEmpty() ? Map.of() : bases(client, variant);
-List<SetUpload.NewFile> files = new ArrayList<>();
-long bytes = 0;
-for (SetFile file : variant.getFilesList()) {
-if (Manifests.isNew(file)) {
-String name = file.getName();
-files.add(new SetUpload.NewFile(directory.resolve(name), bases.getOrDefault(name, "")));
-bytes += file.getSizeBytes();
-}}
-var method = snapshot ? SetServiceGrpc.getUploadSnapshotMethod() : SetServiceGrpc.getUploadSetMethod();
-try (Progress shown = progress.start(directory.toString(), bytes, err())) {
-return changeOnce(client, channel -> {
-shown.restart(0);
-try {
-// One step behind, because bytes are seen before they are counted as moved or reused.
-AtomicLong last = new AtomicLong();
-Asset set = new SetUpload(method, request, files, shown.counts()).send(channel, ByteSink.counting(seen -> shown.sent(last.getAndSet(seen))));
-shown.sent(last.get());
-return set;
-} catch (IOException e) {
-throw new CallFailedException(Status.Code.INTERNAL, FileText.describe(e));
-}});
-}}
-
-/** Ids by file name. A variant with the same requirements is likely the most similar. */
-private Map<String, String> bases(NodeClient client, Variant own) {
-return SetCommands.get(client, base).getManifest().getVariantsList().stream()
-.sorted(Comparator.comparing(each -> !each.getRequiresMap().equals(own.getRequiresMap())))
-.flatMap(each -> each.getFilesList().stream())
-.collect(Collectors.toMap(SetFile::getName, SetFile::getAssetId, (first, later) -> first));
-}}

@@ -1,10 +1,10 @@
 package dev.assetmanagerd.cli.base;
 
-import java.util.UUID;
 import com.google.common.hash.Hashing;
 import dev.assetmanagerd.client.NodeClient;
 import io.grpc.Channel;
 import io.grpc.MethodDescriptor;
+import java.util.UUID;
 import java.util.function.Function;
 import picocli.CommandLine.Option;
 
@@ -45,9 +45,10 @@ public abstract class ChangeCommand extends RemoteCommand {
     return hasIdempotencyKey() ? client.changeOnce(key(), call) : client.change(call);
   }
 
-/** The same, but with a key of its own if none was given, so that the next node may be asked. */
-protected final <T> T changeOnce(NodeClient client, Function<Channel, T> call) {
-return client.changeOnce(hasIdempotencyKey() ? key() : UUID.randomUUID().toString(), call);}
+  /** The same, but with a key of its own if none was given, so that the next node may be asked. */
+  protected final <T> T changeOnce(NodeClient client, Function<Channel, T> call) {
+    return client.changeOnce(hasIdempotencyKey() ? key() : UUID.randomUUID().toString(), call);
+  }
 
   protected final <Q, S> S change(NodeClient client, MethodDescriptor<Q, S> method, Q request) {
     return change(client, NodeClient.unary(method, request));

@@ -30,15 +30,16 @@ public final class OutputFile {
   public static final OutputFile STANDARD_OUTPUT =
       new OutputFile(Path.of("/dev/stdout"), Kind.STANDARD_OUTPUT);
 
-  public static final Set<PosixFilePermission> PRIVATE = PosixFilePermissions.fromString("rw-------");
+  public static final Set<PosixFilePermission> PRIVATE =
+      PosixFilePermissions.fromString("rw-------");
   private static final Pattern DESCRIPTORS = Pattern.compile("/proc/\\d+(/task/\\d+)?/fd");
   private static final int MAX_LINKS = 40;
 
   private enum Kind {
     /** A regular file, or none yet. */
     REGULAR,
-/** The same, but only for its owner. */
-SECRET,
+    /** The same, but only for its owner. */
+    SECRET,
     /** A device or a FIFO. */
     SPECIAL,
     /** Such as {@code /dev/fd/3}. */
@@ -105,10 +106,13 @@ SECRET,
 
   /** Whether the file can be written under another name, and then be published. */
   public boolean isRegular() {
-    return kind == Kind.REGULAR || kind == Kind.SECRET;}
+    return kind == Kind.REGULAR || kind == Kind.SECRET;
+  }
 
-/** The same file, but its part has mode 0600, and keeps that when it replaces a file. */
-public OutputFile secret() { return isRegular() ? new OutputFile(path, Kind.SECRET) : this; }
+  /** The same file, but its part has mode 0600, and keeps that when it replaces a file. */
+  public OutputFile secret() {
+    return isRegular() ? new OutputFile(path, Kind.SECRET) : this;
+  }
 
   /** Opens the file itself, of any kind. Waits for the reader of a FIFO. */
   public OutputStream openInPlace() throws IOException {

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.cli.base;
 
-import io.grpc.StatusRuntimeException;
 import static dev.assetmanagerd.client.CallFailedException.NEEDS_TLS;
 
 import dev.assetmanagerd.client.CallFailedException;
@@ -8,6 +7,7 @@ import dev.assetmanagerd.client.Endpoint;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.text.FileText;
 import dev.assetmanagerd.tls.ChannelSecurity;
+import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -67,10 +67,12 @@ public abstract class RemoteCommand extends PrintingCommand {
     } catch (CallFailedException e) {
       err().println(errorLine(e));
       return ExitCodes.of(e);
-} catch (StatusRuntimeException e) { // of a check that the command shares with the nodes
-CallFailedException failure = new CallFailedException(e.getStatus().getCode(), Table.shown(String.valueOf(e.getStatus().getDescription())));
-err().println(errorLine(failure));
-return ExitCodes.of(failure);
+    } catch (StatusRuntimeException e) { // of a check that the command shares with the nodes
+      CallFailedException failure =
+          new CallFailedException(
+              e.getStatus().getCode(), Table.shown(String.valueOf(e.getStatus().getDescription())));
+      err().println(errorLine(failure));
+      return ExitCodes.of(failure);
     } catch (BadFileException e) {
       err().println("error: data_loss: " + e.getMessage());
       return ExitCodes.INTEGRITY;

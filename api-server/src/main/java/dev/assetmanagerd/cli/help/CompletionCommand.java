@@ -153,9 +153,11 @@ public final class CompletionCommand implements Callable<Integer> {
       offer(typed, fixed);
     } else if (argument.type() == Path.class || argument.paramLabel().matches(".*(FILE|DIR).*")) {
       spec.commandLine().getOut().println("files");
-} else if (argument.paramLabel().equals("NAME=ID|CHANNEL")) {
-String member = typed.substring(typed.indexOf('=') + 1);
-offer(member, typed.contains("=") ? new Candidates("ID|CHANNEL", member).find(connection) : List.of());
+    } else if (argument.paramLabel().equals("NAME=ID|CHANNEL")) {
+      String member = typed.substring(typed.indexOf('=') + 1);
+      offer(
+          member,
+          typed.contains("=") ? new Candidates("ID|CHANNEL", member).find(connection) : List.of());
     } else {
       boolean deleted =
           argument.paramLabel().equals("ASSET-NAME")
