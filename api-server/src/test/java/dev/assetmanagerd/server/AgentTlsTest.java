@@ -13,6 +13,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
@@ -158,6 +159,38 @@ class AgentTlsTest {
         assertThatThrownBy(() -> run(first.api, OPERATOR, "asset", "upload", file, "--type=kernel"))
             .hasMessageContaining("1 are used");
       }
+    }
+  }
+
+  @Test
+  void snapshotterPublishesNothingElseAndAReaderCannotDownloadIt() throws Exception {
+    TestNode node = new TestNode(directory.resolve("node"));
+    String policy =
+        AGENT + "=host+snapshotter," + METALD + "=consumer,/mine=snapshotter,/viewer=reader";
+    Map<String, String> environment = new HashMap<>(node.environment());
+    tls(NODE).forEach((name, value) -> environment.put("UNKEY_ASSETMANAGERD_" + name, value));
+    environment.put("UNKEY_ASSETMANAGERD_ACCESS_POLICY", policy);
+    try (NodeServer server = NodeServer.start(NodeConfig.read(environment));
+        TestAgent agent = agent("first", node, AGENT).set("ACCESS_POLICY", policy).start()) {
+      server.firstReady().get(60, TimeUnit.SECONDS);
+      String vm = Files.createDirectories(agent.lastVm()).toString();
+      String memory = Files.writeString(Path.of(vm, "memory"), "a secret").toString();
+      String to = "--to=" + directory.resolve("copy");
+
+      soon(() -> run(agent.api, "/mine", "set", "publish", vm, "memory", "--id=s"));
+
+      for (ThrowingRunnable refused :
+          List.<ThrowingRunnable>of(
+              () -> run(agent.api, METALD, "set", "publish", vm, "memory"),
+              () -> run(node, AGENT, "asset", "upload", memory, "--type=kernel"),
+              () -> run(node, AGENT, "set", "upload", vm),
+              () -> run(node, AGENT, "channel", "move", "a/b", "s"),
+              () -> run(node, "/viewer", "set", "download", "s", to),
+              () -> run(agent.api, "/viewer", "set", "download", "s", to))) {
+        assertThatThrownBy(refused::run).hasMessageContaining("permission_denied");
+      }
+      run(node, METALD, "set", "download", "s", to);
+      assertThat(directory.resolve("copy/memory")).hasContent("a secret");
     }
   }
 
