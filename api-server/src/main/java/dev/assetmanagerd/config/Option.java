@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 public record Option<T>(
     List<String> variables, OptionType<T> type, @Nullable String defaultText, String help) {
   /** Prefix of all environment variables of the program. */
-  static final String PREFIX = "UNKEY_ASSETMANAGERD_";
+  public static final String PREFIX = "UNKEY_ASSETMANAGERD_";
 
   public String variable() {
     return variables.get(0);

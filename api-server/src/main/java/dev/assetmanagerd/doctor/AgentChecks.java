@@ -16,6 +16,7 @@ import dev.assetmanagerd.config.HostPort;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.TlsMode;
 import dev.assetmanagerd.doctor.Doctor.Check;
+import dev.assetmanagerd.rootfs.Ext4Writer;
 import dev.assetmanagerd.setup.NodeSecurity;
 import dev.assetmanagerd.tls.PeerNames;
 import dev.assetmanagerd.tls.TlsIdentity;
@@ -85,9 +86,19 @@ final class AgentChecks {
                     new Check("state-file", this::stateFile),
                     new Check("cache", this::cache),
                     new Check("placement", () -> StoreChecks.placement(config)),
+                    new Check("empty-disks", () -> emptyDisks(Ext4Writer.canWriteEmpty())),
                     new Check("ports", this::ports))));
     all.addAll(new AgentNodeChecks(settings, security).examine(doctor));
     return all;
+  }
+
+  static Finding emptyDisks(boolean hasMke2fs) {
+    return hasMke2fs
+        ? Finding.ok("empty-disks", "mke2fs is installed")
+        : Finding.warning(
+            "empty-disks",
+            "mke2fs is missing, so sets with an empty disk cannot be prepared here",
+            "install the package e2fsprogs");
   }
 
   private Finding stateFile() throws IOException {

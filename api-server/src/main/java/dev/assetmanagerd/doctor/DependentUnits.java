@@ -2,7 +2,6 @@ package dev.assetmanagerd.doctor;
 
 import dev.assetmanagerd.cli.base.Finding;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -17,6 +16,7 @@ import java.util.regex.Pattern;
  */
 final class DependentUnits {
   static final String CHECK = "dependent-units";
+  static final String NODE_SERVICE = "assetmanagerd.service";
   static final String AGENT_SOCKET = "assetmanagerd-agent.socket";
   static final String AGENT_SERVICE = "assetmanagerd-agent.service";
 
@@ -26,7 +26,7 @@ final class DependentUnits {
   private DependentUnits() {}
 
   static Finding ofNode() throws InterruptedException {
-    return check("node", List.of("assetmanagerd.service"));
+    return check("node", List.of(NODE_SERVICE));
   }
 
   static Finding ofAgent() throws InterruptedException {
@@ -42,7 +42,7 @@ final class DependentUnits {
     }
   }
 
-  private static boolean hasSystemd() {
+  static boolean hasSystemd() {
     return Files.isDirectory(Path.of("/run/systemd/system"));
   }
 
@@ -84,12 +84,11 @@ final class DependentUnits {
 
   private static List<String> show(String properties, String unit)
       throws IOException, InterruptedException {
-    Process systemctl =
-        new ProcessBuilder("systemctl", "show", "--value", "--property=" + properties, "--", unit)
-            .redirectErrorStream(true)
-            .start();
-    String printed = new String(systemctl.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-    if (systemctl.waitFor() != 0) {
+    var systemctl =
+        HostServices.run(
+            List.of("systemctl", "show", "--value", "--property=" + properties, "--", unit));
+    String printed = systemctl.printed();
+    if (systemctl.exitCode() != 0) {
       throw new IOException(printed.strip());
     }
     return Pattern.compile("\\s+")

@@ -13,6 +13,7 @@ import dev.assetmanagerd.setup.NodeSecurity;
 import dev.assetmanagerd.setup.OldData;
 import dev.assetmanagerd.setup.SignaturePolicies;
 import dev.assetmanagerd.setup.StartException;
+import java.io.IOException;
 import java.io.PrintWriter;
 import java.time.Clock;
 import java.time.Duration;
@@ -39,12 +40,13 @@ import picocli.CommandLine.Spec;
     mixinStandardHelpOptions = true,
     usageHelpAutoWidth = true,
     description = {
-      "Checks what a node needs on this host: disks, clock, TLS, blob store, ports, other nodes.",
-      "Configured like \"serve\". With AGENT_NODES set, it checks what an agent needs instead.",
+      "Checks this host: disks, clock, TLS, blob store, ports, nodes.",
+      "With sudo, it checks the services of this host, each with its own settings and rights.",
+      "With variables or --env-file, it checks those as the current user: an agent's if AGENT_NODES is set, else a node's.",
       "The node or agent may be running. Nothing is left changed."
     })
 public final class DoctorCommand implements Callable<Integer> {
-  private static final int PROBLEM = 5;
+  static final int PROBLEM = 5;
   private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
   /** The system property in which the launcher passes the JVM flags of nodes. */
@@ -71,7 +73,24 @@ public final class DoctorCommand implements Callable<Integer> {
   private Output output = Output.table;
 
   @Override
-  public Integer call() {
+  public Integer call() throws IOException, InterruptedException {
+    if (variables.isEmpty() && DependentUnits.hasSystemd()) {
+      HostServices services = new HostServices(HostServices::run);
+      List<ServiceUnit> units = services.find();
+      if (!units.isEmpty()) {
+        if ("root".equals(System.getProperty("user.name"))) {
+          return services.examine(units, output == Output.json, spec.commandLine().getOut());
+        }
+        spec.commandLine()
+            .getErr()
+            .println(
+                "warning: this checks the default settings; for this host's services, run: sudo assetmanagerd doctor");
+      }
+    }
+    return examineVariables();
+  }
+
+  private int examineVariables() {
     Findings findings;
     try {
       Map<String, String> environment = variables.read();

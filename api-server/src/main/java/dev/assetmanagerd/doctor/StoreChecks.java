@@ -157,7 +157,9 @@ final class StoreChecks {
           "%s: read-only files are %s, writable ones %s"
               .formatted(usable.root(), text(usable.readOnly()), text(usable.writable()));
       if (usable.writable() == PlacementMethod.COPIED) {
-        found += "; without reflinks, large images need ready copies (PREPARE_AHEAD)";
+        found +=
+            "; without reflinks, large images need ready copies (PREPARE_AHEAD), and a burst of VMs waits seconds for more;"
+                + " with images and VM directories on one XFS, a copy of any size takes milliseconds, and no space until it is written";
       }
       return usable.readOnly() == PlacementMethod.LINKED
           ? Finding.ok(PLACEMENT, found)

@@ -64,13 +64,17 @@ public final class Ext4Writer {
         .map(program -> program + " is missing; install the package e2fsprogs on every node");
   }
 
-  /** The PATH of ordinary users lacks some of these directories. */
+  /** Whether this host has the program that {@link #writeEmpty} needs. */
+  public static boolean canWriteEmpty() {
+    return find("mke2fs").isPresent();
+  }
+
   /**
    * Writes an empty file system with few blocks that are not zeros, and returns its file. The init
    * finds it by its label.
    */
   public static Path writeEmpty(Path directory, long sizeBytes) throws IOException {
-    if (find("mke2fs").isEmpty()) {
+    if (!canWriteEmpty()) {
       throw new IOException("mke2fs is missing; install the package e2fsprogs");
     }
     Files.writeString(directory.resolve("mke2fs.conf"), CONFIG);
@@ -82,6 +86,7 @@ public final class Ext4Writer {
     return directory.resolve("disk");
   }
 
+  /** The PATH of ordinary users lacks some of these directories. */
   private static Optional<Path> find(String program) {
     return Stream.of("/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin")
         .map(directory -> Path.of(directory, program))

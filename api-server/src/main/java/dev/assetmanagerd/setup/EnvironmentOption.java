@@ -1,5 +1,7 @@
 package dev.assetmanagerd.setup;
 
+import static dev.assetmanagerd.config.Option.PREFIX;
+
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.EnvironmentFile;
 import dev.assetmanagerd.config.ProcessEnvironment;
@@ -25,5 +27,12 @@ public final class EnvironmentOption {
       environment.putAll(EnvironmentFile.read(file));
     }
     return environment;
+  }
+
+  /** Whether the user has given neither a file nor any variable of a node or an agent. */
+  public boolean isEmpty() {
+    return file == null
+        && ProcessEnvironment.variables().keySet().stream()
+            .noneMatch(name -> name.startsWith(PREFIX));
   }
 }

@@ -119,6 +119,7 @@ class DoctorTest {
         .doesNotStartWith("problem") // a slow disk is a warning
         .contains("written, renamed and read");
     assertThat(report.of("placement")).startsWith("ok: ").contains("read-only files are linked");
+    assertThat(report.of("placement")).containsPattern("writable ones (?!copied)|on one XFS");
     assertThat(report.of("ports")).startsWith("ok: free").contains(":" + node.raftPort);
     assertThat(report.of("tls")).startsWith("warning: disabled");
     assertThat(report.of("java")).startsWith("ok: " + Runtime.version().feature());
@@ -183,6 +184,7 @@ class DoctorTest {
       Report good = examine();
       assertThat(good.of("ports")).startsWith("ok: a1 runs");
       assertThat(good.of("state-file")).startsWith("ok: 0 assets");
+      assertThat(good.of("empty-disks")).contains("mke2fs");
       assertThat(good.of("cluster")).startsWith("ok: 1 of 1");
 
       set("HOST_ID", "n1");

@@ -1,0 +1,131 @@
+package dev.assetmanagerd.doctor;
+
+import com.google.gson.Gson;
+import com.google.gson.JsonArray;
+import com.google.gson.JsonObject;
+import com.google.gson.JsonParser;
+import dev.assetmanagerd.cli.base.ExitCodes;
+import dev.assetmanagerd.cli.base.Finding;
+import dev.assetmanagerd.cli.base.Findings;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * Finds this host's services, and has systemd run {@code doctor} with the settings and rights of
+ * each.
+ */
+final class HostServices {
+  /** Options of the JVM may make it print before and after the report. */
+  private static final Pattern REPORT = Pattern.compile("(?ms)^\\{$.*^}$");
+
+  /** How a program has ended, and what it has printed on both streams. */
+  record Ended(int exitCode, String printed) {}
+
+  /** Runs systemd's programs. */
+  interface Programs {
+    Ended run(List<String> command) throws IOException, InterruptedException;
+  }
+
+  private final Programs programs;
+
+  HostServices(Programs programs) {
+    this.programs = programs;
+  }
+
+  static Ended run(List<String> command) throws IOException, InterruptedException {
+    Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
+    process.getOutputStream().close();
+    String printed = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+    return new Ended(process.waitFor(), printed);
+  }
+
+  /**
+   * The package installs both units on every host. Before their first start, their settings tell
+   * which are meant. A host that has changed to an agent may still have the settings of its node.
+   */
+  List<ServiceUnit> find() throws IOException, InterruptedException {
+    ServiceUnit node = show(DependentUnits.NODE_SERVICE);
+    ServiceUnit agent = show(DependentUnits.AGENT_SERVICE);
+    boolean hasAgent = agent.isInUse() || agent.sets("AGENT_NODES");
+    List<ServiceUnit> units = new ArrayList<>();
+    if (node.isInUse()
+        || !hasAgent
+        || (!agent.isInUse()
+            && node.sets("NODE_ID", "CLUSTER_PEERS", "STORAGE_BACKEND", "TLS_MODE"))) {
+      units.add(node);
+    }
+    if (hasAgent) {
+      units.add(agent);
+    }
+    units.removeIf(unit -> unit.program().isEmpty());
+    return units;
+  }
+
+  private ServiceUnit show(String unit) throws IOException, InterruptedException {
+    return ServiceUnit.parse(
+        unit, programs.run(List.of("systemctl", "show", "--", unit)).printed());
+  }
+
+  /** Prints a table for each unit, or one JSON object for all, and returns the exit code. */
+  int examine(List<ServiceUnit> units, boolean asJson, PrintWriter out)
+      throws IOException, InterruptedException {
+    JsonArray checks = new JsonArray();
+    boolean good = true;
+    boolean refused = false;
+    for (ServiceUnit unit : units) {
+      if (!asJson) {
+        out.println((checks.isEmpty() ? "" : "\n") + unit.name());
+        out.flush();
+      }
+      Ended ended = programs.run(unit.doctorCommand());
+      Findings findings = findings(unit, ended);
+      good &= findings.good();
+      refused |= ended.exitCode() == ExitCodes.USAGE;
+      for (var check : findings.json().getAsJsonArray("checks")) {
+        check.getAsJsonObject().addProperty("service", unit.name());
+        checks.add(check);
+      }
+      if (!asJson) {
+        findings.print(out);
+      }
+    }
+    if (asJson) {
+      JsonObject json = new JsonObject();
+      json.addProperty("ok", good);
+      json.add("checks", checks);
+      out.println(Findings.text(json));
+    }
+    out.flush();
+    if (refused) {
+      return ExitCodes.USAGE;
+    }
+    return good ? ExitCodes.OK : DoctorCommand.PROBLEM;
+  }
+
+  private static Findings findings(ServiceUnit unit, Ended ended) {
+    Matcher report = REPORT.matcher(ended.printed());
+    if (report.find()) {
+      var checks = JsonParser.parseString(report.group()).getAsJsonObject().get("checks");
+      return new Findings(List.of(new Gson().fromJson(checks, Finding[].class)));
+    }
+    String said = ended.printed().strip();
+    return new Findings(
+        List.of(
+            ended.exitCode() == ExitCodes.USAGE
+                ? Finding.problem(
+                    "configuration",
+                    said,
+                    "correct it; this names its files: systemctl cat " + unit.name())
+                : Finding.problem(
+                    "service",
+                    "the checks ended with exit code %d. %s"
+                        .formatted(ended.exitCode(), said)
+                        .strip(),
+                    "check that the unit's user, files and directories exist; the reason is in: journalctl -n 20")));
+  }
+}
