@@ -99,7 +99,7 @@ class ReusingBlocksTest {
   private void fetch(List<Sha256> similar, BlobSource... sources) throws IOException {
     WantedBlob wanted =
         new WantedBlob(
-            digest(next), SIZE, List.of(sources), () -> similar, sparseDigest(next), null);
+            digest(next), SIZE, List.of(sources), () -> similar, sparseDigest(next), null, false);
     try (LocalBlob file = fixture.cache.hold(wanted, CacheFixture.LONG)) {
       assertThat(Arrays.mismatch(Files.readAllBytes(file.path()), next)).isEqualTo(-1);
     }
@@ -246,7 +246,7 @@ class ReusingBlocksTest {
     String trusted = digestOf.length == 0 ? "" : sparseDigest(digestOf);
     try (LocalBlob file =
         fixture.cache.hold(
-            new WantedBlob(digest(next), SIZE, sources, List::of, trusted, null),
+            new WantedBlob(digest(next), SIZE, sources, List::of, trusted, null, false),
             CacheFixture.LONG)) {
       return file.path();
     }
