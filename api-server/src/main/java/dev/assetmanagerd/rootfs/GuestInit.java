@@ -77,6 +77,7 @@ public final class GuestInit {
     }
     files.symlink("/etc/mtab", "/proc/mounts");
     files.createDirectoryIfMissing("/run");
+    files.createDirectoryIfMissing(HOME + "/mnt");
     for (String volume :
         Objects.requireNonNullElse(program.volumes(), Map.<String, Object>of()).keySet()) {
       files.createDirectoryIfMissing(volume);

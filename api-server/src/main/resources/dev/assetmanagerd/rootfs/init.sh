@@ -5,6 +5,7 @@
 set -f
 home=/.assetmanagerd
 busybox=$home/busybox
+mnt=$home/mnt
 state=/dev/.assetmanagerd # the root may be read-only
 # shellcheck source=/dev/null
 . $home/program
@@ -45,6 +46,33 @@ mount_all() {
     bb grep -qx ro $state/parameters || bb mount -o remount,rw /
   } 2>/dev/null
   return 0
+}
+
+# Prints the first disk whose ext4 has the label of an empty disk. Among several, findfs would take any.
+find_scratch() (
+  set +f
+  for disk in /dev/vd? /dev/nvme?n? /dev/sd?; do
+    [ -b "$disk" ] && [ "$(bb dd if="$disk" bs=8 skip=143 count=2 2>/dev/null)" = vm-scratch ] && echo "$disk" && return
+  done
+)
+
+# Lays that disk over a read-only root. Afterwards, the old root is at $mnt, and the disk at $mnt$mnt.
+overlay_root() {
+  local point
+  scratch=$(bb grep -qE '^[^ ]+ / [^ ]+ ro[, ]' /proc/mounts && find_scratch) || return 0
+  # Otherwise the kernel writes all inode tables, and the sparse file on the host grows.
+  bb mount -t ext4 -o noinit_itable "$scratch" $mnt && bb mkdir -p $mnt/work $mnt/root || return
+  if [ ! -d $mnt/upper ]; then # it gives the root its mode and owner
+    bb mkdir -m "$(bb stat -c %a /)" $mnt/upper && bb chown "$(bb stat -c %u:%g /)" $mnt/upper || return
+  fi
+  if ! bb mount -t overlay -o lowerdir=/,upperdir=$mnt/upper,workdir=$mnt/work overlay $mnt/root; then
+    bb grep -qw overlay /proc/filesystems ||
+      say "the kernel lacks overlayfs, so $scratch cannot make the root writable; build it with CONFIG_OVERLAY_FS=y, or load the module overlay in the initrd"
+    bb umount $mnt
+    return 1
+  fi
+  cd $mnt/root && bb pivot_root . .$mnt && cd / || return
+  for point in /proc /sys /dev; do bb mount -o move $mnt$point $point || return; done
 }
 
 set_address() { # DEVICE ADDRESS NETMASK GATEWAY NAMESERVER...
@@ -153,8 +181,8 @@ run() {
 }
 
 boot() {
-  local status=125
-  if mount_all; then
+  local status=125 scratch=
+  if mount_all && overlay_root; then
     configure_network
     # shellcheck disable=SC3045 # busybox has it
     ulimit -n 1048576
@@ -165,6 +193,7 @@ boot() {
   kill -KILL -1 2>/dev/null
   bb sync
   bb mount -o remount,ro / 2>/dev/null
+  [ -z "$scratch" ] || bb mount -o remount,ro $mnt$mnt 2>/dev/null
   say "exit status $status"
   bb stty onlcr <&2 2>/dev/null # waits until the console has sent everything
   bb reboot -f                  # Firecracker ends on a reboot only

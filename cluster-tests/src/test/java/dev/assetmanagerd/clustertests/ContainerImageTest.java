@@ -96,7 +96,7 @@ final class ContainerImageTest {
             """
             cd home && export UNKEY_ASSETMANAGERD_{BUILDER_OVERLAY=base/init,PULL_HOSTS=$registry,REGISTRY_MIRRORS=docker.io=$registry}
             exec unshare --mount sh -c 'mount --bind ../mke2fs.conf /etc/mke2fs.conf &&
-              exec setpriv --reuid=nobody --regid=nogroup --clear-groups ../program/assetmanagerd dev --agents 1 --port 7083 --metrics-port 7467'
+              exec setpriv --reuid=nobody --regid=nogroup --clear-groups ../program/assetmanagerd dev --agents 2 --port 7083 --metrics-port 7467'
             """);
   }
 
@@ -107,7 +107,8 @@ final class ContainerImageTest {
   }
 
   @AfterAll
-  void stop() {
+  void stop() throws Exception {
+    run("cat home/.dev/a?/jails/*/pid | xargs -r kill || true");
     if (dev != null) {
       dev.terminate();
       assertThat(dev.await(PATIENCE)).isTrue();
@@ -316,5 +317,84 @@ final class ContainerImageTest {
             run("assetmanagerd asset list -o json | jq -r '.assets[].checksum' | sort -u")
                 .lines()
                 .toList());
+  }
+
+  /** Returns a block of the page "Snapshots", after the first one and the given variables. */
+  private static String snapshotLines(int block, String variables) throws IOException {
+    String[] parts =
+        Files.readString(PROJECT.resolve("docs/operations/snapshots.md"))
+            .replaceAll("\\b8(\\d{3})\\b", "7$1")
+            .replace("sudo ", "")
+            .split("```(bash)?\n", -1);
+    return String.join("\n", "cd home", parts[1], variables, parts[2 * block + 1]);
+  }
+
+  private void runAsNobody(String script) throws Exception {
+    run("setpriv --reuid=nobody --regid=nogroup --clear-groups bash -e <<'.'\n" + script + ".");
+  }
+
+  private void resume(String clone, int port) throws Exception {
+    run(snapshotLines(3, "clone=$PWD/.dev/a2/jails/%s port=%d".formatted(clone, port)));
+  }
+
+  private void write(int port, String file, String text) throws Exception {
+    run("curl -fsS -m60 -X PUT 127.0.0.1:%d%s -d %s".formatted(port, file, text));
+  }
+
+  private String memoryAndDisk(int port) throws Exception {
+    return run("curl -fsSm60 -w ' ' 127.0.0.1:" + port + "/{dev/shm,var/tmp}/value").strip();
+  }
+
+  @Test
+  @Order(6)
+  void clonesAtAnotherAgentShareTheMemoryButNotTheirWritesAndNeedNoNode() throws Exception {
+    runAsNobody(snapshotLines(1, ""));
+    write(7081, "/dev/shm/value", "only-in-memory");
+    write(7081, "/var/tmp/value", "first");
+    runAsNobody(snapshotLines(2, ""));
+    write(7081, "/dev/shm/value", "too-late");
+
+    resume("one", 7071);
+    resume("two", 7072);
+    String inClones = "cd home/.dev/a2/jails; ";
+    assertThat(run(inClones + "grep -l only-in-memory one/{memory,state}"))
+        .isEqualTo("one/memory\n");
+    assertThat(memoryAndDisk(7071)).isEqualTo("only-in-memory first");
+    write(7071, "/dev/shm/value", "one");
+    write(7071, "/var/tmp/value", "one");
+    assertThat(memoryAndDisk(7072)).isEqualTo("only-in-memory first");
+    write(7072, "/var/tmp/value", "two");
+    assertThat(memoryAndDisk(7071)).isEqualTo("one one");
+
+    for (String clone : List.of("one", "two")) {
+      String inClone = inClones + "cd " + clone + "; ";
+      run(inClone + "$project/docs/examples/qemu-vm stop .; grep 'exit status 0' console");
+      assertThat(run(inClone + "e2fsck -fn disk; dumpe2fs -h disk")).doesNotContain("not clean");
+      assertThat(run(inClone + "debugfs -R 'cat /upper/var/tmp/value' disk")).isEqualTo(clone);
+    }
+
+    String nodes = run("pgrep -f 'Main serve' -P " + Objects.requireNonNull(dev).pid());
+    assertThat(nodes).hasLineCount(3);
+    run("kill -9 " + nodes.replace('\n', ' '));
+    resume("offline", 7073);
+    assertThat(memoryAndDisk(7073)).isEqualTo("only-in-memory first");
+    assertThat(run(inClones + "stat -c %i {one,two,offline}/memory | uniq")).hasLineCount(1);
+    assertThat(run(inClones + "cat one/set.json"))
+        .contains(run(inClones + "sha256sum one/memory | head -c 64"));
+  }
+
+  @Test
+  @Order(7)
+  void kernelWithoutOverlayfsIsNamedOnTheConsole() throws Exception {
+    assertThat(
+            run(
+                """
+        cd home/.dev/a2/jails/one
+        timeout 120 qemu-system-x86_64 -m 256 -nographic -no-reboot -nic none -kernel vmlinux -snapshot \
+          -append 'console=ttyS0 quiet panic=-1 root=/dev/nvme0n2 ro rootwait' -device nvme,serial=1 \
+          -drive file=disk,format=raw,if=none,id=a -device nvme-ns,drive=a \
+          -drive file=rootfs.ext4,format=raw,if=none,id=b -device nvme-ns,drive=b
+        """))
+        .contains("init: the kernel lacks overlayfs", "init: exit status 125");
   }
 }
