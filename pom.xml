@@ -104,6 +104,8 @@
     <histories.count>200</histories.count>
     <test.forks>2</test.forks>
     <test.jvm.args/>
+    <!-- Tests print to target/surefire-reports. OutputOfFailures shows that for those that fail. -->
+    <maven.test.redirectTestOutputToFile>true</maven.test.redirectTestOutputToFile>
     <!-- How often a slow test that fails is tried again. A test that passes only then is reported as a flake. -->
     <slow.second.tries>0</slow.second.tries>
   </properties>
@@ -602,6 +604,8 @@
               <configurationParameters>
                 junit.jupiter.execution.timeout.default=20 m
                 junit.jupiter.execution.timeout.thread.mode.default=SEPARATE_THREAD
+                junit.jupiter.extensions.autodetection.enabled=true
+                junit.jupiter.extensions.autodetection.include=dev.assetmanagerd.*
               </configurationParameters>
             </properties>
           </configuration>
