@@ -25,10 +25,14 @@
   <logger name="requests" additivity="false">
     <appender-ref ref="PAIRS"/>
   </logger>
-  <!-- The level of a server is set by its configuration; a command says only what went wrong. -->
   <!-- gRPC asks for an option of TCP at the Unix socket of the SPIFFE agent too, to no effect. -->
   <logger name="io.netty.bootstrap.Bootstrap" level="ERROR"/>
-  <root level="WARN">
+  <!-- On a host with only loopback, Netty names its connections at random, which is as good. -->
+  <logger name="io.netty.util.internal.MacAddressUtil" level="ERROR"/>
+  <logger name="org.apache.ratis.thirdparty.io.netty.util.internal.MacAddressUtil" level="ERROR"/>
+  <!-- A command says what went wrong in its own words. A server replaces both levels by the configured one. -->
+  <logger name="dev.assetmanagerd" level="WARN"/>
+  <root level="OFF">
     <appender-ref ref="STDERR"/>
   </root>
 </configuration>

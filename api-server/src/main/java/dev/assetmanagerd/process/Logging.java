@@ -7,14 +7,23 @@ import ch.qos.logback.core.OutputStreamAppender;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.logging.LogManager;
 import org.slf4j.LoggerFactory;
 import org.slf4j.bridge.SLF4JBridgeHandler;
 
-/** The log of the process, on standard error. It has only warnings until a level is set. */
+/** The log of the process, on standard error. It has only our own warnings until a level is set. */
 public final class Logging {
   private static final Path STANDARD_ERROR = Path.of("/proc/self/fd/2");
 
   private Logging() {}
+
+  /**
+   * Silences java.util.logging until {@link #configure}. gRPC writes there, and so does Netty when
+   * SLF4J is turned off.
+   */
+  public static void silenceLibraries() {
+    LogManager.getLogManager().reset();
+  }
 
   /**
    * Sets the log level, and sends messages of java.util.logging to the same log.

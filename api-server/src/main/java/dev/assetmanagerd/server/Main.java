@@ -6,6 +6,7 @@ import dev.assetmanagerd.cli.base.StandardOutput;
 import dev.assetmanagerd.cli.help.CompletionCommand;
 import dev.assetmanagerd.cli.help.HelpCommand;
 import dev.assetmanagerd.dev.DevCommand;
+import dev.assetmanagerd.process.Logging;
 import dev.assetmanagerd.process.ProgramVersion;
 import java.util.concurrent.Callable;
 import picocli.CommandLine;
@@ -36,6 +37,7 @@ public final class Main implements Callable<Integer> {
       System.err.println("error: arguments that are not ASCII need the locale C.UTF-8");
       System.exit(EXIT_REFUSED);
     }
+    Logging.silenceLibraries();
     StandardOutput output = StandardOutput.install();
     System.exit(output.execute(commandLineFor(arguments), arguments));
   }

@@ -359,6 +359,25 @@ class OutputTest {
     return Arrays.copyOf(acl, Math.max(0, size));
   }
 
+  @Test
+  @Tag("slow")
+  void librariesPrintNothingOnAHostWithOnlyLoopback() throws Exception {
+    assumeTrue(shell("unshare --net true").exitCode() == 0, "needs a network namespace");
+    // The launcher turns SLF4J off for some commands.
+    for (String provider :
+        List.of(
+            "org.slf4j.helpers.NOP_FallbackServiceProvider",
+            "ch.qos.logback.classic.spi.LogbackServiceProvider")) {
+      CliRun ran =
+          shell(
+              "export -f am; touch socket; OPTIONS='-Dslf4j.internal.verbosity=WARN -Dslf4j.provider="
+                  + provider
+                  + "' unshare --net bash -c 'am asset list --spiffe-socket socket --timeout 1s'");
+
+      assertThat(ran.err()).startsWith("error: ").hasLineCount(1);
+    }
+  }
+
   private static FilePermissions.Attributes libc() {
     return Native.load("c", FilePermissions.Attributes.class);
   }
@@ -367,7 +386,7 @@ class OutputTest {
   private CliRun shell(String script) throws Exception {
     // Logback warns on standard output if it finds several logback-test.xml.
     String program =
-        "am() { \"$JAVA\" -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Dlogback.configurationFile=logback.xml %s \"$@\"; }; "
+        "am() { \"$JAVA\" -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Dlogback.configurationFile=logback.xml $OPTIONS %s \"$@\"; }; "
             .formatted(Main.class.getName());
     Path out = directory.resolve("shell.out");
     Path err = directory.resolve("shell.err");
