@@ -100,7 +100,7 @@ class ChannelCommandsTest {
     moveThrough("a");
     cli.ok("asset acquire os/stable --by vm");
     moveThrough("b");
-    cli.refuses("asset delete a", ExitCodes.CONFLICT, "1 reference");
+    cli.refuses("asset delete a", ExitCodes.CONFLICT, "1 lease");
   }
 
   @Test

@@ -104,7 +104,7 @@ class CommandLineTest {
 
     CliRun refused = run("asset", "delete", "k");
     assertThat(refused.exitCode()).isEqualTo(ExitCodes.CONFLICT);
-    assertThat(refused.err()).startsWith("error: failed_precondition: ").contains("1 reference");
+    assertThat(refused.err()).startsWith("error: failed_precondition: ").contains("1 lease");
 
     Path target = node.vmRoot().resolve("vm-1");
     CliRun prepared = run("asset", "prepare", "k", "--target", target.toString(), "-o", "json");

@@ -36,6 +36,20 @@ class HelpTest {
   }
 
   @Test
+  void commandsAreListedInGroupsWithTheEverydayOnesFirst() {
+    String help = run("--help");
+
+    assertThat(help)
+        .containsSubsequence(
+            "Images and VMs:\n  asset ", "The cluster:", "This host:", "  config ", "Other:");
+    PROGRAM
+        .getSubcommands()
+        .keySet()
+        .forEach(name -> assertThat(help).containsOnlyOnce("\n  " + name + " "));
+    assertThat(run("asset", "--help")).contains("Commands:");
+  }
+
+  @Test
   void helpOfACommandBeginsWithAnExampleAndItsOwnOptions() {
     String help = run("help", "asset", "upload");
 

@@ -242,6 +242,9 @@ class ManyAssetsTest {
 
     assertThat(cli.ok("asset list -o name " + id.substring(0, 6) + "~" + id.substring(21)).lines())
         .containsExactly(id);
+    assertThat(cli.ok("asset list -o name 01kd3f~9xq2a")).isEqualTo(id);
+    assertThat(cli.id("01kd3F~9xq2a")).isEqualTo(id);
+    assertThat(cli.ok("asset list -o name 0401~beta")).isEmpty();
     assertThat(cli.ok("asset list -o name 2.0~rc1").lines()).containsExactly("rc");
   }
 }

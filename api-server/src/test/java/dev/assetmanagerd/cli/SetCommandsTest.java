@@ -47,6 +47,16 @@ class SetCommandsTest {
   }
 
   @Test
+  void hostsHaveAPercentageOfASet() {
+    cli.ok("set create k=k r=r --id spread");
+
+    assertThat(cli.ok("asset prefetch spread")).contains("100%");
+    assertThat(cli.ok("asset where spread")).contains("100%");
+    assertThat(cli.ok("asset where spread -o csv")).contains(" B,");
+    assertThat(cli.ok("asset where k")).contains("10 B");
+  }
+
+  @Test
   void printedManifestIsTheStoredOne() throws IOException {
     printsTheBytesThatItStores(
         "set create z=k b=name:r.img --shared z --extend b=1MiB --empty d=1GiB");

@@ -39,6 +39,17 @@ class UndeleteCommandsTest {
   }
 
   @Test
+  void tablesSayDeletedAndLeasesWhileCsvKeepsTheWordsOfTheApi() throws IOException {
+    cli.node.passDays(30);
+    assertThat(cli.ok("gc --delete-unreferenced"))
+        .contains("LEASES", " deleted ")
+        .doesNotContain("deleting");
+    cli.upload("d");
+    cli.node.passDays(30);
+    assertThat(cli.ok("gc --delete-unreferenced -o csv")).contains(",REFS,", ",deleting,");
+  }
+
+  @Test
   void deletedAssetComesBackWithItsBytesAndLabels() throws IOException {
     cli.ok("asset label a tier=1");
     Files.setLastModifiedTime(cli.blob("a"), FileTime.fromMillis(0));

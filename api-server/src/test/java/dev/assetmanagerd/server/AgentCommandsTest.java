@@ -35,9 +35,11 @@ class AgentCommandsTest {
             .untilAsserted(
                 () -> {
                   assertThat(node.run("host", "list"))
-                      .containsPattern("a1 .* ago .* 5 B +0 +n1 +zone=a");
+                      .contains("ANSWERED ALONE")
+                      .containsPattern("a1 .* ago .* 5 B +0 calls +n1 +zone=a");
                   assertThat(agent.savedIds()).contains("k");
                 });
+        assertThat(node.run("host", "list", "-o", "csv")).contains(",OFFLINE,", ",0,n1,");
         assertThat(node.run("host", "list", "--hosts", "zone=b", "-o", "name")).isEmpty();
         assertThat(get(agent, err)).contains("\"k\"");
         assertThat(err.toString()).isEmpty();

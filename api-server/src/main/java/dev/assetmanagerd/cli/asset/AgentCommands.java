@@ -21,21 +21,23 @@ public final class AgentCommands {
   private static Table table(List<Agent> agents) {
     Table table =
         new Table(
-                "HOST",
-                "CONTACT",
-                "VERSION",
-                "CACHE",
-                "CACHE MAX",
-                "FILES",
-                "OFFLINE",
-                "NODE",
-                "PEER ADDRESS",
-                "IDENTITY",
-                "LABELS")
+                List.of(
+                    "HOST",
+                    "CONTACT",
+                    "VERSION",
+                    "CACHE",
+                    "CACHE MAX",
+                    "FILES",
+                    new Table.Worded("ANSWERED ALONE", "OFFLINE"),
+                    "NODE",
+                    "PEER ADDRESS",
+                    "IDENTITY",
+                    "LABELS"))
             .wideOnly("CACHE MAX", "FILES", "PEER ADDRESS", "IDENTITY")
             .cut("VERSION");
     for (Agent agent : agents) {
       String ago = Table.span(Duration.ofSeconds(agent.getSilentMillis() / 1000)) + " ago";
+      long alone = agent.getOfflineAnswers();
       table.add(
           agent.getId(),
           agent.getConnected() ? ago : "lost " + ago,
@@ -43,7 +45,7 @@ public final class AgentCommands {
           Table.size(agent.getCacheBytes()),
           Table.size(agent.getCacheMaxBytes()),
           agent.getCacheFiles(),
-          agent.getOfflineAnswers(),
+          new Table.Worded(alone + (alone == 1 ? " call" : " calls"), Long.toString(alone)),
           agent.getNodeId(),
           agent.getPeerAddress(),
           agent.getIdentity(),
@@ -56,7 +58,7 @@ public final class AgentCommands {
       name = "list",
       description = {
         "Lists the agents that have reported within a day.",
-        "An agent is lost after 30 s without a report. OFFLINE counts the calls that it has answered without the cluster."
+        "An agent is lost after 30 s without a report. ANSWERED ALONE counts the calls that it has answered without the cluster."
       })
   static final class ListCommand extends RemoteCommand {
     @Option(

@@ -131,7 +131,10 @@ final class DeleteCommand extends BulkCommand {
       print(response, response.getMessage());
     }
     if (!response.getDeleted()) {
-      throw new CallFailedException(Status.Code.FAILED_PRECONDITION, response.getMessage());
+      // The API keeps its word, because clients match it.
+      throw new CallFailedException(
+          Status.Code.FAILED_PRECONDITION,
+          response.getMessage().replaceFirst("( has \\d+) reference", "$1 lease"));
     }
   }
 }

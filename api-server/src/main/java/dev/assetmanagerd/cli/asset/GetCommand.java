@@ -66,7 +66,7 @@ final class GetCommand extends RemoteCommand {
     show("Id", asset.getId());
     show("Name", asset.getName());
     show("Type", Values.nameOf(asset.getType(), "ASSET_TYPE_"));
-    show("Status", Values.nameOf(asset.getStatus(), "ASSET_STATUS_"));
+    show("Status", Values.statusOf(asset));
     show("Size", Table.size(asset.getSizeBytes()) + " (" + asset.getSizeBytes() + " bytes)");
     show("SHA-256", asset.getChecksum());
     show("Location", asset.getLocation());

@@ -100,7 +100,7 @@ final class ListCommand extends PagedCommand {
             FindAssetsRequest.newBuilder()
                 .setText(
                     words.stream()
-                        .map(word -> ShortIds.isShort(word) ? ShortIds.whole(word, client) : word)
+                        .map(word -> ShortIds.inSearch(word, client))
                         .collect(Collectors.joining(" ")))
                 .setName(Strings.nullToEmpty(name))
                 .setType(type)

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.cli.asset;
 
+import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.Table;
@@ -10,6 +11,7 @@ import dev.assetmanagerd.prefetch.v1.LocateAssetRequest;
 import dev.assetmanagerd.prefetch.v1.PrefetchAssetRequest;
 import dev.assetmanagerd.prefetch.v1.PrefetchAssetResponse;
 import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
+import dev.assetmanagerd.set.SetContent;
 import io.grpc.Status;
 import java.time.Duration;
 import java.util.List;
@@ -25,14 +27,17 @@ final class PrefetchCommands {
 
   private PrefetchCommands() {}
 
-  private static Table table(List<Host> hosts) {
+  private static Table table(Asset asset, List<Host> hosts) {
     Table table =
         new Table("HOST", "STATE", "BYTES", "READY COPIES", "LABELS", "ERROR").wideOnly("LABELS");
     for (Host host : hosts) {
+      String bytes = Table.size(host.getPresentBytes());
+      // Hosts report what they have of a set as a share of the size of its manifest.
+      long percent = 100 * host.getPresentBytes() / Math.max(1, asset.getSizeBytes());
       table.add(
           host.getNodeId(),
           HostProgress.state(host),
-          Table.size(host.getPresentBytes()),
+          new Table.Worded(SetContent.isSet(asset) ? percent + "%" : bytes, bytes),
           host.getReadyCopies(),
           Table.labels(host.getLabelsMap()),
           host.getError());
@@ -74,7 +79,9 @@ final class PrefetchCommands {
       var request = PrefetchAssetRequest.newBuilder().setAssetId(id).setHosts(selector).build();
       var begun = client.changeOnce(PrefetchServiceGrpc.getPrefetchAssetMethod(), request);
       List<Host> hosts = noWait ? begun.getHostsList() : awaitEnd(client, begun);
-      print(begun.toBuilder().clearHosts().addAllHosts(hosts).build(), table(hosts));
+      print(
+          begun.toBuilder().clearHosts().addAllHosts(hosts).build(),
+          table(begun.getAsset(), hosts));
       List<String> without =
           hosts.stream()
               .filter(
@@ -121,7 +128,7 @@ final class PrefetchCommands {
     protected int run(NodeClient client) {
       var request = LocateAssetRequest.newBuilder().setAssetId(id).setHosts(selector).build();
       var response = client.read(PrefetchServiceGrpc.getLocateAssetMethod(), request);
-      print(response, table(response.getHostsList()));
+      print(response, table(response.getAsset(), response.getHostsList()));
       if (forPeople() && response.getHostsCount() > HostProgress.NAMED_MAX) {
         out().println(Table.shown(HostProgress.sums(response)));
       }

@@ -113,7 +113,7 @@ final class WatchCommand extends RemoteCommand {
     print(row, false);
   }
 
-  private static String detail(Change change) {
+  private String detail(Change change) {
     return switch (change.getDetailCase()) {
       case LEASE -> change.getAsset().getId() + " by " + change.getLease().getAcquiredBy();
       case BUILD ->
@@ -141,7 +141,9 @@ final class WatchCommand extends RemoteCommand {
       case DETAIL_NOT_SET ->
           change.getAsset().getName()
               + " "
-              + Values.nameOf(change.getAsset().getStatus(), "ASSET_STATUS_");
+              + (forPeople()
+                  ? Values.statusOf(change.getAsset())
+                  : Values.nameOf(change.getAsset().getStatus(), "ASSET_STATUS_"));
     };
   }
 }

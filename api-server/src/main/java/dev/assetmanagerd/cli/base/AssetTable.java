@@ -32,18 +32,19 @@ public final class AssetTable {
     String time = byUse ? "USED" : "AGE";
     Table table =
         new Table(
-                "ID",
-                "NAME",
-                "TYPE",
-                "STATUS",
-                "SIZE",
-                "SHA-256",
-                "REFS",
-                "CREATED",
-                time,
-                "VERSION",
-                "CHANNELS",
-                "LABELS")
+                List.of(
+                    "ID",
+                    "NAME",
+                    "TYPE",
+                    "STATUS",
+                    "SIZE",
+                    "SHA-256",
+                    new Table.Worded("LEASES", "REFS"),
+                    "CREATED",
+                    time,
+                    "VERSION",
+                    "CHANNELS",
+                    "LABELS"))
             .wideOnly("SHA-256", "CREATED")
             .notInCsv(time, "VERSION", "CHANNELS")
             .fromWidth(channels.isEmpty() ? Integer.MAX_VALUE : 100, "CHANNELS")
@@ -53,7 +54,7 @@ public final class AssetTable {
     if (Terminal.OUTPUT.exists()) { // programs that read a pipe keep these columns
       boolean usual =
           assets.stream().allMatch(asset -> asset.getStatus() != AssetStatus.ASSET_STATUS_ERROR);
-      table.fromWidth(120, "REFS").fromWidth(usual ? 140 : 0, "STATUS");
+      table.fromWidth(120, "LEASES").fromWidth(usual ? 140 : 0, "STATUS");
     }
     Function<Asset, String> version = versions(assets);
     for (Asset asset : assets) {
@@ -61,7 +62,8 @@ public final class AssetTable {
           asset.getId(),
           asset.getName(),
           Values.nameOf(asset.getType(), "ASSET_TYPE_"),
-          Values.nameOf(asset.getStatus(), "ASSET_STATUS_"),
+          new Table.Worded(
+              Values.statusOf(asset), Values.nameOf(asset.getStatus(), "ASSET_STATUS_")),
           Table.size(asset.getSizeBytes()),
           asset.getChecksum(),
           asset.getReferenceCount(),

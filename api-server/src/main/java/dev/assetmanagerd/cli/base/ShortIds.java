@@ -6,6 +6,7 @@ import dev.assetmanagerd.lease.v1.FindIdsRequest;
 import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
 import io.grpc.Status;
 import java.util.List;
+import java.util.Locale;
 import java.util.Set;
 import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
@@ -31,9 +32,16 @@ public final class ShortIds {
     return GENERATED.matcher(id).matches();
   }
 
-  /** Whether a word looks like a shortened id. Versions such as {@code 1.0~rc1} do not. */
-  public static boolean isShort(String word) {
-    return SHORTENED.matcher(word).matches();
+  /**
+   * Replaces a word of a search by the id that it shortens. Versions such as {@code 1.0~rc1} and
+   * {@code 0401~beta} stay.
+   */
+  public static String inSearch(String word, NodeClient client) {
+    String upper = word.toUpperCase(Locale.ROOT);
+    boolean isShort =
+        SHORTENED.matcher(upper).matches()
+            && (upper.equals(word) || !matching(upper, client).isEmpty());
+    return isShort ? whole(upper, client) : word;
   }
 
   /** Replaces the short ids and the names among the arguments of a command by whole ids. */
@@ -65,16 +73,15 @@ public final class ShortIds {
   }
 
   public static String whole(String id, NodeClient client) {
-    int gap = id.indexOf(GAP);
-    if (gap < 0) {
+    if (!id.contains(GAP)) {
       return id;
     }
-    var request =
-        FindIdsRequest.newBuilder()
-            .setPrefix(id.substring(0, gap))
-            .setSuffix(id.substring(gap + 1))
-            .build();
-    List<String> found = client.read(LeaseServiceGrpc.getFindIdsMethod(), request).getIdsList();
+    // As typed first: ids that people choose may differ by their case alone.
+    List<String> found = matching(id, client);
+    String upper = id.toUpperCase(Locale.ROOT);
+    if (found.isEmpty() && !upper.equals(id)) {
+      found = matching(upper, client).stream().filter(ShortIds::isGenerated).toList();
+    }
     return switch (found.size()) {
       case 0 -> throw new CallFailedException(Status.Code.NOT_FOUND, "no id matches " + id);
       case 1 -> found.get(0);
@@ -83,5 +90,15 @@ public final class ShortIds {
               Status.Code.INVALID_ARGUMENT,
               id + " matches several ids: " + String.join(", ", found));
     };
+  }
+
+  private static List<String> matching(String id, NodeClient client) {
+    int gap = id.indexOf(GAP);
+    var request =
+        FindIdsRequest.newBuilder()
+            .setPrefix(id.substring(0, gap))
+            .setSuffix(id.substring(gap + 1))
+            .build();
+    return client.read(LeaseServiceGrpc.getFindIdsMethod(), request).getIdsList();
   }
 }

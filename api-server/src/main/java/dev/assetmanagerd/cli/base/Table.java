@@ -39,8 +39,12 @@ public final class Table {
   /** Lines break between words only, so that paths can be copied. */
   private static final Pattern LINE = Pattern.compile("\\S.{0,75}(?= |$)|\\S+");
 
+  /** A cell or a heading that reads differently in CSV, which scripts rely on. */
+  public record Worded(String forPeople, String inCsv) {}
+
   private final List<String> header;
   private final List<List<String>> rows = new ArrayList<>();
+  private final List<List<String>> csvRows = new ArrayList<>();
   private List<String> wideOnly = List.of();
   private final Map<String, Integer> fromWidth = new HashMap<>();
   private List<String> notInCsv = List.of();
@@ -48,8 +52,13 @@ public final class Table {
   private List<String> cut = List.of();
 
   public Table(String... header) {
-    this.header = List.of(header);
-    rows.add(this.header);
+    this(List.of(header));
+  }
+
+  /** Takes texts and {@link Worded} headings. */
+  public Table(List<?> header) {
+    add(header.toArray());
+    this.header = rows.get(0);
   }
 
   /** Names the columns that the narrow table leaves out. */
@@ -82,12 +91,15 @@ public final class Table {
     return this;
   }
 
-  /** Adds a row of texts and numbers. */
+  /** Adds a row of texts, numbers and {@link Worded} cells. */
   public void add(Object... cells) {
     List<String> row = new ArrayList<>();
+    List<String> csvRow = new ArrayList<>();
     for (Object cell : cells) {
-      row.add(cell.toString());
+      row.add(cell instanceof Worded worded ? worded.forPeople() : cell.toString());
+      csvRow.add(cell instanceof Worded worded ? worded.inCsv() : cell.toString());
     }
+    csvRows.add(csvRow);
     rows.add(row);
   }
 
@@ -96,7 +108,8 @@ public final class Table {
    */
   void print(PrintWriter out, Output output, boolean withHeader) {
     List<List<String>> printed =
-        rows.subList(withHeader && output != Output.name ? 0 : 1, rows.size());
+        (output == Output.csv ? csvRows : rows)
+            .subList(withHeader && output != Output.name ? 0 : 1, rows.size());
     switch (output) {
       case name -> printed.forEach(row -> out.println(shown(row.get(0))));
       case csv ->

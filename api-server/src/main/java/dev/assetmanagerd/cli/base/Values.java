@@ -1,5 +1,6 @@
 package dev.assetmanagerd.cli.base;
 
+import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.StorageBackend;
@@ -152,6 +153,13 @@ public final class Values {
     Statuses() {
       super(AssetStatus.class, "ASSET_STATUS_");
     }
+  }
+
+  /** The status for people. What the API calls "deleting" is gone for every caller. */
+  public static String statusOf(Asset asset) {
+    return asset.getStatus() == AssetStatus.ASSET_STATUS_DELETING
+        ? "deleted"
+        : nameOf(asset.getStatus(), "ASSET_STATUS_");
   }
 
   public static final class Backends extends Names<StorageBackend> {

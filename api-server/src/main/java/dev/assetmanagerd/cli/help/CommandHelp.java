@@ -50,6 +50,13 @@ public final class CommandHelp {
     sections.put(UsageMessageSpec.SECTION_KEY_SYNOPSIS, CommandHelp::synopsis);
     sections.put(EXAMPLES, CommandHelp::examplesSection);
     sections.put(UsageMessageSpec.SECTION_KEY_OPTION_LIST, CommandHelp::optionsSection);
+    sections.put(
+        UsageMessageSpec.SECTION_KEY_COMMAND_LIST_HEADING,
+        help -> help.commandSpec().parent() == null ? "" : help.commandListHeading());
+    sections.put(
+        UsageMessageSpec.SECTION_KEY_COMMAND_LIST,
+        help ->
+            help.commandSpec().parent() == null ? CommandGroups.list(help) : help.commandList());
     root.setHelpSectionKeys(keys).setHelpSectionMap(sections);
   }
 
