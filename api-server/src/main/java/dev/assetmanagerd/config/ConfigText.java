@@ -1,5 +1,6 @@
 package dev.assetmanagerd.config;
 
+import com.google.common.base.Splitter;
 import dev.assetmanagerd.text.DurationText;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -7,10 +8,25 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Collectors;
 
 /** Writes the configuration for people: the reference page, and the values in use. */
 public final class ConfigText {
+  private static final Set<String> EVIDENT_TYPES =
+      Set.of(
+          "true or false",
+          "duration",
+          "number",
+          "fraction",
+          "port",
+          "path",
+          "paths",
+          "text",
+          "name",
+          "host",
+          "host names");
+
   private ConfigText() {}
 
   /** The reference page, Markdown: one table for each group of options. */
@@ -21,19 +37,18 @@ public final class ConfigText {
             # Configuration
 
             All options are environment variables, read once at start. The node does not start if it finds an unknown
-            variable with the prefix `%s` or a value of the wrong type. It reports all problems at once and
-            names each variable. An empty variable counts as not set.
+            variable with the prefix `%s` or a value of the wrong type. An empty variable counts as not set.
 
             Durations are written like `1500ms`, `30s`, `1h30m` or `7 days`, sizes like `4096`, `64MiB` or `10 GB`; paths are
             absolute. `assetmanagerd config print` shows the values in use and where each comes from.
             `assetmanagerd config check --env-file FILE` checks a file, and the policies and tokens that it names.
 
-            *`assetmanagerd config reference` writes this page from the table of options in the code. Edit that table, not this page.*
+            *`assetmanagerd config reference` generates this page.*
             """
                 .formatted(Option.PREFIX));
     for (OptionGroup group : NodeConfig.GROUPS) {
       page.append("\n## ").append(group.title()).append("\n\n");
-      page.append("| variable | type | default | meaning |\n|---|---|---|---|\n");
+      page.append("| variable and default | meaning |\n|---|---|\n");
       OptionGroup.optionsOf(List.of(group)).forEach(option -> page.append(row(option)));
     }
     page.append("\n## Agents\n\nAn [agent](operations/agents.md) has these options, those under ")
@@ -48,7 +63,7 @@ public final class ConfigText {
                 .collect(Collectors.joining(", ")))
         .append(
             ".\nIts `CACHE_DIR` is `cache` in `AGENT_DIR` by default, its `SHUTDOWN_TIMEOUT` is 5s, and its `OTEL_PROMETHEUS_PORT` is 9468.\n\n")
-        .append("| variable | type | default | meaning |\n|---|---|---|---|\n");
+        .append("| variable and default | meaning |\n|---|---|\n");
     OptionGroup.optionsOf(List.of(AgentOptions.ALL)).forEach(option -> page.append(row(option)));
     return page.toString();
   }
@@ -96,14 +111,21 @@ public final class ConfigText {
   }
 
   private static String row(Option<?> option) {
+    String value = option.defaultText() == null ? "" : option.defaultText();
     String names =
-        option.variables().stream().map(ConfigText::code).collect(Collectors.joining(", also "));
-    return "| %s | %s | %s | %s |\n"
-        .formatted(
-            names,
-            option.type().label(),
-            option.defaultText() == null ? "" : code(option.defaultText()),
-            option.help());
+        option.variables().stream()
+            .map(name -> code(name.equals(option.variable()) ? name + "=" + value : name))
+            .collect(Collectors.joining(", also "));
+    return "| %s | %s%s |\n".formatted(names, option.help(), values(option));
+  }
+
+  /** Names the type, unless the default or the help shows it. */
+  private static String values(Option<?> option) {
+    String type = option.type().label();
+    boolean shown =
+        EVIDENT_TYPES.contains(type)
+            || Splitter.on(", ").splitToStream(type).allMatch(option.help()::contains);
+    return shown ? "" : " (" + type + ")";
   }
 
   private static String code(String text) {

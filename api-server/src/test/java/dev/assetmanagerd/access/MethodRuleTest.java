@@ -8,11 +8,11 @@ import io.grpc.MethodDescriptor;
 import io.grpc.ServiceDescriptor;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
 import org.junit.jupiter.api.Test;
 
 /** The options of the methods in the .proto files. */
@@ -36,25 +36,22 @@ class MethodRuleTest {
 
   @Test
   void theManualHasTheTableOfTheOptions() throws Exception {
-    StringBuilder table = new StringBuilder();
+    Map<String, Set<String>> byRoles = new TreeMap<>();
     for (ServiceDescriptor service : ApiServices.all()) {
-      Map<String, List<String>> byRoles = new LinkedHashMap<>();
       for (MethodDescriptor<?, ?> method : service.getMethods()) {
         String roles =
             MethodRule.of(method).roles().size() == Role.values().length
                 ? "any"
                 : MethodRule.of(method).roles().stream().map(Role::name).collect(joining(", "));
         byRoles
-            .computeIfAbsent(roles.toLowerCase(Locale.ROOT), any -> new ArrayList<>())
+            .computeIfAbsent(roles.toLowerCase(Locale.ROOT), any -> new TreeSet<>())
             .add("`" + method.getBareMethodName() + "`");
       }
-      String name = "`" + service.getName() + "` ";
-      for (var row : byRoles.entrySet()) {
-        table.append(
-            "| %s| %s | %s |\n".formatted(name, String.join(", ", row.getValue()), row.getKey()));
-        name = "";
-      }
     }
+    StringBuilder table = new StringBuilder();
+    byRoles.forEach(
+        (roles, methods) ->
+            table.append("| %s | %s |\n".formatted(roles, String.join(", ", methods))));
     Files.writeString(Path.of("target", "access-table.md"), table);
     assertThat(Files.readString(Path.of("../docs/operations/access.md")).contains(table))
         .as("access.md has the rows of api-server/target/access-table.md")

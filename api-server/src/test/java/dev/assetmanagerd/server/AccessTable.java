@@ -17,23 +17,23 @@ import java.util.stream.Collectors;
 /** Reads from the page for operators which roles may call which methods. */
 final class AccessTable {
   private static final Path PAGE = Path.of("..", "docs", "operations", "access.md");
-  private static final Pattern ROW = Pattern.compile("\\| (.*)\\| (`[A-Z].*) \\| ([a-z, ]+) \\|");
+  private static final Pattern ROW = Pattern.compile("\\| ([a-z, ]+) \\| (`[A-Z].*) \\|");
   private static final Pattern CODE = Pattern.compile("`([^`]+)`");
 
   private AccessTable() {}
 
-  /** Roles by the full names of methods. */
-  static Map<String, Set<Role>> read() throws IOException {
+  /** The roles of those methods that the page has, by their full names. */
+  static Map<String, Set<Role>> read(Set<String> methods) throws IOException {
     Map<String, Set<Role>> table = new TreeMap<>();
-    List<String> services = List.of();
     for (String line : Files.readAllLines(PAGE)) {
       var row = ROW.matcher(line);
       if (row.matches()) {
-        services = row.group(1).isBlank() ? services : codes(row.group(1));
-        for (String service : services) {
-          for (String method : codes(row.group(2))) {
-            table.put(service + "/" + method, roles(row.group(3)));
-          }
+        for (String name : codes(row.group(2))) {
+          List<String> named =
+              methods.stream().filter(method -> method.endsWith("/" + name)).toList();
+          // A method that is not served keeps its bare name, so that the comparison shows it.
+          (named.isEmpty() ? List.of(name) : named)
+              .forEach(method -> table.put(method, roles(row.group(1))));
         }
       }
     }
@@ -45,6 +45,9 @@ final class AccessTable {
   }
 
   private static Set<Role> roles(String text) {
+    if (text.equals("any")) {
+      return Set.of(Role.values());
+    }
     return Splitter.on(',')
         .trimResults()
         .splitToStream(text)

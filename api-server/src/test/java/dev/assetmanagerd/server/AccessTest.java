@@ -86,6 +86,8 @@ class AccessTest {
           "spiffe://example/operator/anna",
           Role.NODE,
           "spiffe://example/node/n2",
+          Role.SNAPSHOTTER,
+          "spiffe://example/snapshots/s1",
           Role.HOST,
           "spiffe://example/host/h1");
 
@@ -119,7 +121,7 @@ class AccessTest {
     try (NodeServer running = NodeServer.start(encrypted(node, Map.of()))) {
       assertThat(running.terminated()).isNotDone();
       awaitReady(node);
-      Map<String, Set<Role>> table = AccessTable.read();
+      Map<String, Set<Role>> table;
       Map<String, Set<Role>> seen = new TreeMap<>();
       Map<Role, ManagedChannel> callers = new EnumMap<>(Role.class);
       IDS.forEach((role, id) -> callers.put(role, channel(node, id)));
@@ -127,6 +129,7 @@ class AccessTest {
       ManagedChannel stranger = channel(node, "spiffe://elsewhere/operator/anna");
       try {
         Set<String> served = methods(operator);
+        table = AccessTable.read(served);
         assertThat(Sets.symmetricDifference(served, table.keySet()))
             .as("methods that are either served or in docs/operations/access.md, but not both")
             .isEmpty();
@@ -166,7 +169,8 @@ class AccessTest {
               audit.list.stream()
                   .filter(event -> event.getMessage().equals("refused"))
                   .filter(event -> !event.getKeyValuePairs().toString().contains(" via ")))
-          .hasSize(Math.toIntExact(refusals));
+          // The log takes 600 refusals a minute.
+          .hasSizeBetween((int) Math.min(refusals, 600), Math.toIntExact(refusals));
     }
   }
 
@@ -332,7 +336,7 @@ class AccessTest {
     environment.put(
         PREFIX + "ACCESS_POLICY",
         "/service/metald=consumer,/service/builderd=producer,/operator/*=operator,"
-            + "spiffe://example/web/*=reader,/host/*=host");
+            + "spiffe://example/web/*=reader,/host/*=host,/snapshots/*=snapshotter");
     more.forEach((name, value) -> environment.put(PREFIX + name, value));
     return NodeConfig.read(environment);
   }

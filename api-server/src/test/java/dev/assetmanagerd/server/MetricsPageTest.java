@@ -15,13 +15,13 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.MatchResult;
-import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.awaitility.Awaitility;
@@ -36,8 +36,8 @@ class MetricsPageTest {
   private static final String PREFIX = "UNKEY_ASSETMANAGERD_";
   private static final String ASSETS = "asset.v1.AssetManagerService/";
   private static final Path DOCUMENTATION = Path.of("..", "docs", "operations", "metrics.md");
-  private static final Pattern ROW =
-      Pattern.compile("\\| `(assetmanager_\\w+)` \\| (\\w+) \\| [^|]*\\| .*");
+  private static final Pattern NAME = Pattern.compile("`(assetmanager_\\w+)");
+  private static final Pattern TYPE = Pattern.compile("\\((histogram|summary|untyped)\\) \\|$");
 
   /** Needs another member or TLS. Other tests cover these metrics. */
   private static final Set<String> NOT_ON_A_PLAIN_NODE_ALONE =
@@ -240,9 +240,14 @@ class MetricsPageTest {
     Map<String, String> documented = new TreeMap<>();
     for (String line : Files.readAllLines(DOCUMENTATION)) {
       if (line.startsWith("| `assetmanager_")) {
-        Matcher row = ROW.matcher(line);
-        assertThat(row.matches()).as(line).isTrue();
-        documented.put(row.group(1), row.group(2));
+        Optional<String> type = TYPE.matcher(line).results().map(found -> found.group(1)).findAny();
+        NAME.matcher(line)
+            .results()
+            .map(found -> found.group(1))
+            .forEach(
+                name ->
+                    documented.put(
+                        name, type.orElse(name.endsWith("_total") ? "counter" : "gauge")));
       }
     }
     assertThat(documented.keySet()).containsAll(NOT_ON_A_PLAIN_NODE_ALONE);

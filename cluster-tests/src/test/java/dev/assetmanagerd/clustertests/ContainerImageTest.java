@@ -163,6 +163,7 @@ final class ContainerImageTest {
             .replace(":80", ":70")
             .replace("-:70", "-:80");
     assertThat(commands.lines()).hasSizeLessThanOrEqualTo(5);
+    assertThat(PROJECT.resolve("README.md")).content().contains(page.split("```(bash)?\n", 3)[1]);
 
     String output =
         run(

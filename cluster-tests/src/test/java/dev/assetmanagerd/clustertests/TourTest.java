@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Runs the tours of the README and of the page on rollouts: every {@code bash} block between the
+ * Runs the tours of the API and of the page on rollouts: every {@code bash} block between the
  * markers {@code tour:start} and {@code tour:end}, in one shell that stops at the first failing
  * command.
  */
@@ -43,7 +43,7 @@ final class TourTest {
         "set -eux -o pipefail\ncd "
             + work
             + "\n"
-            + tour("README.md")
+            + tour("docs/api/tour.md")
             + tour("docs/operations/rollout.md"));
     launcher();
     Path devLog = work.resolve("dev.log");
