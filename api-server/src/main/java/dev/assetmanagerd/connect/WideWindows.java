@@ -21,8 +21,10 @@ final class WideWindows {
   void widen(ServiceRequestContext ctx) {
     Channel channel = ctx.log().partial().channel();
     Http2ConnectionHandler http2 =
-        channel == null ? null : channel.pipeline().get(Http2ConnectionHandler.class);
-    if (http2 == null || !ctx.eventLoop().inEventLoop()) {
+        channel == null || !ctx.eventLoop().inEventLoop()
+            ? null
+            : channel.pipeline().get(Http2ConnectionHandler.class);
+    if (http2 == null) {
       return;
     }
     Http2Connection connection = http2.connection();
