@@ -9,6 +9,9 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -24,6 +27,9 @@ class FuzzingTest {
       Path.of("src", "test", "resources", "fuzz").toAbsolutePath();
   private static final String GUIDED_BY =
       "dev.assetmanagerd.connect.**:dev.assetmanagerd.registry.**:dev.assetmanagerd.pull.**:dev.assetmanagerd.rootfs.**";
+  private static final Pattern UNUSED_JARS =
+      Pattern.compile(
+          "/(ratis|s3|aws|sdk|bcprov|bcpkix|bcutil|sigstore|archunit|byte-buddy|junit|opentelemetry)-[^/]*jar$");
   private static final int SECONDS = Integer.getInteger("fuzz.seconds", 3);
 
   /** The same inputs in every build, so that what fails is the change; 0: others each time. */
@@ -66,8 +72,7 @@ class FuzzingTest {
       command.addAll(List.of("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"));
     }
     command.addAll(List.of("-Xmx512m", "-XX:-UsePerfData", "-cp"));
-    command.add(
-        System.getProperty("surefire.test.class.path", System.getProperty("java.class.path")));
+    command.add(classPath());
     command.add("com.code_intelligence.jazzer.Jazzer");
     command.add("--target_class=" + target.getName());
     command.add("--instrumentation_includes=" + GUIDED_BY);
@@ -84,6 +89,17 @@ class FuzzingTest {
       command.add(before.toString());
     }
     return command;
+  }
+
+  /**
+   * At its start, Jazzer reads every class that it can find, which takes longer than the fuzzing.
+   */
+  private static String classPath() {
+    String all =
+        System.getProperty("surefire.test.class.path", System.getProperty("java.class.path"));
+    return Stream.of(all.split(":", -1))
+        .filter(entry -> !UNUSED_JARS.matcher(entry).find())
+        .collect(Collectors.joining(":"));
   }
 
   private static String end(Path output) throws IOException {
