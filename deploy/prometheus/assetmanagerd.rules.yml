@@ -84,8 +84,14 @@ groups:
           runbook_url: docs/runbooks/MembersDown.md
 
       # Rounded: increase() makes a little more than 3 of three changes.
+      # Each restart of a node excuses one change, but only two of each node do: a leader that keeps crashing is no plan.
       - alert: LeaderFlapping
-        expr: max by (cluster, job) (round(increase(assetmanager_raft_leader_changes_total[15m]))) > 3
+        expr: |
+          max by (cluster, job) (round(increase(assetmanager_raft_leader_changes_total[15m])))
+          > 3 + sum by (cluster, job) (
+            (clamp_max(changes(process_start_time_seconds[15m]), 2) and on (cluster, job, instance) last_over_time(assetmanager_raft_leader_changes_total[15m]))
+            or on (cluster, job, instance) 0 * assetmanager_raft_leader_changes_total
+          )
         labels:
           severity: warning
         annotations:

@@ -209,6 +209,39 @@ tests:
               description: There were 5 changes in 15 minutes. Writes wait, or fail, during each.
               runbook_url: docs/runbooks/LeaderFlapping.md
 
+  - name: LeaderFlapping and restarts  # in a, each node restarts as the leader, and then one is killed; in b, one keeps crashing
+    interval: 1m
+    input_series:
+      - series: 'assetmanager_raft_leader_changes_total{cluster="a", job="assetmanagerd", instance="a1"}'
+        values: '1 2 1 2 2 3 3 3 4x7'
+      - series: 'process_start_time_seconds{cluster="a", job="assetmanagerd", instance="a1"}'
+        values: '0 0 120x13'
+      - series: 'assetmanager_raft_leader_changes_total{cluster="a", job="assetmanagerd", instance="a2"}'
+        values: '1 2 2 3 1 2 2 2 3x7'
+      - series: 'process_start_time_seconds{cluster="a", job="assetmanagerd", instance="a2"}'
+        values: '0x3 240x11'
+      - series: 'assetmanager_raft_leader_changes_total{cluster="a", job="assetmanagerd", instance="a3"}'
+        values: '1 2 2 3 3 4 1 1 0 1x6'
+      - series: 'process_start_time_seconds{cluster="a", job="assetmanagerd", instance="a3"}'
+        values: '0x5 360 360 480x7'
+      - series: 'assetmanager_raft_leader_changes_total{cluster="b", job="assetmanagerd", instance="b1"}'
+        values: '1x4 2+1x6 8x3'
+      - series: 'process_start_time_seconds{cluster="b", job="assetmanagerd", instance="b1"}'
+        values: '0x15'
+      - series: 'assetmanager_raft_leader_changes_total{cluster="b", job="assetmanagerd", instance="b2"}'
+        values: '1x15'
+      - series: 'process_start_time_seconds{cluster="b", job="assetmanagerd", instance="b2"}'
+        values: '0x4 300+60x6 660x3'
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: LeaderFlapping
+        exp_alerts:
+          - exp_labels: {cluster: b, job: assetmanagerd, severity: warning}
+            exp_annotations:
+              summary: The leader of b changes again and again
+              description: There were 7 changes in 15 minutes. Writes wait, or fail, during each.
+              runbook_url: docs/runbooks/LeaderFlapping.md
+
   - name: ApplyLagHigh  # b is behind for three minutes
     interval: 1m
     input_series:
