@@ -59,7 +59,7 @@
         tasks_from: verify
 
 - name: Install the proxy for clients
-  hosts: "{{ assetmanagerd_proxy_group | default('assetmanagerd_proxy') }}"
+  hosts: "{{ assetmanagerd_proxy_group | default('assetmanagerd_proxy' if 'assetmanagerd_proxy' in groups else '!all') }}"
   become: true
   gather_facts: false
   roles:

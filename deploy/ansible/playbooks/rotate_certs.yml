@@ -1,9 +1,11 @@
 ---
 # Proxies first: with an authority that they do not know yet, they would take all nodes for down.
 - name: Replace the proxies' certificates
-  hosts: "{{ assetmanagerd_proxy_group | default('assetmanagerd_proxy') }}"
+  hosts: "{{ assetmanagerd_proxy_group | default('assetmanagerd_proxy' if 'assetmanagerd_proxy' in groups else '!all') }}"
   become: true
   gather_facts: false
+  vars:
+    assetmanagerd__renew_all: true
   tasks:
     - name: Replace the proxy's certificates
       ansible.builtin.import_role:
@@ -13,17 +15,19 @@
 
 # Before the nodes for the same reason.
 - name: Replace the agents' certificates
-  hosts: "{{ assetmanagerd_agent_group | default('assetmanagerd_agent') }}"
+  hosts: "{{ assetmanagerd_agent_group | default('assetmanagerd_agent' if 'assetmanagerd_agent' in groups else '!all') }}"
   become: true
   serial: [1, 25%]
   max_fail_percentage: 0
   gather_facts: false
+  vars:
+    assetmanagerd__renew_all: true
   tasks:
     - name: Replace the agent's certificates
       ansible.builtin.import_role:
         name: assetmanagerd.cluster.assetmanagerd_agent
         tasks_from: rotate
-      when: assetmanagerd_tls_mode == 'file'
+      when: assetmanagerd__tls == 'file'
 
 # Nodes take up new certificates by themselves; no restart, no connection is cut. One at a time, so that a bad one does no harm.
 - name: Replace the certificates
@@ -32,6 +36,8 @@
   serial: 1
   max_fail_percentage: 0
   gather_facts: false
+  vars:
+    assetmanagerd__renew_all: true
   tasks:
     - name: Replace the node's certificates
       ansible.builtin.import_role:

@@ -1,5 +1,5 @@
 ---
-# Three or five hosts become a cluster, and VM hosts get agents. What is there already stays as it is. Never restarts a node that runs.
+# One, three or five hosts become a cluster, and VM hosts get agents. What is there already stays as it is. Never restarts a node that runs.
 - name: Install the cluster
   hosts: "{{ assetmanagerd_group | default('assetmanagerd') }}"
   become: true
@@ -10,15 +10,22 @@
     - role: assetmanagerd.cluster.assetmanagerd
 
 - name: Install the proxy for clients
-  hosts: "{{ assetmanagerd_proxy_group | default('assetmanagerd_proxy') }}"
+  hosts: "{{ assetmanagerd_proxy_group | default('assetmanagerd_proxy' if 'assetmanagerd_proxy' in groups else '!all') }}"
   become: true
   gather_facts: false
   roles:
     - role: assetmanagerd.cluster.assetmanagerd_proxy
 
 - name: Install the agents
-  hosts: "{{ assetmanagerd_agent_group | default('assetmanagerd_agent') }}"
+  hosts: "{{ assetmanagerd_agent_group | default('assetmanagerd_agent' if 'assetmanagerd_agent' in groups else '!all') }}"
   become: true
   gather_facts: false
   roles:
     - role: assetmanagerd.cluster.assetmanagerd_agent
+  tasks:
+    - name: Prepare a small asset through every agent
+      ansible.builtin.import_role:
+        name: assetmanagerd.cluster.assetmanagerd_agent
+        tasks_from: trial
+      when: assetmanagerd_agent_trial | bool and not ansible_check_mode
+      tags: [trial]

@@ -19,7 +19,8 @@
         tasks_from: order
 
 - name: Upgrade one node after the other
-  hosts: assetmanagerd_ailing:assetmanagerd_followers:assetmanagerd_leader
+  # Ansible warns of groups that do not exist.
+  hosts: "{{ ['assetmanagerd_ailing', 'assetmanagerd_followers', 'assetmanagerd_leader'] | select('in', groups) | join(':') or '!all' }}"
   become: true
   serial: 1
   max_fail_percentage: 0
@@ -33,7 +34,7 @@
 
 # After the nodes: the proxy leaves it to the nodes to send clients back to their own host, and nodes of 0.1 do not.
 - name: Upgrade the proxy for clients
-  hosts: "{{ assetmanagerd_proxy_group | default('assetmanagerd_proxy') }}"
+  hosts: "{{ assetmanagerd_proxy_group | default('assetmanagerd_proxy' if 'assetmanagerd_proxy' in groups else '!all') }}"
   become: true
   gather_facts: false
   roles:
@@ -41,7 +42,7 @@
 
 # After the nodes, which have to know agents. One goes first, so that a bad package or option stops the VM starts of one host only.
 - name: Upgrade the agents
-  hosts: "{{ assetmanagerd_agent_group | default('assetmanagerd_agent') }}"
+  hosts: "{{ assetmanagerd_agent_group | default('assetmanagerd_agent' if 'assetmanagerd_agent' in groups else '!all') }}"
   become: true
   serial: [1, 25%]
   max_fail_percentage: 0

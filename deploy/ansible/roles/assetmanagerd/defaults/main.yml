@@ -16,6 +16,9 @@ assetmanagerd_package_version: ""
 
 assetmanagerd_data_dir: /var/lib/assetmanagerd
 assetmanagerd_files_dir: /srv/assetmanagerd
+assetmanagerd_xfs_device: ""
+assetmanagerd_xfs_size: ""
+assetmanagerd_xfs_file: /var/lib/assetmanagerd-files.xfs
 assetmanagerd_config: {}
 assetmanagerd_java_options: ""
 
@@ -24,6 +27,14 @@ assetmanagerd_tls_source: "{{ inventory_dir }}/tls"
 assetmanagerd_tls_peer_names: []
 assetmanagerd_access_policy: []
 assetmanagerd_spiffe_socket: /var/lib/spire/agent/agent.sock
+assetmanagerd_allow_snapshots: false
+
+assetmanagerd_authority_dir: "{{ hostvars[groups[assetmanagerd_group][0]].inventory_dir }}/authority/{{ assetmanagerd_cluster_id }}"
+assetmanagerd_certificate_days: 365
+assetmanagerd_renew_days: "{{ assetmanagerd_certificate_days | int // 3 }}"
+assetmanagerd_contexts_file: >-
+  {{ lookup('ansible.builtin.env', 'ASSETMANAGERD_CONTEXTS_FILE')
+     or (lookup('ansible.builtin.env', 'XDG_CONFIG_HOME') or '~/.config') ~ '/assetmanagerd/contexts.yaml' }}
 
 assetmanagerd_s3_access_key_id: ""
 assetmanagerd_s3_secret_access_key: ""

@@ -56,6 +56,18 @@ argument_specs:
         description: Holds C(cache) and C(jails), which have to be on one mount for files to be linked between them.
         type: path
         default: /srv/assetmanagerd
+      assetmanagerd_xfs_device:
+        description: A device that becomes XFS at O(assetmanagerd_files_dir). It must hold only zeros, or XFS with the label C(assetmanager).
+        type: str
+        default: ""
+      assetmanagerd_xfs_size:
+        description: Instead of a device, the size of a new file for XFS, such as C(200G). A later change has no effect.
+        type: str
+        default: ""
+      assetmanagerd_xfs_file:
+        description: That file.
+        type: path
+        default: /var/lib/assetmanagerd-files.xfs
       assetmanagerd_config:
         description:
           - Further options by their names without C(UNKEY_ASSETMANAGERD_), such as C(STORAGE_BACKEND).
@@ -67,10 +79,27 @@ argument_specs:
         type: str
         default: ""
       assetmanagerd_tls_mode:
-        description: Where certificates come from.
+        description: Where certificates come from. With C(managed), the playbooks make and renew them, and add their names to the policy.
         type: str
-        choices: [spiffe, file, disabled]
+        choices: [managed, spiffe, file, disabled]
         default: spiffe
+      assetmanagerd_authority_dir:
+        description: Where the controller keeps the authority of managed certificates. The default is C(authority/CLUSTER) beside the inventory.
+        type: path
+      assetmanagerd_certificate_days:
+        description: How long a managed certificate is valid.
+        type: int
+        default: 365
+      assetmanagerd_renew_days:
+        description: A run renews managed certificates with fewer days left. The default is a third of their time.
+        type: int
+      assetmanagerd_contexts_file:
+        description: The controller's file that gets a context with managed certificates. The default is that of the command line. Empty, none.
+        type: str
+      assetmanagerd_allow_snapshots:
+        description: Whether consumers may publish snapshots through agents. Gives both the role C(snapshotter).
+        type: bool
+        default: false
       assetmanagerd_tls_source:
         description:
           - With O(assetmanagerd_tls_mode=file), a directory on the controller.

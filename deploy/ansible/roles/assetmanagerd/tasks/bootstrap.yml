@@ -15,6 +15,7 @@
   failed_when: assetmanagerd__cluster.rc not in [0, 3]
   when:
     - not assetmanagerd__running
+    - not assetmanagerd__alone
     - not assetmanagerd__bare
     - assetmanagerd__data.results | map(attribute='stat.exists') | select | length == 0
 

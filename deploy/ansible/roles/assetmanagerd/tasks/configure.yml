@@ -33,7 +33,7 @@
 - name: Install the certificates
   ansible.builtin.import_tasks: certificates.yml
   when:
-    - assetmanagerd_tls_mode == 'file'
+    - assetmanagerd__tls == 'file'
     - not assetmanagerd__bare
 
 - name: Install the keys to the bucket

@@ -1,4 +1,7 @@
 ---
+- name: Get the host ready
+  ansible.builtin.import_tasks: host.yml
+
 - name: Find out whether there is something to install
   ansible.builtin.import_tasks: package.yml
 

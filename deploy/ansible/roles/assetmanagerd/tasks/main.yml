@@ -18,3 +18,7 @@
 - name: See that the cluster is well
   ansible.builtin.import_tasks: verify.yml
   tags: [verify]
+
+- name: Give the operator a context
+  ansible.builtin.import_tasks: context.yml
+  tags: [configure]

@@ -10,8 +10,8 @@
     assetmanagerd__members.rc == 0
     and assetmanagerd__voter_ids | difference(voters | map(attribute='nodeId')) | length == 0
     and voters | map(attribute='matchIndex') | map('int') | min >= (answer.commitIndex | int) - 1000
-    and voters | rejectattr('leader') | map(attribute='lastContactMillis') | map('int') | min >= 0
-    and voters | rejectattr('leader') | map(attribute='lastContactMillis') | map('int') | max < 5000
+    and voters | rejectattr('leader') | map(attribute='lastContactMillis') | map('int') | select('lt', 0) | length == 0
+    and voters | rejectattr('leader') | map(attribute='lastContactMillis') | map('int') | select('ge', 5000) | length == 0
   retries: 60
   delay: 2
   vars:

@@ -7,6 +7,8 @@
   changed_when: false
   check_mode: false
   run_once: true
+  # The upgrade may be what a single node needs to start again.
+  when: not assetmanagerd__alone
 
 # No other node may stop while this one is down, and what is installed may be what it lacks.
 - name: Ask whether the node is ready
@@ -22,4 +24,6 @@
   changed_when: false
   vars:
     ready: "{{ assetmanagerd__readiness.status | default(0) == 200 }}"
-    leader: "{{ (assetmanagerd__members.stdout | from_json).members | selectattr('leader') | map(attribute='nodeId') | first }}"
+    leader: >-
+      {{ assetmanagerd__voter_ids | first if assetmanagerd__members.stdout is undefined
+         else (assetmanagerd__members.stdout | from_json).members | selectattr('leader') | map(attribute='nodeId') | first }}

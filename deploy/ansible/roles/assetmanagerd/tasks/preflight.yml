@@ -6,14 +6,14 @@
     quiet: true
   loop: [assetmanagerd_cluster_id, assetmanagerd_node_id]
 
-- name: See that three or five nodes vote
+- name: See that one, three or five nodes vote
   ansible.builtin.assert:
     that:
       - inventory_hostname in groups[assetmanagerd_group]
-      - assetmanagerd__voters | length in [3, 5]
+      - assetmanagerd__voters | length in [1, 3, 5]
     fail_msg: >-
       {{ assetmanagerd__voters | length }} hosts of the group {{ assetmanagerd_group }} vote: {{ assetmanagerd__voters | join(', ') }}.
-      3 or 5 have to; further hosts belong to {{ assetmanagerd_listeners_group }}, too.
+      1, 3 or 5 have to; VM hosts belong to the group assetmanagerd_agent.
     quiet: true
 
 - name: See that no two nodes have the same name
@@ -30,6 +30,14 @@
     fail_msg: >-
       S3_ACCESS_KEY_ID and S3_SECRET_ACCESS_KEY do not belong into assetmanagerd_config, which is shown to whoever runs this.
       Set assetmanagerd_s3_access_key_id and assetmanagerd_s3_secret_access_key.
+    quiet: true
+
+- name: See that managed certificates outlive their renewal
+  ansible.builtin.assert:
+    that: 0 <= assetmanagerd_renew_days | int < assetmanagerd_certificate_days | int
+    fail_msg: >-
+      assetmanagerd_renew_days is {{ assetmanagerd_renew_days }}. It must be 0 or more, and less than
+      assetmanagerd_certificate_days, which is {{ assetmanagerd_certificate_days }}.
     quiet: true
 
 - name: See that the host has systemd and apt
@@ -129,6 +137,6 @@
 - name: See that there is a SPIFFE agent
   ansible.builtin.assert:
     that: assetmanagerd__agent.stat.exists
-    fail_msg: "There is no SPIFFE agent at {{ assetmanagerd_spiffe_socket }}. Start it, or set assetmanagerd_tls_mode to file."
+    fail_msg: "There is no SPIFFE agent at {{ assetmanagerd_spiffe_socket }}. Start it, or set assetmanagerd_tls_mode to managed."
     quiet: true
   when: assetmanagerd_tls_mode == 'spiffe'

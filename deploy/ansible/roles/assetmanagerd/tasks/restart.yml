@@ -1,23 +1,19 @@
 ---
-# Joins the run that the package has begun. The second run is for a first one that began with the former program.
-# Without the archive, the node only starts more slowly.
-# The systemd module does not wait for a unit that the package has started already.
-- name: Have the class archive ready  # noqa: command-instead-of-module
-  ansible.builtin.command: systemctl start assetmanagerd-classes.service
-  loop: [1, 2]
-  changed_when: true
-  failed_when: false
+- name: Have the class archive ready
+  ansible.builtin.import_tasks: classes.yml
 
 - name: See that the others can do without this node
   ansible.builtin.include_tasks: gate.yml
   vars:
     assetmanagerd__without: "--without {{ assetmanagerd_node_id }}"
+  when: not assetmanagerd__alone
 
 - name: Ask who leads now
   ansible.builtin.command: assetmanagerd cluster members -o json --timeout 30s
   environment: "{{ assetmanagerd__cli }}"
   register: assetmanagerd__members
   changed_when: false
+  when: not assetmanagerd__alone
 
 - name: Hand leadership over
   ansible.builtin.command: assetmanagerd cluster transfer --timeout 60s
@@ -27,7 +23,9 @@
   retries: 3
   delay: 2
   until: assetmanagerd__transfer.rc == 0
-  when: assetmanagerd_node_id in (assetmanagerd__members.stdout | from_json).members | selectattr('leader') | map(attribute='nodeId')
+  when:
+    - not assetmanagerd__alone
+    - assetmanagerd_node_id in (assetmanagerd__members.stdout | from_json).members | selectattr('leader') | map(attribute='nodeId')
 
 - name: Let systemd read the service again
   ansible.builtin.systemd:

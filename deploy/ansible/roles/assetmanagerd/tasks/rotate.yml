@@ -10,3 +10,7 @@
 
 - name: See that the node is ready
   ansible.builtin.import_tasks: verify.yml
+
+- name: Renew the certificate of the control machine
+  ansible.builtin.include_tasks: context.yml
+  when: inventory_hostname == ansible_play_hosts_all | last

@@ -2,6 +2,7 @@
 assetmanagerd__listeners: "{{ groups[assetmanagerd_listeners_group] | default([]) }}"
 assetmanagerd__voters: "{{ groups[assetmanagerd_group] | difference(assetmanagerd__listeners) }}"
 assetmanagerd__is_voter: "{{ inventory_hostname in assetmanagerd__voters }}"
+assetmanagerd__alone: "{{ assetmanagerd__voters == [inventory_hostname] }}"
 assetmanagerd__role: "{{ assetmanagerd__is_voter | ternary('voter', 'listener') }}"
 
 # NODE=RAFT_HOST:PORT/API_HOST:PORT of all founders, and of this node where it is none of them.
@@ -45,6 +46,28 @@ assetmanagerd__backend: "{{ assetmanagerd_config.STORAGE_BACKEND | default(asset
 # Options that hold until the node is configured again.
 assetmanagerd__for_now: {}
 
+assetmanagerd__managed: "{{ assetmanagerd_tls_mode == 'managed' }}"
+# TLS_MODE of the program.
+assetmanagerd__tls: "{{ 'file' if assetmanagerd_tls_mode == 'managed' else assetmanagerd_tls_mode }}"
+assetmanagerd__peer_names: "{{ (['*.nodes.assetmanagerd.internal'] if assetmanagerd__managed else []) + assetmanagerd_tls_peer_names }}"
+assetmanagerd__managed_policy: ["*.agents.assetmanagerd.internal=host", "*.operators.assetmanagerd.internal=operator"]
+assetmanagerd__snapshotter: '\g<0>{{ "+snapshotter" if assetmanagerd_allow_snapshots | bool else "" }}'
+assetmanagerd__policy: >-
+  {{ ((assetmanagerd__managed_policy if assetmanagerd__managed else []) + assetmanagerd_access_policy)
+     | join(',') | regex_replace('[=+] *host(?= *([+,]|$))', assetmanagerd__snapshotter) }}
+
+# For tasks/issue.yml. The address is from hostvars, because ansible_host changes in a delegated task.
+assetmanagerd__authority_dir: "{{ assetmanagerd_authority_dir | expanduser | realpath }}"
+assetmanagerd__authority: >-
+  {{ lookup('ansible.builtin.file', assetmanagerd__authority_dir ~ '/ca.crt') if (assetmanagerd__authority_dir ~ '/ca.crt') is file else '' }}
+assetmanagerd__certificate_ca: "{{ assetmanagerd__certificate.ca | default(assetmanagerd__certificate.file | dirname ~ '/ca.crt') }}"
+assetmanagerd__certificate_names: >-
+  {%- set its = hostvars[inventory_hostname] -%}
+  {%- set address = its.assetmanagerd_address | default(its.ansible_host | default(inventory_hostname)) | trim('[]') -%}
+  {%- set label = (assetmanagerd__certificate.id | string | lower | regex_replace('[^a-z0-9]', '-'))[:63] | trim('-') -%}
+  {%- set places = ',DNS:localhost,IP:127.0.0.1,' ~ ('IP:' if address is search('^[0-9.]+$|:') else 'DNS:') ~ address -%}
+  DNS:{{ label }}.{{ assetmanagerd__certificate.kind }}.assetmanagerd.internal{{ places if assetmanagerd__certificate.serves | default(false) else '' }}
+
 # What makes the command line an operator.
 assetmanagerd__cli_tls:
   disabled: {}
@@ -54,7 +77,7 @@ assetmanagerd__cli_tls:
     ASSETMANAGERD_TLS_CERT: "{{ assetmanagerd__etc }}/operator/operator.crt"
     ASSETMANAGERD_TLS_KEY: "{{ assetmanagerd__etc }}/operator/operator.key"
     ASSETMANAGERD_TLS_CA: "{{ assetmanagerd__etc }}/tls/ca.crt"
-assetmanagerd__cli: "{{ {'ASSETMANAGERD_ENDPOINTS': assetmanagerd__endpoints} | combine(assetmanagerd__cli_tls[assetmanagerd_tls_mode]) }}"
+assetmanagerd__cli: "{{ {'ASSETMANAGERD_ENDPOINTS': assetmanagerd__endpoints} | combine(assetmanagerd__cli_tls[assetmanagerd__tls]) }}"
 
 # In a dry run on a host without the package there is no user to give files to, and nothing to start.
 assetmanagerd__bare: "{{ ansible_check_mode and (assetmanagerd__package is skipped or (assetmanagerd__package is changed and not assetmanagerd__running)) }}"

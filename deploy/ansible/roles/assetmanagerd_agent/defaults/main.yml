@@ -8,3 +8,6 @@ assetmanagerd_agent_health_port: 9468
 assetmanagerd_agent_access_policy: "{{ assetmanagerd_access_policy }}"
 assetmanagerd_agent_config: {}
 assetmanagerd_agent_java_options: ""
+assetmanagerd_agent_client_dir: /etc/unkey/assetmanagerd
+assetmanagerd_agent_client_group: root
+assetmanagerd_agent_trial: true

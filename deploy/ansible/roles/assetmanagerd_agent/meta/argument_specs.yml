@@ -41,3 +41,15 @@ argument_specs:
         description: Options of the JVM, such as C(-Xmx384m).
         type: str
         default: ""
+      assetmanagerd_agent_client_dir:
+        description: With managed certificates, gets C(ca.crt), C(client.crt) and C(client.key) for metald or another consumer.
+        type: path
+        default: /etc/unkey/assetmanagerd
+      assetmanagerd_agent_client_group:
+        description: The group that may read that key when it is next issued.
+        type: str
+        default: root
+      assetmanagerd_agent_trial:
+        description: Whether the playbook C(site) ends by preparing a small asset through the agents.
+        type: bool
+        default: true

@@ -7,6 +7,7 @@
     group: assetmanagerd-agent
     mode: "0640"
   diff: false
+  when: not assetmanagerd__managed
   register: assetmanagerd_agent__certificates
   loop:
     - {from: ca.crt, to: ca.crt}
@@ -14,3 +15,37 @@
     - {from: "{{ assetmanagerd_agent_host_id }}.crt", to: agent.crt}
   loop_control:
     label: "{{ item.to }}"
+
+- name: Issue the certificates
+  when: assetmanagerd__managed
+  block:
+    - name: Make a place for the certificate of metald
+      ansible.builtin.file:
+        path: "{{ assetmanagerd_agent_client_dir }}"
+        state: directory
+        mode: "0755"
+
+    # Without a certificate of its own, metald ignores the authority.
+    - name: Issue the certificate of metald
+      ansible.builtin.import_role:
+        name: assetmanagerd.cluster.assetmanagerd
+        tasks_from: issue
+      vars:
+        assetmanagerd__certificate:
+          file: "{{ assetmanagerd_agent_client_dir }}/client"
+          group: "{{ assetmanagerd_agent_client_group }}"
+          id: "{{ inventory_hostname }}"
+          kind: clients
+          serves: true
+
+    - name: Issue the agent's certificate
+      ansible.builtin.import_role:
+        name: assetmanagerd.cluster.assetmanagerd
+        tasks_from: issue
+      vars:
+        assetmanagerd__certificate:
+          file: "{{ assetmanagerd_agent__etc }}/agent"
+          group: assetmanagerd-agent
+          id: "{{ assetmanagerd_agent_host_id }}"
+          kind: agents
+          serves: true

@@ -17,7 +17,7 @@
 
 - name: Install the certificates
   ansible.builtin.import_tasks: certificates.yml
-  when: assetmanagerd_tls_mode == 'file'
+  when: assetmanagerd__tls == 'file'
 
 - name: Look for a node's data that a restore has set aside
   ansible.builtin.find:

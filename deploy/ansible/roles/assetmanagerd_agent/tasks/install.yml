@@ -1,4 +1,9 @@
 ---
+- name: Get the host ready
+  ansible.builtin.import_role:
+    name: assetmanagerd.cluster.assetmanagerd
+    tasks_from: host
+
 - name: Compare the package
   ansible.builtin.import_role:
     name: assetmanagerd.cluster.assetmanagerd

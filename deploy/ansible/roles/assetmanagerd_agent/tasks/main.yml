@@ -6,6 +6,10 @@
   ansible.builtin.import_tasks: install.yml
   when: not assetmanagerd_agent__is_node
 
+- name: Install the tools with which the agent makes and extends disks
+  ansible.builtin.apt:
+    name: e2fsprogs
+
 - name: Look for the agent's service
   ansible.builtin.stat:
     path: /usr/lib/systemd/system/assetmanagerd-agent.service

@@ -18,7 +18,7 @@
       or assetmanagerd_proxy_port | default(8093) | int != assetmanagerd_agent_port | int
     fail_msg: >-
       The proxy on {{ inventory_hostname }} has port {{ assetmanagerd_agent_port }}. The agent replaces it: take the host out of
-      the group {{ assetmanagerd_proxy_group | default('assetmanagerd_proxy') }}, and run "systemctl disable --now assetmanagerd-proxy" there.
+      the group {{ assetmanagerd_proxy_group | default('assetmanagerd_proxy') }}.
       To keep both, set assetmanagerd_agent_port.
     quiet: true
 
@@ -31,13 +31,20 @@
 # Only the cluster can say whether the name matches; start.yml waits for that.
 - name: See that the nodes' policy has a role for agents
   ansible.builtin.assert:
-    that: assetmanagerd_tls_mode == 'disabled' or not policy or policy | select('search', '[=+] *host *([+,]|$)') | length > 0
+    that: assetmanagerd_tls_mode in ['disabled', 'managed'] or not policy or policy | select('search', '[=+] *host *([+,]|$)') | length > 0
     fail_msg: >-
       assetmanagerd_access_policy gives nobody the role host. Add the name in the agents' certificates, such as "*.agents.example=host",
       and run the playbook assetmanagerd.cluster.upgrade.
     quiet: true
   vars:
     policy: "{{ assetmanagerd_agent__first_node.assetmanagerd_access_policy | default([]) }}"
+
+- name: See that there is a policy to add the role snapshotter to
+  ansible.builtin.assert:
+    that: assetmanagerd__tls == 'disabled' or 'snapshotter' in assetmanagerd_agent__options.ACCESS_POLICY | default('')
+    fail_msg: assetmanagerd_allow_snapshots needs an assetmanagerd_access_policy that names the agents as host, and their callers as consumer.
+    quiet: true
+  when: assetmanagerd_allow_snapshots | bool
 
 - name: Ask whether the agent runs
   ansible.builtin.import_role:
@@ -50,7 +57,10 @@
   ansible.builtin.shell: |
     listen=$(systemctl show --value --property=Listen assetmanagerd-agent.socket)
     taken=$(ss --no-header --listening --tcp --numeric --processes sport = :{{ assetmanagerd_agent_port | int }})
-    if [ -n "$taken" ] && [ "$listen" = "127.0.0.1:{{ assetmanagerd_agent_port | int }} (Stream)" ] &&
+    if [ "${taken#*haproxy}" != "$taken" ] && systemctl --quiet is-active assetmanagerd-proxy.service &&
+      grep -q 'bind 127.0.0.1:{{ assetmanagerd_agent_port | int }}$' /etc/assetmanagerd-proxy/haproxy.cfg; then
+      echo proxy
+    elif [ -n "$taken" ] && [ "$listen" = "127.0.0.1:{{ assetmanagerd_agent_port | int }} (Stream)" ] &&
       systemctl --quiet is-active assetmanagerd-agent.socket; then
       echo listens
     else
@@ -62,8 +72,8 @@
 
 - name: See that the agent's port is free
   ansible.builtin.assert:
-    that: assetmanagerd_agent__socket.stdout in ['', 'listens']
+    that: assetmanagerd_agent__socket.stdout in ['', 'listens', 'proxy']
     fail_msg: >-
       Another program listens on the agent's port: {{ assetmanagerd_agent__socket.stdout | split | join(' ') }}.
-      If it is the proxy, run "systemctl disable --now assetmanagerd-proxy" on {{ inventory_hostname }}. Otherwise set assetmanagerd_agent_port.
+      Stop it, or set assetmanagerd_agent_port.
     quiet: true

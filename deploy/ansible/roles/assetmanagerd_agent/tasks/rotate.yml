@@ -24,4 +24,4 @@
   when:
     - not ansible_check_mode
     - assetmanagerd__running
-    - assetmanagerd_agent__certificates is changed
+    - assetmanagerd_agent__certificates is changed or assetmanagerd__request is changed

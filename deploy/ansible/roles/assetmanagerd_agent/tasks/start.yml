@@ -18,21 +18,23 @@
       The playbook assetmanagerd.cluster.upgrade replaces it.
   when: assetmanagerd_agent__outdated and not assetmanagerd_agent__upgrade
 
-# It shortens the start. The second run is for a first one that began with the former program.
-- name: Have the class archive ready  # noqa: command-instead-of-module
-  ansible.builtin.command: systemctl start assetmanagerd-classes.service
-  loop: [1, 2]
-  changed_when: true
-  failed_when: false
-  when: assetmanagerd_agent__outdated and assetmanagerd_agent__upgrade
+- name: Have the class archive ready where calls may wait for the start
+  ansible.builtin.import_role:
+    name: assetmanagerd.cluster.assetmanagerd
+    tasks_from: classes
+  when: (assetmanagerd_agent__outdated and assetmanagerd_agent__upgrade) or assetmanagerd_agent__socket.stdout == 'proxy'
 
 - name: Start the agent
   block:
+    - name: Replace the proxy
+      ansible.builtin.include_tasks: take_port.yml
+      when: assetmanagerd_agent__socket.stdout == 'proxy'
+
     # Only a new port restarts the socket, because that drops the calls that wait in it.
     - name: Listen on the agent's port
       ansible.builtin.systemd:
         name: assetmanagerd-agent.socket
-        state: "{{ 'started' if assetmanagerd_agent__socket.stdout == 'listens' else 'restarted' }}"
+        state: "{{ 'started' if assetmanagerd_agent__socket.stdout in ['listens', 'proxy'] else 'restarted' }}"
         enabled: true
         daemon_reload: true
 
@@ -56,19 +58,8 @@
         state: "{{ assetmanagerd_agent__replacement.stdout | default('started') }}"
         enabled: true
 
-    # Not /readyz: an agent is also ready while it answers without the cluster.
-    - name: Wait until the cluster accepts the agent
-      ansible.builtin.uri:
-        url: "http://127.0.0.1:{{ assetmanagerd_agent_health_port }}/metrics"
-        return_content: true
-        use_proxy: false
-      register: assetmanagerd_agent__metrics
-      until: assetmanagerd_agent__metrics.content | default('') is search('(?m)^assetmanager_agent_connected[^ ]* 1')
-      retries: 30
-      delay: 2
-      # The page is long.
-      no_log: true
-      when: not ansible_check_mode
+    - name: See that the agent works
+      ansible.builtin.import_tasks: connected.yml
   rescue:
     # Without the calls that the old process goes on serving.
     - name: Read the agent's log  # noqa: risky-shell-pipe

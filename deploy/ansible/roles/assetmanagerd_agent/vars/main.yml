@@ -36,9 +36,15 @@ assetmanagerd_agent__basics:
   OTEL_PROMETHEUS_PORT: "{{ assetmanagerd_agent_health_port }}"
   CACHE_DIR: "{{ assetmanagerd_files_dir }}/agent-cache"
   PREPARE_ROOTS: "{{ assetmanagerd_files_dir }}/jails"
-  TLS_MODE: "{{ assetmanagerd_tls_mode }}"
-  TLS_PEER_NAMES: "{{ assetmanagerd_tls_peer_names | join(',') }}"
-  ACCESS_POLICY: "{{ assetmanagerd_agent_access_policy | join(',') }}"
+  TLS_MODE: "{{ assetmanagerd__tls }}"
+  TLS_PEER_NAMES: "{{ assetmanagerd__peer_names | join(',') }}"
+  ACCESS_POLICY: >-
+    {{ ((assetmanagerd__managed_policy + assetmanagerd_agent__consumers if assetmanagerd__managed else []) + assetmanagerd_agent_access_policy)
+       | join(',') | regex_replace('[=+] *consumer(?= *([+,]|$))', assetmanagerd__snapshotter) }}
+  ALLOW_ANONYMOUS: "{{ assetmanagerd__managed }}"
+
+# metald presents no certificate from a file. Only its own host reaches the agent's API.
+assetmanagerd_agent__consumers: ["anonymous=consumer", "*.clients.assetmanagerd.internal=consumer"]
 
 # A host that changes from a node to an agent must not lose its signature policy, or the owner of its VMs' disks.
 assetmanagerd_agent__inherited: >-
@@ -47,7 +53,7 @@ assetmanagerd_agent__inherited: >-
 
 assetmanagerd_agent__options: >-
   {{ assetmanagerd_agent__basics | dict2items | selectattr('value') | items2dict
-     | combine(assetmanagerd_agent__tls[assetmanagerd_tls_mode], assetmanagerd_agent__inherited, assetmanagerd_agent_config) }}
+     | combine(assetmanagerd_agent__tls[assetmanagerd__tls], assetmanagerd_agent__inherited, assetmanagerd_agent_config) }}
 
 # As for a node: no file can be linked from one path of ReadWritePaths= to another.
 assetmanagerd_agent__writable: >-
@@ -61,6 +67,7 @@ assetmanagerd_agent__hidden: >-
       + (['CACHE_DIR', 'LOCAL_STORAGE_PATH', 'NFS_PATH', 'TLS_KEY_FILE', 'S3_ACCESS_KEY_ID_FILE', 'S3_SECRET_ACCESS_KEY_FILE']
          | map('extract', assetmanagerd_config) | select('defined'))
       + (assetmanagerd_config.BACKUP_LOCATION | default('') | regex_findall('^file://(.+)'))
+      + ([assetmanagerd_xfs_file] if assetmanagerd_xfs_size else [])
       + (assetmanagerd_agent__set_aside.files | default([]) | map(attribute='path') | sort))
      | unique if assetmanagerd_agent__is_node else [] }}
 

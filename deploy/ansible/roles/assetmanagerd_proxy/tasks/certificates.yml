@@ -7,6 +7,7 @@
     group: root
     mode: "0600"
   notify: Reload the proxy
+  when: assetmanagerd_tls_mode | default('') != 'managed'
 
 # HAProxy wants both in one file.
 - name: Install the certificate for health checks
@@ -20,3 +21,27 @@
     mode: "0600"
   no_log: true
   notify: Reload the proxy
+  when: assetmanagerd_tls_mode | default('') != 'managed'
+
+- name: Issue the certificate for health checks
+  when: assetmanagerd_tls_mode | default('') == 'managed'
+  block:
+    - name: Issue the certificate
+      ansible.builtin.include_role:
+        name: assetmanagerd.cluster.assetmanagerd
+        tasks_from: issue
+      vars:
+        assetmanagerd__certificate: {file: /etc/assetmanagerd-proxy/proxy, id: "{{ inventory_hostname }}", kind: proxies}
+
+    - name: Put it into one file with its key  # noqa: risky-shell-pipe
+      ansible.builtin.shell: |
+        set -e
+        umask 077
+        cd /etc/assetmanagerd-proxy
+        if ! cat proxy.crt proxy.key | cmp -s - proxy.pem; then
+          cat proxy.crt proxy.key >proxy.pem
+          echo changed
+        fi
+      register: assetmanagerd_proxy__joined
+      changed_when: "'changed' in assetmanagerd_proxy__joined.stdout"
+      notify: Reload the proxy

@@ -1,0 +1,77 @@
+# Steps of ../run: host 6, which needs no other.
+
+xfs() { # VARIABLE=VALUE...
+  on_stdin 6 DIRECTORY=/mnt/fast DEVICE= FILE=/root/disk SIZE= DRY=False "$@" bash <"$here/../roles/assetmanagerd/files/xfs" 2>&1
+}
+
+no_xfs() { # WORDS VARIABLE=VALUE...
+  local said
+  said=$(xfs "${@:2}") && fail "XFS was made with ${*:2}"
+  grep -F "$1" <<<"$said" || fail "does not say \"$1\": $said"
+}
+
+step_xfs() {
+  step "XFS on an empty device, and on nothing that has data"
+  local device
+  device=$(on 6 'truncate --size 320M /root/disk && losetup --find --show /root/disk')
+  # The device is the machine's, and would outlive the host. Now it goes with its last user.
+  exec 8<"$device"
+  losetup --detach "$device"
+  on 6 "printf x | dd of=$device bs=1M seek=200 conv=fsync status=none"
+  no_xfs "has data" "DEVICE=$device"
+  no_xfs "exists, and is no XFS" SIZE=1G
+  no_xfs "must be like 200G" SIZE=200
+  no_xfs "is no block device" DEVICE=/root/disk
+  on 6 "dd if=/dev/zero of=$device bs=1M seek=200 count=1 conv=fsync status=none"
+  no_xfs "would hide /root/" "DEVICE=$device" DIRECTORY=/root
+  no_xfs "would hide /mnt/" "DEVICE=$device" DIRECTORY=/mnt
+  xfs "DEVICE=$device"
+  [[ -z $(xfs "DEVICE=$device") ]] || fail "a second run changes something"
+  on 6 'echo kept >/mnt/fast/a && cp --reflink=always /mnt/fast/{a,b} && umount /mnt/fast'
+  xfs "DEVICE=$device"
+  on 6 'grep kept /mnt/fast/b && umount /mnt/fast && sed -i /fast/d /etc/fstab && rm /root/disk' || fail "it was formatted again"
+  exec 8<&-
+}
+
+alone=(-e assetmanagerd_package_file=files/next.deb -e assetmanagerd_xfs_size=4G)
+
+step_one_machine() {
+  step "one machine with node and agent, on XFS in a file, that lets snapshots be published"
+  local inventories=(one)
+  inventory ../inventories/one.yml one
+  play site "${alone[@]}" -e assetmanagerd_allow_snapshots=true -e '{"assetmanagerd_access_policy": ["anonymous=producer"]}'
+  grep -q 'An asset was prepared through this agent' "$WORK/site.log" || fail "the agent was not tried"
+  on 6 'findmnt --types xfs /srv/assetmanagerd && findmnt --fstab /srv/assetmanagerd' || fail "there is no XFS"
+  ! agent_sees 6 /var/lib/assetmanagerd-files.xfs || fail "the agent can read the node's blobs"
+  on 6 'cd /etc/assetmanagerd && grep =host+snapshotter assetmanagerd.env && grep anonymous=consumer+snapshotter agent.env' || fail "a role is missing"
+  on 6 'cd /etc/assetmanagerd && grep CONFINE_HOSTS=.true assetmanagerd.env && grep OFFLINE_LEASES=.true agent.env' || fail "a new option is missing"
+  on 6 assetmanagerd doctor || fail "doctor finds a problem"
+}
+
+step_own_certificates() {
+  step "upgrade gives that machine the operator's own certificates, and site checks the agent's"
+  local inventories=(one own)
+  cat >"$WORK/own.yml" <<END
+assetmanagerd_proxy: {hosts: {solo: {assetmanagerd_proxy_port: 8095}}}
+all:
+  vars:
+    assetmanagerd_tls_mode: file
+    assetmanagerd_tls_peer_names: ["*.nodes.example"]
+    assetmanagerd_agent_config: {ALLOW_ANONYMOUS: true}
+    assetmanagerd_access_policy: ["*.agents.example=host", "anonymous=consumer", "*.people.example=operator"]
+END
+  "$here/certificates" "$WORK/tls" "solo=$NET.16" "agent:solo-agent=$NET.16"
+  play upgrade "${alone[@]}"
+  LOOPBACK=DNS:localhost "$here/certificates" "$WORK/tls" "solo=$NET.16" "agent:solo-agent=$NET.16"
+  play rotate_certs
+  on 6 cat /etc/assetmanagerd-agent/agent.crt | cmp - "$WORK/tls/solo-agent.crt" || fail "the agent has its former certificate"
+  on 6 "grep -qxF '$(sed -n 3p "$WORK/tls/proxy.crt")' /etc/assetmanagerd-proxy/proxy.pem" || fail "the proxy has its former certificate"
+  play site --tags trial
+  for words in 'An asset was prepared' 'lacks IP:127.0.0.1' https://localhost:8093; do
+    grep -qF "$words" "$WORK/site.log" || fail "site does not say: $words"
+  done
+  LOOPBACK=DNS:other.example "$here/certificates" "$WORK/tls" "agent:solo-agent=$NET.16"
+  on_stdin 6 'cat >/etc/assetmanagerd-agent/agent.crt' <"$WORK/tls/solo-agent.crt"
+  refused site "must have the alternative name IP:127.0.0.1" --tags trial
+  "$here/hosts" crash 6
+}

@@ -1,0 +1,155 @@
+# Steps of ../run: upgrades under load.
+
+loads=()
+begin_load() { # on every host, as its own VMs are
+  for host in 1 2 3; do
+    local nodes=("$NET.$((10 + host)):8083" "$NET.$((11 + host % 3)):8083" "$NET.$((11 + (host + 1) % 3)):8083")
+    on_stdin "$host" 'cat >/root/load' <"$here/load"
+    on "$host" python3 /root/load kernel /srv/assetmanagerd/jails "${nodes[@]}" >"$WORK/load$host.log" 2>&1 &
+    loads+=($!)
+  done
+}
+
+end_load() {
+  for host in 1 2 3; do on "$host" pkill -TERM -f /root/load; done
+  for host in 1 5; do on "$host" pkill -TERM -f /root/metald; done
+  for load in "${loads[@]}"; do wait "$load" || failed=1; done
+  tail -n 12 "$WORK"/load?.log
+  grep -v '^started' "$WORK"/metald?.log
+  [[ -z ${failed:-} ]] || fail "calls failed"
+  # A lease that was taken twice is left over, because the client releases one.
+  for asset in kernel rootfs; do no_leases "$asset"; done
+}
+
+vms_of() { grep -c '^started' "$WORK/metald$1.log" || true; }
+has_vms() { (($(vms_of "$1") >= $2)); }
+
+more_vms() {
+  local host
+  for host in 1 5; do await has_vms "$host" $(($(vms_of "$host") + 10)); done
+}
+
+begin_vms() {
+  on 1 'head -c 3000000 /dev/urandom >/tmp/rootfs'
+  cli 1 asset get rootfs >/dev/null 2>&1 || cli 1 asset upload /tmp/rootfs --type rootfs --id rootfs --label docker_image=example
+  for host in 1 5; do
+    on_stdin "$host" 'cat >/root/metald' <"$here/metald"
+    on "$host" python3 /root/metald 8093 /srv/assetmanagerd/jails >"$WORK/metald$host.log" 2>&1 &
+    loads+=($!)
+  done
+  more_vms
+}
+
+step_dependents() {
+  step "upgrade and restore stop nothing while a unit would stop with a node"
+  for host in 1 2 4; do metald "$host" Wants; done
+  metald 3 Requires
+  local before
+  before=$(processes assetmanagerd && processes metald)
+  refused upgrade "On n3, a stop of the node also stops metald.service" "${upgrade[@]}"
+  grep -qF Wants=assetmanagerd.service "$WORK/upgrade.log" || fail "upgrade names no remedy"
+  metald 3 PartOf
+  refused restore "On n3, a stop of the node also stops metald.service" -e assetmanagerd_restore_from=/nowhere "${upgrade[@]}"
+  metald 3 Wants
+  [[ $(processes assetmanagerd && processes metald) == "$before" ]] || fail "something was stopped"
+}
+
+before_the_stop() { # HOST FILE: whether it was written before the node last stopped
+  (($(on "$1" stat --format %Z "$2" || echo 99999999999) <= $(date --date "$(property "$1" assetmanagerd ActiveExitTimestamp)" +%s)))
+}
+
+step_upgrade() {
+  step "upgrade: nodes, then agents, while VMs start at nodes, and through agents by clients that never retry"
+  local before version
+  before=$(processes metald)
+  version=$(dpkg-deb --field "${newer:-$package}" Version)
+  begin_vms
+  begin_load
+  play upgrade "${upgrade[@]}"
+  grep -q 'Waiting for assetmanagerd-classes' "$WORK/upgrade.log" || fail "upgrade does not say what it waits for"
+  for host in 1 5; do
+    on "$host" "ls -l /proc/$(property "$host" assetmanagerd-agent MainPID)/fd" | grep -e -next.jar >/dev/null || fail "host $host runs the former agent"
+    on "$host" "grep -q 'classes-.*[.]jsa' /proc/$(property "$host" assetmanagerd-agent MainPID)/maps" || fail "the agent of host $host has no class archive"
+    on "$host" journalctl --unit assetmanagerd-agent | grep -E 'NoClassDefFound|ClassNotFound|ZipException|NoSuchFile.*jar' && fail "an agent missed its jars"
+    more_vms
+    on "$host" systemctl restart assetmanagerd-agent
+  done
+  more_vms
+  end_load
+  [[ $(processes metald) == "$before" ]] || fail "metald was stopped"
+  for host in 1 2 3 4; do
+    [[ $(on "$host" assetmanagerd version) == "assetmanagerd $version" ]] || [[ -z $newer ]] || fail "n$host does not have $version"
+    before_the_stop "$host" /var/lib/dpkg/info/assetmanagerd.list || fail "n$host was stopped before it had its package"
+    on "$host" journalctl --unit assetmanagerd | grep -E 'NoClassDefFound|ClassNotFound|ZipException|NoSuchFile.*jar' && fail "n$host missed its jars"
+  done
+  before_the_stop 1 '/var/cache/assetmanagerd/classes-*.jsa' || fail "n1 was stopped before it had its class archive"
+  on 1 "grep -qa '[.]jsa' /proc/$(property 1 assetmanagerd MainPID)/cmdline" || fail "n1 has started without the archive"
+  [[ -z $newer || $(cli 1 cluster status -o json | grep -oF "\"$version\"" | wc -l) == 4 ]] || fail "not all nodes run $version"
+  as_in_the_inventory
+  play upgrade "${upgrade[@]}"
+  unchanged upgrade
+}
+
+step_format_level() {
+  step "format_level: the cluster uses what its program knows"
+  play format_level
+  cli 1 cluster upgrade | grep already || fail "the level was not raised"
+  play format_level
+  grep -q '^n1 .*changed=0 ' "$WORK/format_level.log" || fail "format_level changed something that was as it should be"
+}
+
+step_doctor() {
+  step "doctor checks the services of each kind of host, and finds a unit that would stop with the node"
+  for host in 1 2 5; do on "$host" assetmanagerd doctor || fail "doctor finds a problem on host $host"; done
+  metald 3 Requires
+  doctor 3 dependent-units | grep "'problem'.*metald.service.*Wants=" || fail "doctor does not find metald"
+  metald 3 Wants
+  doctor 3 dependent-units | grep "'ok'" || fail "doctor does not accept Wants="
+}
+
+step_agent_handover() {
+  step "a client like metald, while its agent's new process needs 20 s, cannot start, and cannot reach the cluster"
+  local client playbook before paused=/srv/assetmanagerd/paused options=("${upgrade[@]}" --limit vm1)
+  on_stdin 5 'cat >/root/metald' <"$here/metald"
+  on 5 python3 /root/metald 8093 /srv/assetmanagerd/jails >"$WORK/metald5.log" 2>&1 &
+  client=$!
+  await has_vms 5 10
+
+  # The JVM creates this file, and waits until it is gone.
+  before=$(property 5 assetmanagerd-agent MainPID)
+  play upgrade "${options[@]}" \
+    -e "assetmanagerd_agent_java_options='-XX:TieredStopAtLevel=1 -XX:+UnlockDiagnosticVMOptions -XX:+PauseAtStartup -XX:PauseAtStartupFile=$paused'" &
+  playbook=$!
+  until on 5 test -e $paused; do
+    kill -0 "$playbook" || fail "upgrade has started no new process"
+    sleep 1
+  done
+  await has_vms 5 $(($(vms_of 5) + 44)) # at most two a second
+  on 5 rm $paused
+  wait "$playbook" || fail "upgrade has failed"
+  await on 5 test ! -e "/proc/$before"
+
+  before=$(property 5 assetmanagerd-agent MainPID)
+  refused upgrade "cannot listen on" "${options[@]}" -e assetmanagerd_agent_peer_port=22
+  refused upgrade "this node belongs to the cluster" "${options[@]}" -e assetmanagerd_cluster_id=another
+  [[ $(on 5 pgrep --uid assetmanagerd-agent) == "$before" ]] || fail "the old process does not go on alone"
+  play upgrade "${options[@]}"
+  await on 5 test ! -e "/proc/$before"
+  await has_vms 5 $(($(vms_of 5) + 50)) # longer than the watchdog waits
+  on 5 pkill -TERM -f /root/metald
+  wait "$client" || fail "calls failed: $(grep -v '^started' "$WORK/metald5.log")"
+  tail -n 1 "$WORK/metald5.log"
+  [[ $(property 5 assetmanagerd-agent NRestarts) == 0 ]] || fail "systemd has restarted the agent"
+  play upgrade "${options[@]}"
+  grep -q '^vm1 .*changed=0 ' "$WORK/upgrade.log" || fail "upgrade changed something that was as it should be"
+}
+
+step_new_options() {
+  step "hosts have the options for new installations only if their first package knew them"
+  local host wanted
+  wanted=$(dpkg-deb --info "$package" postinst | grep -c CONFINE_HOSTS || true)
+  for host in 1 2 3 4; do
+    [[ $(on "$host" grep -c CONFINE_HOSTS=.true /etc/assetmanagerd/assetmanagerd.env) == "$wanted" ]] || fail "CONFINE_HOSTS is wrong on n$host"
+  done
+  [[ $(on 5 grep -c OFFLINE_LEASES=.true /etc/assetmanagerd/agent.env) == "$wanted" ]] || fail "OFFLINE_LEASES is wrong on vm1"
+}
