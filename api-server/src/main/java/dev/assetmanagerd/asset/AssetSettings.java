@@ -3,14 +3,29 @@ package dev.assetmanagerd.asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.image.ImageCheck;
 import java.time.Duration;
+import java.util.function.Supplier;
 
 /**
  * Settings for registering assets.
  *
- * @param backend the backend that assets in the configured store are recorded with
+ * @param store changes when a move finishes
  * @param maxBytes size of the largest asset
  * @param fetchTimeout how long to wait for an asset's bytes if the caller sent no deadline
  * @param check what to do about files that cannot boot
  */
 public record AssetSettings(
-    StorageBackend backend, long maxBytes, Duration fetchTimeout, ImageCheck check) {}
+    Supplier<StoreInUse> store, long maxBytes, Duration fetchTimeout, ImageCheck check) {
+  public AssetSettings(
+      StorageBackend backend, long maxBytes, Duration fetchTimeout, ImageCheck check) {
+    this(new StoreInUse(backend, ""), maxBytes, fetchTimeout, check);
+  }
+
+  public AssetSettings following(Supplier<StoreInUse> moving) {
+    return new AssetSettings(moving, maxBytes, fetchTimeout, check);
+  }
+
+  /** The backend that assets in the store are recorded with now. */
+  public StorageBackend backend() {
+    return store.get().backend();
+  }
+}

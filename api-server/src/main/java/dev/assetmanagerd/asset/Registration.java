@@ -76,11 +76,13 @@ public final class Registration {
   /**
    * Blocks until the asset is registered.
    *
-   * @param wanted valid; size 0 and an empty checksum are replaced by those of the stored bytes
+   * @param asked valid; size 0 and an empty checksum are replaced by those of the stored bytes
    * @param onlyInTerm if set, the asset is registered only while this term lasts
    */
-  Asset register(CallScope scope, Asset wanted, List<ByteString> given, OptionalLong onlyInTerm)
+  Asset register(CallScope scope, Asset asked, List<ByteString> given, OptionalLong onlyInTerm)
       throws IOException {
+    StoreInUse inUse = settings.store().get();
+    Asset wanted = inUse.record(asked);
     BlobReader store = reader(wanted.getBackend());
     Optional<Outcome> before = registry.replayed(scope, registry.deadline());
     if (before.isPresent()) {
@@ -98,6 +100,7 @@ public final class Registration {
             .setRegisterAsset(
                 SignatureSlots.registering(toStore)
                     .setAsset(asset)
+                    .setStoreId(inUse.id())
                     .setSparseDigest(content.sparseDigest(asset.getChecksum())));
     onlyInTerm.ifPresent(command::setOnlyInTerm);
     AssetRegistered registered =

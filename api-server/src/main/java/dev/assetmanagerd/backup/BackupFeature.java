@@ -15,6 +15,7 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.ExecutorService;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
 /** Backups: their service, and the leader's jobs that make them and forget old ones. */
 public final class BackupFeature {
@@ -39,7 +40,7 @@ public final class BackupFeature {
       Optional<BackupPlace> place,
       Function<Path, LogPosition> copier,
       BlobReader blobs,
-      StorageBackend backend)
+      Supplier<StorageBackend> backend)
       throws IOException {
     place.ifPresent(node::closeAtStop);
     BackupWork.clear(options.work());

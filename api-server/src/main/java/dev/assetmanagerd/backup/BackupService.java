@@ -34,6 +34,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 
 /** The backup service for operators. Each call has its own thread. */
 final class BackupService implements BackupServiceGrpc.AsyncService {
@@ -48,7 +49,7 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
   private final LeaderJobs leader;
   private final BackupRetention retention;
   private final BlobReader blobs;
-  private final StorageBackend backend;
+  private final Supplier<StorageBackend> backend;
   private final Executor threads;
 
   /**
@@ -64,7 +65,7 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
       LeaderJobs leader,
       BackupRetention retention,
       BlobReader blobs,
-      StorageBackend backend,
+      Supplier<StorageBackend> backend,
       Executor threads) {
     this.options = options;
     this.place = place;
@@ -209,7 +210,7 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
               .setLeases(found.manifest().counts().leases())
               .setBlobs(found.manifest().blobCount());
       if (request.getCheckBlobs()) {
-        BlobCheck check = BlobCheck.of(found, blobs, backend);
+        BlobCheck check = BlobCheck.of(found, blobs, backend.get());
         verified
             .setBlobsChecked(check.checked())
             .setBlobsMissing(check.missing())

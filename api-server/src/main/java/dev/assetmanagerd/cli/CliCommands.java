@@ -22,6 +22,7 @@ import dev.assetmanagerd.cli.help.CommandHelp;
 import dev.assetmanagerd.cli.importer.ImportCommand;
 import dev.assetmanagerd.cli.lease.LeaseCommands;
 import dev.assetmanagerd.cli.lease.SessionCommands;
+import dev.assetmanagerd.cli.store.StoreCommands;
 import java.time.Duration;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -44,6 +45,7 @@ public final class CliCommands {
           .put("gc", GarbageCommand.class)
           .put("quota", QuotaCommands.class)
           .put("cluster", ClusterCommands.class)
+          .put("store", StoreCommands.class)
           .put("audit", AuditCommands.class)
           .put("context", ContextCommands.class)
           .put("import", ImportCommand.class)

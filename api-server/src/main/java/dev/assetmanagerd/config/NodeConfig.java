@@ -318,6 +318,7 @@ public record NodeConfig(
     LeaseOptions.check(values);
     Overlaps.checkDirectories(values);
     values.requireValid();
+    values.next = NextStore.read(environment, values);
     return of(values);
   }
 
@@ -342,6 +343,11 @@ public record NodeConfig(
         TelemetryOptions.tracing(values),
         TelemetryOptions.metrics(values),
         values);
+  }
+
+  /** This configuration with the store that the cluster may move to. */
+  public Optional<NodeConfig> withNextStore() {
+    return values.next.map(next -> of(next).withCluster(cluster));
   }
 
   /** Returns a copy with other cluster settings. */

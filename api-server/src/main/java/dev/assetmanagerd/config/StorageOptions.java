@@ -34,6 +34,9 @@ public final class StorageOptions {
               "Whether NFS_PATH has to be on an NFS mount. Without this check, a missing mount"
                   + " would look like an empty store.");
 
+  public static final Option<Path> NEXT_STORE_FILE =
+      ALL.add("NEXT_STORE_FILE", OptionTypes.PATH)
+          .help("Environment file that describes the target of `store move`.");
   public static final Option<Duration> STORAGE_TIMEOUT =
       ALL.add("STORAGE_TIMEOUT", OptionTypes.DURATION, "30s")
           .help(
@@ -175,6 +178,23 @@ public final class StorageOptions {
       case NFS -> Optional.of(NFS_PATH);
       case S3 -> Optional.empty();
     };
+  }
+
+  /** The directory or URL of the store, without secrets. */
+  public static String name(Values values) {
+    NodeConfig.S3 s3 = S3Options.read(values);
+    return root(values)
+        .map(root -> values.get(root).toString())
+        .orElseGet(
+            () ->
+                s3.endpoint()
+                        .map(
+                            url ->
+                                url.toString().replaceFirst("//.*@", "//").replaceFirst("/$", ""))
+                        .orElse("s3:/")
+                    + "/"
+                    + s3.bucket().orElseThrow()
+                    + (s3.prefix().isEmpty() ? "" : "/" + s3.prefix()));
   }
 
   /** Checks these options and those for S3. */

@@ -26,6 +26,9 @@ public final class Values {
   private final Set<String> empty = new HashSet<>();
   private final List<String> problems = new ArrayList<>();
 
+  /** The same options with the store of NEXT_STORE_FILE. */
+  Optional<Values> next = Optional.empty();
+
   private Values() {}
 
   /** Reads the options of these groups. Any other variable with the prefix is a problem. */

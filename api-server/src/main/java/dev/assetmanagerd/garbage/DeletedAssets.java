@@ -32,6 +32,7 @@ import io.grpc.Deadline;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /** Lists the assets that can be undeleted, brings them back, and purges them early. */
@@ -43,7 +44,7 @@ final class DeletedAssets {
   private static final int READ_AT_ONCE = 100;
 
   private final RegistryAccess registry;
-  private final StorageBackend backend;
+  private final Supplier<StorageBackend> backend;
   private final BlobReader store;
   private final StoredContent content;
 
@@ -51,7 +52,10 @@ final class DeletedAssets {
    * @param backend the backend that assets in the store are recorded with
    */
   DeletedAssets(
-      RegistryAccess registry, StorageBackend backend, BlobReader store, StoredContent content) {
+      RegistryAccess registry,
+      Supplier<StorageBackend> backend,
+      BlobReader store,
+      StoredContent content) {
     this.backend = backend;
     this.store = store;
     this.content = content;
@@ -138,7 +142,7 @@ final class DeletedAssets {
 
   /** After a deletion, the owner of a registered path may put another file there. */
   private boolean isAtOwnPath(Asset asset) {
-    return asset.getBackend() == backend && !Sha256.isLocationOfAny(asset.getLocation());
+    return asset.getBackend() == backend.get() && !Sha256.isLocationOfAny(asset.getLocation());
   }
 
   private void checkUnchanged(CallScope scope, Asset asset) throws IOException {
@@ -150,7 +154,7 @@ final class DeletedAssets {
     scope.doing(
         "the " + file.sizeBytes() + " bytes of the asset are being read",
         () -> content.timeLeft(file));
-    Sha256 digest = content.digest(backend, store, file, registry.deadlineForLongWork());
+    Sha256 digest = content.digest(backend.get(), store, file, registry.deadlineForLongWork());
     scope.done();
     if (!asset.getChecksum().isEmpty() && !asset.getChecksum().equals(digest.hex())) {
       throw changed(asset);

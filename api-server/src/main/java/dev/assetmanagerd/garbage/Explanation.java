@@ -23,6 +23,7 @@ import java.time.Clock;
 import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 
 /** Explains whether a collection would delete an asset now, and why. Changes nothing. */
 final class Explanation {
@@ -31,7 +32,7 @@ final class Explanation {
   private static final int MAX_LEASES = 100_000;
 
   private final RegistryAccess registry;
-  private final StorageBackend backend;
+  private final Supplier<StorageBackend> backend;
   private final GarbageOptions options;
   private final Clock clock;
 
@@ -40,7 +41,10 @@ final class Explanation {
    * @param clock wall time
    */
   Explanation(
-      RegistryAccess registry, StorageBackend backend, GarbageOptions options, Clock clock) {
+      RegistryAccess registry,
+      Supplier<StorageBackend> backend,
+      GarbageOptions options,
+      Clock clock) {
     this.backend = backend;
     this.registry = registry;
     this.options = options;
@@ -149,12 +153,12 @@ final class Explanation {
               .formatted(asset.getLocation()));
     }
     boolean condemned = view.blobs().isCondemned(asset.getBackend(), asset.getLocation());
-    if (condemned && asset.getBackend() != backend) {
+    if (condemned && asset.getBackend() != backend.get()) {
       return reason(
           Kind.KIND_DELETING,
           ("it is being deleted, but its blob %s is in %s and this cluster stores assets in %s: it"
                   + " waits for a leader that is configured for its store")
-              .formatted(asset.getLocation(), asset.getBackend(), backend));
+              .formatted(asset.getLocation(), asset.getBackend(), backend.get()));
     }
     return reason(
         Kind.KIND_DELETING,

@@ -14,6 +14,7 @@ import dev.assetmanagerd.leader.Schedule;
 import dev.assetmanagerd.storage.blob.BlobParts;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import java.time.Duration;
+import java.util.function.Supplier;
 
 /** Garbage collection: the {@link Reaper}, the {@link GarbageCollection} and the sweeps. */
 public final class GarbageFeature {
@@ -31,7 +32,7 @@ public final class GarbageFeature {
   public GarbageFeature(
       NodeContext node,
       GarbageOptions options,
-      StorageBackend backend,
+      Supplier<StorageBackend> backend,
       BlobStore blobs,
       BlobParts parts,
       StoredContent content) {

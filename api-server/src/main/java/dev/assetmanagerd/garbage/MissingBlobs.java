@@ -21,6 +21,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -39,13 +40,13 @@ final class MissingBlobs {
   private static final int PAGE = 256;
 
   private final RegistryAccess registry;
-  private final StorageBackend backend;
+  private final Supplier<StorageBackend> backend;
   private final BlobReader reader;
   private final BlobQuarantine quarantine;
 
   MissingBlobs(
       RegistryAccess registry,
-      StorageBackend backend,
+      Supplier<StorageBackend> backend,
       BlobReader reader,
       BlobQuarantine quarantine) {
     this.quarantine = quarantine;
@@ -110,7 +111,7 @@ final class MissingBlobs {
   }
 
   private List<Asset> page(@Nullable String afterId) {
-    return registry.readLocal(view -> view.blobs().stored(backend, afterId, PAGE));
+    return registry.readLocal(view -> view.blobs().stored(backend.get(), afterId, PAGE));
   }
 
   /**

@@ -18,6 +18,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
@@ -34,14 +35,14 @@ final class OrphanBlobs {
   private static final int MAX_FOUND = 100_000;
 
   private final RegistryAccess registry;
-  private final StorageBackend backend;
+  private final Supplier<StorageBackend> backend;
   private final BlobLister lister;
   private final Runnable wakeReaper;
   private final FailPoints failPoints;
 
   OrphanBlobs(
       RegistryAccess registry,
-      StorageBackend backend,
+      Supplier<StorageBackend> backend,
       BlobLister lister,
       Runnable wakeReaper,
       FailPoints failPoints) {
@@ -86,7 +87,9 @@ final class OrphanBlobs {
                       term,
                       Command.newBuilder()
                           .setCondemnBlobs(
-                              CondemnBlobs.newBuilder().setBackend(backend).addAllLocations(batch)))
+                              CondemnBlobs.newBuilder()
+                                  .setBackend(backend.get())
+                                  .addAllLocations(batch)))
                   .getBlobsCondemned()
                   .getLocationsList());
       batch.stream()
@@ -127,7 +130,8 @@ final class OrphanBlobs {
       check.run();
       List<String> locations = batch.stream().map(BlobStat::location).toList();
       Set<String> unreferenced =
-          new HashSet<>(registry.readLocal(view -> view.blobs().unreferenced(backend, locations)));
+          new HashSet<>(
+              registry.readLocal(view -> view.blobs().unreferenced(backend.get(), locations)));
       batch.stream()
           .filter(blob -> unreferenced.contains(blob.location()))
           .forEach(blob -> orphans.put(blob.location(), blob.sizeBytes()));

@@ -28,6 +28,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -56,7 +57,7 @@ final class Reaper implements LeaderJob {
 
   private final RegistryAccess registry;
   private final LeaderJobs leader;
-  private final StorageBackend backend;
+  private final Supplier<StorageBackend> backend;
   private final BlobDeleter blobs;
   private final RateLimiter rate;
   private final Counter blobsDeleted;
@@ -88,7 +89,7 @@ final class Reaper implements LeaderJob {
    */
   Reaper(
       NodeContext node,
-      StorageBackend backend,
+      Supplier<StorageBackend> backend,
       BlobDeleter blobs,
       RateLimiter rate,
       Duration interval,
@@ -143,9 +144,11 @@ final class Reaper implements LeaderJob {
   }
 
   private static Work work(RegistryView view, BlobFailures failures, int limit) {
+    // A move deletes nothing. Afterwards, the blobs are deleted from the store that is in use then.
+    boolean paused = view.store().state().hasRunning();
     Map<BlobRef, List<String>> condemned = new LinkedHashMap<>();
     for (BlobRef blob : view.blobs().condemned(limit)) {
-      if (failures.isDue(blob)) {
+      if (!paused && failures.isDue(blob)) {
         condemned.put(blob, new ArrayList<>());
       }
     }
@@ -155,7 +158,7 @@ final class Reaper implements LeaderJob {
       BlobRef blob = new BlobRef(asset.getBackend(), asset.getLocation());
       if (!view.blobs().isCondemned(blob.backend(), blob.location())) {
         purgeable.add(asset.getId());
-      } else if (failures.isDue(blob)) {
+      } else if (!paused && failures.isDue(blob)) {
         condemned.computeIfAbsent(blob, key -> new ArrayList<>()).add(asset.getId());
       } else {
         waits++;
@@ -203,16 +206,19 @@ final class Reaper implements LeaderJob {
    */
   private boolean isStillCondemned(BlobRef blob) {
     registry.awaitLinearizable();
-    return registry.readLocal(view -> view.blobs().isCondemned(blob.backend(), blob.location()));
+    return registry.readLocal(
+        view ->
+            !view.store().state().hasRunning()
+                && view.blobs().isCondemned(blob.backend(), blob.location()));
   }
 
   private boolean delete(BlobRef blob) throws BlobStoreUnavailableException {
     failPoints.hit(FailPoint.DELETE_BEFORE_BLOB);
     try {
-      if (blob.backend() != backend) {
+      if (blob.backend() != backend.get()) {
         throw new IOException(
             "it is stored in %s, but this cluster is configured for %s"
-                .formatted(blob.backend(), backend));
+                .formatted(blob.backend(), backend.get()));
       }
       boolean existed = blobs.delete(blob.location());
       log.info("deleted blob {}{}", blob.location(), existed ? "" : " (it was gone already)");
@@ -266,7 +272,7 @@ final class Reaper implements LeaderJob {
         Command.newBuilder()
             .setForgetBlobs(
                 ForgetBlobs.newBuilder()
-                    .setBackend(backend)
+                    .setBackend(backend.get())
                     .addAllLocations(gone.stream().map(BlobRef::location).toList())));
     failPoints.hit(FailPoint.DELETE_AFTER_PURGE);
   }

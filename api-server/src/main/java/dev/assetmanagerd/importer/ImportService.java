@@ -3,6 +3,7 @@ package dev.assetmanagerd.importer;
 import com.google.protobuf.Message;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.AssetSettings;
+import dev.assetmanagerd.asset.StoreInUse;
 import dev.assetmanagerd.asset.StoredContent;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.Answers;
@@ -37,6 +38,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ExecutorService;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
@@ -70,6 +72,7 @@ public final class ImportService implements ImportServiceGrpc.AsyncService, Auto
   private final RegistryAccess registry;
   private final ImportedRows rows;
   private final ImportedBlobs blobs;
+  private final Supplier<StoreInUse> store;
   private final Clock clock;
 
   /**
@@ -87,6 +90,7 @@ public final class ImportService implements ImportServiceGrpc.AsyncService, Auto
     this.registry = registry;
     this.rows = new ImportedRows(assets, leases, httpSources);
     this.blobs = new ImportedBlobs(readers, content, assets, statThreads);
+    this.store = assets.store();
     this.clock = clock;
   }
 
@@ -111,7 +115,7 @@ public final class ImportService implements ImportServiceGrpc.AsyncService, Auto
     if (before.isPresent()) {
       return assets(before.get().getAssetsImported().getResultsList());
     }
-    ImportAssets.Builder command = ImportAssets.newBuilder();
+    ImportAssets.Builder command = ImportAssets.newBuilder().setStoreId(store.get().id());
     for (OldAsset old : request.getAssetsList()) {
       command.addItems(rows.asset(old));
     }

@@ -4,7 +4,6 @@ import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
-import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.AssetReads;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
@@ -69,7 +68,6 @@ public final class RegistryAssets implements AssetSource {
    * @param working takes the leases that protect assets while they are fetched or copied
    * @param limits for the leases that callers keep
    * @param maxAge how long an asset must be unused to be garbage
-   * @param backend the backend that assets in the configured store are recorded with
    * @param blobs the configured store
    * @param clock wall time
    */
@@ -78,10 +76,9 @@ public final class RegistryAssets implements AssetSource {
       WorkingLeases working,
       LeaseLimits limits,
       Duration maxAge,
-      StorageBackend backend,
       BlobReader blobs,
       Clock clock) {
-    this.companions = new RootfsCompanion(backend, blobs, System::nanoTime);
+    this.companions = new RootfsCompanion(blobs, System::nanoTime);
     this.registry = registry;
     this.working = working;
     this.kept = new KeptLeases(registry, limits);

@@ -19,7 +19,6 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ReadableByteChannel;
 import java.time.Duration;
-import java.util.List;
 import java.util.Optional;
 import java.util.function.LongSupplier;
 
@@ -40,7 +39,6 @@ public final class RootfsCompanion {
   private static final long MAX_REMEMBERED_BYTES = 16 << 20;
   private static final int BYTES_OF_AN_ENTRY = 512;
 
-  private final StorageBackend backend;
   private final BlobReader blobs;
   private final LongSupplier nanoClock;
   private final Cache<String, Known> known =
@@ -49,19 +47,15 @@ public final class RootfsCompanion {
           .weigher((String key, Known what) -> BYTES_OF_AN_ENTRY + what.sizeBytes())
           .build();
 
-  /**
-   * @param backend the backend that assets in the configured store are recorded with; others have
-   *     no metadata
-   */
-  RootfsCompanion(StorageBackend backend, BlobReader blobs, LongSupplier nanoClock) {
-    this.backend = backend;
+  RootfsCompanion(BlobReader blobs, LongSupplier nanoClock) {
+
     this.blobs = blobs;
     this.nanoClock = nanoClock;
   }
 
   boolean mayHaveOne(Asset asset) {
     return asset.getType() == AssetType.ASSET_TYPE_ROOTFS
-        && asset.getBackend() == backend
+        && asset.getBackend() != StorageBackend.STORAGE_BACKEND_HTTP
         && !Sha256.isLocationOfAny(asset.getLocation());
   }
 
@@ -70,7 +64,7 @@ public final class RootfsCompanion {
     if (!mayHaveOne(asset)) {
       return Optional.empty();
     }
-    boolean far = backend != StorageBackend.STORAGE_BACKEND_LOCAL;
+    boolean far = asset.getBackend() != StorageBackend.STORAGE_BACKEND_LOCAL;
     return (far ? remembered(asset) : found(asset)).map(content -> content);
   }
 
@@ -95,7 +89,7 @@ public final class RootfsCompanion {
   }
 
   private Optional<PlacementSource.OfBytes> found(Asset asset) throws IOException {
-    for (String location : locations(asset.getLocation())) {
+    for (String location : BlobCompanion.candidates(asset.getLocation())) {
       Optional<BlobStat> stat = stat(asset, location);
       if (stat.isPresent()) {
         return Optional.of(read(asset, location, stat.get().sizeBytes()));
@@ -147,19 +141,6 @@ public final class RootfsCompanion {
   private static RuntimeException tooLarge(String name, long sizeBytes) {
     return ApiErrors.failedPrecondition(
         name + " has " + sizeBytes + " bytes; at most " + MAX_BYTES + " are placed");
-  }
-
-  /**
-   * Returns where the metadata may be. For {@code x.ext4}, that is {@code x.ext4.metadata.json} or
-   * {@code x.metadata.json}.
-   */
-  private static List<String> locations(String location) {
-    int dot = location.lastIndexOf('.');
-    if (dot <= location.lastIndexOf('/') + 1) {
-      return List.of(BlobCompanion.locationOf(location));
-    }
-    return List.of(
-        BlobCompanion.locationOf(location), BlobCompanion.locationOf(location.substring(0, dot)));
   }
 
   private record Known(Optional<PlacementSource.OfBytes> content, long nanos) {

@@ -67,6 +67,7 @@ record AssetFeature(
    */
   record Inputs(
       NodeConfig config,
+      AssetSettings assets,
       ReplicatedRegistry registry,
       BlobStore blobs,
       LocalCopies copies,
@@ -89,7 +90,7 @@ record AssetFeature(
     RegistryAccess calls = node.registry();
     FailPoints failPoints = node.failPoints();
     BlobStore blobs = in.blobs();
-    AssetSettings assets = config.storage().assets();
+    AssetSettings assets = in.assets();
     AssetFiles files =
         new AssetFiles(
             assets.backend(),
@@ -123,20 +124,14 @@ record AssetFeature(
                 failPoints));
     var garbage =
         new GarbageFeature(
-            node, config.garbage(), assets.backend(), blobs, in.transfers().parts(), content);
+            node, config.garbage(), assets::backend, blobs, in.transfers().parts(), content);
     AccessTracker access =
         node.closeAtStop(new AccessTracker(in.registry(), timer, ACCESS_FLUSH_INTERVAL));
     var leases =
         new WorkingLeases(calls, timer, "prepare:" + node.nodeId() + ":", WorkingLeases.TTL);
     AssetSource source =
         new RegistryAssets(
-            calls,
-            leases,
-            config.leases(),
-            config.garbage().maxAge(),
-            assets.backend(),
-            blobs,
-            node.clock());
+            calls, leases, config.leases(), config.garbage().maxAge(), blobs, node.clock());
     Preparation preparation =
         new Preparation(
             source,

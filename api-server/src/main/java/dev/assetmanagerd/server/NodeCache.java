@@ -1,6 +1,7 @@
 package dev.assetmanagerd.server;
 
 import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.asset.AssetSettings;
 import dev.assetmanagerd.cluster.blob.PeerBlobs;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.StorageKind;
@@ -71,6 +72,7 @@ final class NodeCache {
 
   private static boolean isNeeded(NodeConfig config) {
     return config.storage().kind() != StorageKind.LOCAL
+        || config.withNextStore().filter(NodeCache::isNeeded).isPresent()
         || !config.storage().http().hosts().isEmpty();
   }
 
@@ -115,13 +117,18 @@ final class NodeCache {
    *
    * @param store the configured one
    */
-  void scrub(NodeContext node, NodeConfig config, BlobStore store, LocalCopies copies) {
+  void scrub(
+      NodeContext node,
+      NodeConfig config,
+      AssetSettings assets,
+      BlobStore store,
+      LocalCopies copies) {
     NodeConfig.Scrub options = config.storage().scrub();
     if (options.bytesPerSecond() > 0) {
       var unused =
           new Scrub(
               node,
-              config.storage().assets(),
+              assets,
               config.garbage().uploadGrace(),
               store,
               copies,

@@ -28,6 +28,7 @@ import dev.assetmanagerd.channel.ChannelWarming;
 import dev.assetmanagerd.channel.v1.ChannelServiceGrpc;
 import dev.assetmanagerd.cluster.ClusterFeature;
 import dev.assetmanagerd.cluster.blob.PeerBlobs;
+import dev.assetmanagerd.cluster.member.MemberStatuses;
 import dev.assetmanagerd.cluster.peer.NodeLinks;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.PullOptions;
@@ -49,6 +50,9 @@ import dev.assetmanagerd.importer.v1.ImportServiceGrpc;
 import dev.assetmanagerd.label.v1.LabelServiceGrpc;
 import dev.assetmanagerd.lease.LeaseService;
 import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
+import dev.assetmanagerd.move.CurrentStore;
+import dev.assetmanagerd.move.StoreService;
+import dev.assetmanagerd.move.Stores;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.process.ProgramVersion;
 import dev.assetmanagerd.pull.ImageService;
@@ -60,11 +64,11 @@ import dev.assetmanagerd.raft.ReplicatedRegistry;
 import dev.assetmanagerd.search.v1.SearchServiceGrpc;
 import dev.assetmanagerd.setup.Backups;
 import dev.assetmanagerd.setup.Closing;
-import dev.assetmanagerd.setup.OpenedStore;
 import dev.assetmanagerd.setup.SignaturePolicies;
 import dev.assetmanagerd.setup.StartException;
 import dev.assetmanagerd.signature.v1.SignatureServiceGrpc;
 import dev.assetmanagerd.storage.blob.BlobStore;
+import dev.assetmanagerd.store.v1.StoreServiceGrpc;
 import dev.assetmanagerd.transfer.TransferSettings;
 import dev.assetmanagerd.transfer.UploadLimits;
 import dev.assetmanagerd.watch.Watches;
@@ -73,6 +77,7 @@ import java.io.IOException;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.concurrent.ExecutorService;
+import java.util.function.Supplier;
 
 /**
  * The list of a node's features. Each gets a {@link NodeContext}, and adds its services, leader
@@ -116,13 +121,18 @@ record NodeFeatures(
             failPoints,
             parts::add);
 
-    BlobStore blobs = resources.store().blobs();
+    Stores stores = resources.stores();
+    stores.follow(node);
+    CurrentStore blobs = resources.store();
+    AssetSettings assets = config.storage().assets().following(stores::inUse);
+    var members = new MemberStatuses(node.nodeId(), raft::peers, member.local(), member.links());
+    node.serve(StoreServiceGrpc.bindService(new StoreService(node, stores, blobs, members)));
     NodeCache cache = NodeCache.open(config, raft, node.meters(), parts);
-    LocalCopies copies = cache.copies(new PeerBlobs(member.links(), System::nanoTime));
+    LocalCopies copies =
+        stores.addTo(cache.copies(new PeerBlobs(member.links(), System::nanoTime)));
     SignatureCheck signatures = SignaturePolicies.open(config, parts);
     signatures.registerMetrics(node.meters());
-    var registrar =
-        new LeaderRegistrar(node.registry(), blobs, copies, signatures, config.storage().assets());
+    var registrar = new LeaderRegistrar(node.registry(), blobs, copies, signatures, assets);
     var builderd = parts.add(new LateConnections(resources.security()::toServices));
     Builds builds =
         BuildFeature.start(
@@ -134,10 +144,11 @@ record NodeFeatures(
     var inputs =
         new AssetFeature.Inputs(
             config,
+            assets,
             registry,
             blobs,
             copies,
-            transferSettings(config, resources.store()),
+            transferSettings(config, resources),
             resources.placement(),
             builds,
             signatures);
@@ -155,8 +166,8 @@ record NodeFeatures(
                 forAssets.assets().indexes(),
                 cache.streamsForAgents(prefetcher),
                 prefetcher::expects)));
-    cache.scrub(node, config, blobs, copies);
-    startBackups(node, config, raft, blobs);
+    cache.scrub(node, config, assets, blobs, copies);
+    startBackups(node, config, raft, blobs, assets::backend);
     ClusterFeature.start(
         node,
         config.cluster().clusterId(),
@@ -179,7 +190,7 @@ record NodeFeatures(
   static ForAssets startForAssets(NodeContext node, AssetFeature.Inputs in, NodeLinks links) {
     NodeConfig config = in.config();
     RegistryAccess registry = node.registry();
-    AssetSettings settings = config.storage().assets();
+    AssetSettings settings = in.assets();
     AssetFeature assets = AssetFeature.start(node, in);
     node.serve(LeaseServiceGrpc.bindService(new LeaseService(registry, config.leases())));
     node.serve(BuildServiceGrpc.bindService(new BuildListing(registry)));
@@ -224,17 +235,22 @@ record NodeFeatures(
     return new ForAssets(assets, prefetch);
   }
 
-  private static TransferSettings transferSettings(NodeConfig config, OpenedStore store) {
+  private static TransferSettings transferSettings(NodeConfig config, NodeResources resources) {
     return new TransferSettings(
-        store.parts(),
-        store.direct(),
+        resources.store(),
+        resources.stores()::direct,
         config.storage().uploadTtl(),
         Math.toIntExact(config.storage().uploadPartBytes()),
         new UploadLimits(MAX_UPLOADS, UPLOAD_IDLE_TIMEOUT, config.garbage().uploadGrace()));
   }
 
   private static void startBackups(
-      NodeContext node, NodeConfig config, RaftNode raft, BlobStore blobs) throws StartException {
+      NodeContext node,
+      NodeConfig config,
+      RaftNode raft,
+      BlobStore blobs,
+      Supplier<StorageBackend> backend)
+      throws StartException {
     BackupOptions options =
         new BackupOptions(
             config.cluster().clusterId(),
@@ -243,7 +259,7 @@ record NodeFeatures(
             config.cluster().dataDirectory().resolve("backup"),
             config.backups().interval(),
             config.backups().keep());
-    StorageBackend backend = config.storage().assets().backend();
+
     try {
       BackupFeature.start(
           node, options, Backups.openPlace(config), raft::copyRegistry, blobs, backend);

@@ -72,7 +72,8 @@ record NodeMember(
     Supplier<Optional<String>> oldData = () -> found.filter(notice -> lacksImports(raft));
     oldData.get().ifPresent(LoggerFactory.getLogger(NodeMember.class)::warn);
     LocalNode local =
-        new RaftLocalNode(raft, tracing, () -> health.ready().ok(), oldData, resources.io());
+        new RaftLocalNode(
+            raft, tracing, () -> health.ready().ok(), oldData, resources.stores(), resources.io());
     return new NodeMember(options, raft, links, leadership, applying, health, local);
   }
 

@@ -1,6 +1,11 @@
 package dev.assetmanagerd.server;
 
+import dev.assetmanagerd.asset.AssetSettings;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.StorageOptions;
+import dev.assetmanagerd.move.CurrentStore;
+import dev.assetmanagerd.move.Store;
+import dev.assetmanagerd.move.Stores;
 import dev.assetmanagerd.process.LogLevels;
 import dev.assetmanagerd.process.RecentLog;
 import dev.assetmanagerd.server.health.BlobStoreProbe;
@@ -19,9 +24,11 @@ import dev.assetmanagerd.telemetry.Tracing;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Clock;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.Executor;
 
 /**
@@ -34,7 +41,8 @@ record NodeResources(
     NodeSecurity security,
     RecentLog recentLog,
     Metrics metrics,
-    OpenedStore store,
+    Stores stores,
+    CurrentStore store,
     Tracing tracing,
     LogLevels logLevels,
     Placement placement,
@@ -52,17 +60,17 @@ record NodeResources(
       NodeConfig config, NodeSecurity security, RecentLog recentLog, Closing parts)
       throws StartException {
     Metrics metrics = parts.add(new Metrics());
-    OpenedStore store = measured(parts.add(BlobStores.open(config)), config, metrics);
+    Stores stores = openStores(config, metrics, parts);
+    CurrentStore store = new CurrentStore(stores);
     Tracing tracing = parts.add(tracing(config));
     LogLevels logLevels = parts.add(new LogLevels(config.log().level().name(), System::nanoTime));
     ReadyCopies copies = parts.add(new ReadyCopies(config.prepareRoots()));
     copies.start();
     Placement placement = new Placement(config.prepareRoots(), Clock.systemUTC(), copies);
-    PrepareRoots.check(placement, NodeCache.placedFrom(config, store.blobs()), config.prepare());
-    BlobStoreProbe probe =
-        parts.add(new BlobStoreProbe(store.blobs(), store::hanging, System::nanoTime));
+    PrepareRoots.check(placement, NodeCache.placedFrom(config, store), config.prepare());
+    BlobStoreProbe probe = parts.add(new BlobStoreProbe(store, stores::problem, System::nanoTime));
     security.identity().ifPresent(any -> metrics.certificate(security::identity));
-    store.steps().ifPresent(steps -> StoreMetrics.bind(steps, metrics.meters()));
+
     metrics
         .meters()
         .counter(
@@ -72,7 +80,8 @@ record NodeResources(
     metrics.disks(volumes(config));
     Executor io = parts.add(new WarmThreads("io", IO_THREADS));
     return new NodeResources(
-        config, security, recentLog, metrics, store, tracing, logLevels, placement, probe, io);
+        config, security, recentLog, metrics, stores, store, tracing, logLevels, placement, probe,
+        io);
   }
 
   static Tracing tracing(NodeConfig config) {
@@ -82,16 +91,39 @@ record NodeResources(
         .orElseGet(Tracing::off);
   }
 
-  private static OpenedStore measured(OpenedStore store, NodeConfig config, Metrics metrics) {
+  private static Stores openStores(NodeConfig config, Metrics metrics, Closing parts)
+      throws StartException {
+    OpenedStore store = parts.add(BlobStores.open(config));
+    store.steps().ifPresent(steps -> StoreMetrics.bind(steps, metrics.meters()));
+    Map<String, BlobTimers> timers = new HashMap<>();
+    Store configured = measured(store, config, metrics, timers);
+    NodeConfig next = config.withNextStore().orElse(null);
+    try {
+      return new Stores(
+          configured,
+          next == null
+              ? Optional.empty()
+              : Optional.of(measured(parts.add(BlobStores.open(next)), next, metrics, timers)));
+    } catch (StartException e) {
+      throw new StartException(StorageOptions.NEXT_STORE_FILE + ": " + e.getMessage(), e);
+    }
+  }
+
+  private static Store measured(
+      OpenedStore store, NodeConfig config, Metrics metrics, Map<String, BlobTimers> byKind) {
     BlobTimers timers =
-        metrics.blobs(config.storage().kind().name().toLowerCase(Locale.ROOT), store.retries());
-    return new OpenedStore(
+        byKind.computeIfAbsent(
+            config.storage().kind().name().toLowerCase(Locale.ROOT),
+            kind -> metrics.blobs(kind, store.retries()));
+    AssetSettings assets = config.storage().assets();
+    return new Store(
+        StorageOptions.name(config.values()),
+        assets.backend(),
+        assets.maxBytes(),
         timers.measured(store.blobs()),
         timers.measured(store.parts()),
         store.direct(),
-        store.steps(),
-        store.retries(),
-        store.resources());
+        store::hanging);
   }
 
   /** The directories by their content. Several may be on one file system. */

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.server;
 
 import dev.assetmanagerd.cluster.peer.LocalNode;
+import dev.assetmanagerd.move.Stores;
 import dev.assetmanagerd.node.v1.Foundation;
 import dev.assetmanagerd.node.v1.NodeStatus;
 import dev.assetmanagerd.node.v1.ProposeRequest;
@@ -24,6 +25,7 @@ final class RaftLocalNode implements LocalNode {
   private final Tracing tracing;
   private final BooleanSupplier ready;
   private final Supplier<Optional<String>> notice;
+  private final Stores stores;
   private final Executor executor;
 
   /**
@@ -37,7 +39,9 @@ final class RaftLocalNode implements LocalNode {
       Tracing tracing,
       BooleanSupplier ready,
       Supplier<Optional<String>> notice,
+      Stores stores,
       Executor executor) {
+    this.stores = stores;
     this.notice = notice;
     this.raft = raft;
     this.tracing = tracing;
@@ -106,9 +110,8 @@ final class RaftLocalNode implements LocalNode {
   }
 
   private NodeStatus statusNow(boolean includeStateHash) {
-    return raft.status(includeStateHash).toBuilder()
-        .setReady(ready.getAsBoolean())
-        .setNotice(notice.get().orElse(""))
-        .build();
+    NodeStatus.Builder status = raft.status(includeStateHash).toBuilder();
+    stores.describe(status);
+    return status.setReady(ready.getAsBoolean()).setNotice(notice.get().orElse("")).build();
   }
 }

@@ -85,6 +85,13 @@ final class ObservedBlobStore implements BlobStore {
   }
 
   @Override
+  public void putAt(Path staged, String location, Sha256 digest, long sizeBytes)
+      throws IOException {
+    store.putAt(staged, location, digest, sizeBytes);
+    timers.written(sizeBytes);
+  }
+
+  @Override
   public boolean delete(String location) throws IOException {
     return observe("delete", () -> store.delete(location));
   }

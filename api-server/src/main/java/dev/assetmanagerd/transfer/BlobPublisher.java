@@ -4,7 +4,9 @@ import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.asset.AssetRequests;
+import dev.assetmanagerd.asset.AssetSettings;
 import dev.assetmanagerd.asset.SignatureSlots;
+import dev.assetmanagerd.asset.StoreInUse;
 import dev.assetmanagerd.base.Backoff;
 import dev.assetmanagerd.build.BuildLabels;
 import dev.assetmanagerd.call.ApiErrors;
@@ -72,7 +74,7 @@ final class BlobPublisher {
   private final SignatureCheck signatures;
   private final SignatureSlots slots;
 
-  private final ImageCheck check;
+  private final AssetSettings settings;
   private final Duration reservation;
   private final FailPoints failPoints;
 
@@ -84,7 +86,7 @@ final class BlobPublisher {
       BlobReader reader,
       BlobStore writer,
       SignatureCheck signatures,
-      ImageCheck check,
+      AssetSettings settings,
       Duration reservation,
       FailPoints failPoints) {
     this.signatures = signatures;
@@ -93,7 +95,7 @@ final class BlobPublisher {
     this.reader = reader;
     this.writer = writer;
 
-    this.check = check;
+    this.settings = settings;
     this.reservation = reservation;
     this.failPoints = failPoints;
   }
@@ -265,7 +267,7 @@ final class BlobPublisher {
       return before.get().getAssetRegistered().getAsset();
     }
     checkId(complete, deadline);
-    check.apply(scope, "type", complete, bytes.inspect());
+    settings.check().apply(scope, "type", complete, bytes.inspect());
     Asset asset = BuildLabels.addTo(complete, registry, deadline);
     signatures.complete(asset, given);
     List<ByteString> toStore = slots.toStore(asset, given, deadline);
@@ -307,6 +309,7 @@ final class BlobPublisher {
 
   private static boolean isWorthRetrying(Rejection.Rule rule) {
     return rule == Rejection.Rule.RULE_RESERVATION_EXPIRED
+        || rule == Rejection.Rule.RULE_STORE_LEFT
         || rule == Rejection.Rule.RULE_LOCATION_BEING_DELETED;
   }
 
@@ -347,13 +350,16 @@ final class BlobPublisher {
   /** Stores the bytes under a reservation, and returns the command that registers them. */
   RegisterAsset.Builder put(CallScope scope, Asset asset, List<ByteString> toStore, Content bytes)
       throws IOException {
-    BlobReserved reserved = reserve(scope, asset, registry.deadlineAfterTransfer());
+    StoreInUse store = settings.store().get();
+    Asset recorded = store.record(asset);
+    BlobReserved reserved = reserve(scope, recorded, registry.deadlineAfterTransfer());
     failPoints.hit(FailPoint.UPLOAD_AFTER_RESERVE);
     // Also if the registry knows the blob: it may be gone or damaged.
     bytes.put(reserved.getLocation());
     failPoints.hit(FailPoint.UPLOAD_AFTER_PUT);
     return SignatureSlots.registering(toStore)
-        .setAsset(asset.toBuilder().setLocation(reserved.getLocation()))
+        .setStoreId(store.id())
+        .setAsset(recorded.toBuilder().setLocation(reserved.getLocation()))
         .setReservationId(reserved.getReservationId())
         .setSparseDigest(bytes.sparseDigest());
   }

@@ -179,6 +179,7 @@ final class OpenUploads {
     DirectUploads direct =
         settings
             .direct()
+            .get()
             .orElseThrow(
                 () ->
                     ApiErrors.failedPrecondition(

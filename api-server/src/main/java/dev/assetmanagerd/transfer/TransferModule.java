@@ -81,7 +81,7 @@ public final class TransferModule implements AutoCloseable {
     this.completing = Threads.unqueued("asset-complete-%d", limits.maxRunning());
     BlobPublisher publisher =
         new BlobPublisher(
-            registry, blobs, blobs, signatures, assets.check(), limits.reservation(), failPoints);
+            registry, blobs, blobs, signatures, assets, limits.reservation(), failPoints);
     Ulids ids = new Ulids(new SecureRandom());
     QuotaReservations quotas = new QuotaReservations(registry, timer, ids, clock);
     this.uploads =

@@ -4,6 +4,7 @@ import dev.assetmanagerd.storage.blob.BlobParts;
 import dev.assetmanagerd.storage.blob.DirectUploads;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.function.Supplier;
 
 /**
  * Settings for uploads.
@@ -16,7 +17,7 @@ import java.util.Optional;
  */
 public record TransferSettings(
     BlobParts parts,
-    Optional<DirectUploads> direct,
+    Supplier<Optional<DirectUploads>> direct,
     Duration uploadTtl,
     int partBytes,
     UploadLimits limits) {}

@@ -217,6 +217,7 @@ final class UploadCompletion {
     DirectUploads direct =
         settings
             .direct()
+            .get()
             .orElseThrow(
                 () ->
                     ApiErrors.failedPrecondition(

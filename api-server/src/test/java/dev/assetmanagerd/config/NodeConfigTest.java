@@ -112,6 +112,7 @@ class NodeConfigTest {
     all.put("HTTP_SOURCE_ALLOW_PRIVATE", "true");
     all.put("HTTP_SOURCE_ALLOW_PLAIN", "true");
     all.put("CACHE_PEERS", "false");
+    all.put("NEXT_STORE_FILE", ""); // see MovingTheStoreTest
     all.put("SCRUB_RATE", "43");
     all.put("SCRUB_INTERVAL", "44h");
     all.put("UPLOAD_TTL", "45h");

@@ -89,7 +89,7 @@ class ReaperTest {
     runner.start(
         new Reaper(
             context.node,
-            StorageBackend.STORAGE_BACKEND_LOCAL,
+            () -> StorageBackend.STORAGE_BACKEND_LOCAL,
             deleter,
             rate,
             interval,

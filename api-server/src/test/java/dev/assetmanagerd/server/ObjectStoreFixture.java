@@ -1,5 +1,6 @@
 package dev.assetmanagerd.server;
 
+import com.google.common.base.Suppliers;
 import dev.assetmanagerd.host.files.LocalCopies;
 import dev.assetmanagerd.s3server.S3Server;
 import dev.assetmanagerd.storage.blob.DirectUploads;
@@ -97,7 +98,7 @@ public final class ObjectStoreFixture implements AutoCloseable {
             transfers ->
                 new TransferSettings(
                     store.parts(),
-                    Optional.of(direct.apply(store.directUploads())),
+                    Suppliers.ofInstance(Optional.of(direct.apply(store.directUploads()))),
                     transfers.uploadTtl(),
                     transfers.partBytes(),
                     transfers.limits()));

@@ -292,12 +292,13 @@ class OnRaftTest {
                   raft, Duration.ofSeconds(30), executor, Clock.systemUTC(), FailPoints.off()),
               new AssetFeature.Inputs(
                   ServiceFixture.config(Map.of()),
+                  ServiceFixture.config(Map.of()).storage().assets(),
                   raft,
                   blobs,
                   LocalCopies.none(),
                   new TransferSettings(
                       blobs.parts(),
-                      Optional.empty(),
+                      Optional::empty,
                       ServiceFixture.UPLOAD_TTL,
                       ServiceFixture.PART_BYTES,
                       ServiceFixture.UPLOAD_LIMITS),

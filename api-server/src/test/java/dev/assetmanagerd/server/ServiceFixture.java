@@ -242,12 +242,13 @@ public final class ServiceFixture implements AutoCloseable {
                 registry, Duration.ofSeconds(10), executor, new RegistryClock(), failPoints),
             new AssetFeature.Inputs(
                 config(options),
+                config(options).storage().assets(),
                 registry,
                 storeSeenByService.apply(blobs),
                 otherBlobs,
                 transfers.apply(
                     new TransferSettings(
-                        blobs.parts(), Optional.empty(), UPLOAD_TTL, PART_BYTES, UPLOAD_LIMITS)),
+                        blobs.parts(), Optional::empty, UPLOAD_TTL, PART_BYTES, UPLOAD_LIMITS)),
                 new Placement(List.of(vmRoot), Clock.systemUTC(), copies),
                 builds,
                 signatures(config(options))));

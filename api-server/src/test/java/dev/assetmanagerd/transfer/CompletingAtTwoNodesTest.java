@@ -127,7 +127,7 @@ class CompletingAtTwoNodesTest {
             Duration.ofMinutes(30),
             ImageCheck.WARN);
     TransferSettings settings =
-        new TransferSettings(parts, Optional.empty(), UPLOAD_TTL, PART_BYTES, UPLOAD_LIMITS);
+        new TransferSettings(parts, Optional::empty, UPLOAD_TTL, PART_BYTES, UPLOAD_LIMITS);
     Clock clock = Clock.systemUTC();
     QuotaReservations quotas =
         new QuotaReservations(registry, timer, new Ulids(new SecureRandom()), clock);
@@ -141,7 +141,7 @@ class CompletingAtTwoNodesTest {
             first.blobs,
             first.blobs,
             SignatureCheck.none(),
-            ImageCheck.WARN,
+            assets,
             Duration.ofMinutes(1),
             FailPoints.off()),
         limit -> Spool.open(first.blobs, "n2", limit, timer),

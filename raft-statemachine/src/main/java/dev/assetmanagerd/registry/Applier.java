@@ -19,6 +19,7 @@ import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.ChangeCapture;
 import dev.assetmanagerd.registry.table.LeaseHosts;
 import dev.assetmanagerd.registry.table.Replies;
+import dev.assetmanagerd.registry.table.StoreRows;
 import dev.assetmanagerd.registry.table.Tally;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -36,6 +37,7 @@ import org.jspecify.annotations.Nullable;
 final class Applier {
 
   private final Map<Integer, RegistryFeature.Bound> handlers = new HashMap<>();
+  private final Sql sql;
   private final Replies replies;
   private final AuditTrail audit;
   private final LeaseHosts hosts;
@@ -45,6 +47,7 @@ final class Applier {
   private int formatLevel;
 
   Applier(Sql sql) {
+    this.sql = sql;
     this.changes = new ChangeCapture(sql);
     this.replies = new Replies(sql);
     this.audit = new AuditTrail(sql);
@@ -169,7 +172,8 @@ final class Applier {
     if (tooHigh.isPresent()) {
       return tooHigh.get();
     }
-    Optional<Outcome> foreign = hosts.refusal(command, time);
+    Optional<Outcome> foreign =
+        hosts.refusal(command, time).or(() -> new StoreRows(sql, time).refusal(command));
     if (foreign.isPresent()) {
       return foreign.get();
     }

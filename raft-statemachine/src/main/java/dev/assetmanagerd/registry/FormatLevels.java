@@ -8,6 +8,7 @@ import dev.assetmanagerd.registry.command.RegistryFeatures;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.model.Outcomes;
 import dev.assetmanagerd.registry.table.QuotaBook;
+import dev.assetmanagerd.registry.table.StoreRows;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
@@ -65,6 +66,9 @@ public final class FormatLevels {
     }
     if (!command.getRegisterAsset().getSparseDigest().isEmpty()) {
       kind = Math.max(kind, Feature.SPARSE_DIGESTS.level());
+    }
+    if (StoreRows.storeIds(command).stream().anyMatch(id -> !id.isEmpty())) {
+      kind = Math.max(kind, Feature.STORE_MOVES.level());
     }
     return command.hasRaiseFormatLevel()
         ? Math.max(kind, command.getRaiseFormatLevel().getLevel())

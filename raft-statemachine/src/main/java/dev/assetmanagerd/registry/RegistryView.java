@@ -43,6 +43,7 @@ import dev.assetmanagerd.registry.table.PullRows;
 import dev.assetmanagerd.registry.table.QuotaRows;
 import dev.assetmanagerd.registry.table.Replies;
 import dev.assetmanagerd.registry.table.SetRows;
+import dev.assetmanagerd.registry.table.StoreRows;
 import dev.assetmanagerd.registry.table.Survey;
 import dev.assetmanagerd.registry.table.UploadQueries;
 import dev.assetmanagerd.registry.table.UploadRows;
@@ -135,6 +136,10 @@ public final class RegistryView {
 
   public SetRows sets() {
     return new SetRows(open(), formatLevel());
+  }
+
+  public StoreRows store() {
+    return new StoreRows(open(), formatLevel(), clusterTimeMillis());
   }
 
   public UploadQueries uploads() {

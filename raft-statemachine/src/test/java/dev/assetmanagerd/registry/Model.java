@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
@@ -30,6 +31,7 @@ final class Model {
   final ModelLabels labels = new ModelLabels(this);
   final ModelDeleted deleted = new ModelDeleted(this);
   final ModelSets sets = new ModelSets(this);
+  private final ModelStore store = new ModelStore();
   private final ModelImports imports = new ModelImports(this);
 
   /** The cluster clock. */
@@ -105,10 +107,15 @@ final class Model {
     if (command.getOnlyInTerm() != 0 && command.getOnlyInTerm() != entryTerm) {
       return no(Rule.RULE_TERM_ENDED, "only_in_term");
     }
+    Optional<String> refusal = store.refusal(command);
+    if (refusal.isPresent()) {
+      return refusal.get();
+    }
     return switch (command.getKindCase()) {
       case REGISTER_ASSET ->
           assets.register(command.getRegisterAsset(), command.getOrigin().getCaller());
       case REGISTER_SET -> sets.register(command.getRegisterSet(), command.getOrigin().getCaller());
+      case MOVE_STORE -> store.move(command.getMoveStore());
       case RECORD_DIGEST -> "digest recorded";
       case TOUCH_ASSETS -> assets.touch(command.getTouchAssets());
       case MARK_DELETING -> assets.mark(command.getMarkDeleting());

@@ -86,6 +86,7 @@ final class ModelAudit {
   private static boolean changed(Command command, String outcome) {
     return switch (command.getKindCase()) {
       case RESERVE_QUOTA -> false;
+      case MOVE_STORE -> !command.getMoveStore().hasCopied();
       case REGISTER_ASSET, REGISTER_SET -> !outcome.endsWith(" existed");
       case MARK_DELETING -> !outcome.startsWith("marked [] not []");
       case PURGE_DELETED -> !outcome.startsWith("purged deleted []");

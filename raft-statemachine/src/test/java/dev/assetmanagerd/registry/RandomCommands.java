@@ -19,6 +19,7 @@ import dev.assetmanagerd.log.v1.ForgetBlobs;
 import dev.assetmanagerd.log.v1.KeepAudit;
 import dev.assetmanagerd.log.v1.KeepSession;
 import dev.assetmanagerd.log.v1.MarkDeleting;
+import dev.assetmanagerd.log.v1.MoveStore;
 import dev.assetmanagerd.log.v1.NoteBlobs;
 import dev.assetmanagerd.log.v1.NoteMember;
 import dev.assetmanagerd.log.v1.OpenSession;
@@ -76,6 +77,7 @@ final class RandomCommands {
                     RecordDigest.newBuilder()
                         .setChecksum(checksum(random.nextInt(CONTENTS)))
                         .setSparseDigest(checksum(0))));
+    often(1, this::moveStore);
     often(8, this::acquireLeases);
     often(4, this::renew);
     often(4, this::releaseLeases);
@@ -556,5 +558,16 @@ final class RandomCommands {
     int node = random.nextInt(20);
     return Command.newBuilder()
         .setNoteMember(NoteMember.newBuilder().setNodeId(node == 0 ? "" : "n" + node));
+  }
+
+  private Command.Builder moveStore() {
+    MoveStore.Builder move = MoveStore.newBuilder().setId("m" + random.nextInt(2));
+    Command.Builder command = Command.newBuilder();
+    return switch (random.nextInt(4)) {
+      case 0 -> command.setMoveStore(move.setBegin(MoveStore.Plan.getDefaultInstance()));
+      case 1 -> command.setMoveStore(move.setCopied(MoveStore.Copy.newBuilder().setLocation("x")));
+      case 2 -> command.setMoveStore(move.setAbort(true));
+      default -> command.setRegisterAsset(register().getRegisterAssetBuilder().setStoreId("other"));
+    };
   }
 }

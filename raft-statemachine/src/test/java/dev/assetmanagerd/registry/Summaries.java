@@ -91,6 +91,7 @@ final class Summaries {
               + o.getDeletionMarked().getBytesFreed()
               + (o.getDeletionMarked().getPurged() ? " and purged" : "");
       case ASSETS_PURGED -> "purged " + o.getAssetsPurged().getAssetIdsList();
+      case STORE_STATE -> "moving " + o.getStoreState().getMoveId();
       case DIGEST_RECORDED -> "digest recorded";
       case ASSETS_TOUCHED -> "touched " + o.getAssetsTouched().getCount();
       case BLOB_RESERVED ->

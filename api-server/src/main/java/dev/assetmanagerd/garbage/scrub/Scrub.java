@@ -66,7 +66,7 @@ public final class Scrub {
         new StoreRepair(
             registry,
             node.leader(),
-            settings.backend(),
+            settings::backend,
             blobs,
             copies,
             node.nodeId(),
@@ -76,7 +76,7 @@ public final class Scrub {
         new StoreScrub(
             registry,
             node.leader(),
-            settings.backend(),
+            settings::backend,
             blobs,
             repair,
             rate,

@@ -27,6 +27,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CancellationException;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -49,7 +50,7 @@ final class StoreRepair {
 
   private final RegistryAccess registry;
   private final LeaderJobs leader;
-  private final StorageBackend backend;
+  private final Supplier<StorageBackend> backend;
   private final BlobStore store;
   private final LocalCopies copies;
   private final String nodeId;
@@ -65,7 +66,7 @@ final class StoreRepair {
   StoreRepair(
       RegistryAccess registry,
       LeaderJobs leader,
-      StorageBackend backend,
+      Supplier<StorageBackend> backend,
       BlobStore store,
       LocalCopies copies,
       String nodeId,
@@ -100,7 +101,7 @@ final class StoreRepair {
 
   /** Returns all assets whose bytes are at a location. */
   List<Asset> assetsAt(String location) {
-    return registry.readLocal(view -> view.blobs().storedAt(backend, location, MAX_ASSETS));
+    return registry.readLocal(view -> view.blobs().storedAt(backend.get(), location, MAX_ASSETS));
   }
 
   /**
@@ -252,7 +253,7 @@ final class StoreRepair {
   }
 
   private boolean isReserved(String location) {
-    return registry.readLocal(view -> view.blobs().isReserved(backend, location));
+    return registry.readLocal(view -> view.blobs().isReserved(backend.get(), location));
   }
 
   private static SpooledFile copy(Path from, Spool to) throws IOException {
@@ -276,7 +277,7 @@ final class StoreRepair {
         Command.newBuilder()
             .setReserveBlob(
                 ReserveBlob.newBuilder()
-                    .setBackend(backend)
+                    .setBackend(backend.get())
                     .setChecksum(digest.hex())
                     .setSizeBytes(sizeBytes)
                     .setTtlMillis(reservation.toMillis())));

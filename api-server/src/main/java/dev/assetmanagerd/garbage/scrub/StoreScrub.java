@@ -25,6 +25,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CancellationException;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -46,7 +47,7 @@ final class StoreScrub implements LeaderJob {
 
   private final RegistryAccess registry;
   private final LeaderJobs leader;
-  private final StorageBackend backend;
+  private final Supplier<StorageBackend> backend;
   private final BlobReader reader;
   private final StoreReading reading;
   private final StoreRepair repair;
@@ -67,7 +68,7 @@ final class StoreScrub implements LeaderJob {
   StoreScrub(
       RegistryAccess registry,
       LeaderJobs leader,
-      StorageBackend backend,
+      Supplier<StorageBackend> backend,
       BlobReader reader,
       StoreRepair repair,
       ScrubRate rate,
@@ -141,7 +142,7 @@ final class StoreScrub implements LeaderJob {
   }
 
   private List<String> page(String after) {
-    return registry.readLocal(view -> view.blobs().storedLocations(backend, after, PAGE));
+    return registry.readLocal(view -> view.blobs().storedLocations(backend.get(), after, PAGE));
   }
 
   private void stopUnlessLeading(long term) {

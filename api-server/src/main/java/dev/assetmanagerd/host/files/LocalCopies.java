@@ -34,7 +34,7 @@ public record LocalCopies(
   /** Returns all readers, including the one of the configured store. */
   public Map<StorageBackend, BlobReader> readers(StorageBackend configured, BlobReader store) {
     Map<StorageBackend, BlobReader> readers = new HashMap<>(others);
-    readers.put(configured, store);
+    readers.putIfAbsent(configured, store);
     return Map.copyOf(readers);
   }
 }

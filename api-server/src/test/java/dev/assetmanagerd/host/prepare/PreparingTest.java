@@ -1,5 +1,6 @@
 package dev.assetmanagerd.host.prepare;
 
+import dev.assetmanagerd.set.HostFacts;
 import static dev.assetmanagerd.server.ServiceFixture.bytes;
 import static dev.assetmanagerd.server.ServiceFixture.fields;
 import static dev.assetmanagerd.server.ServiceFixture.kernel;
@@ -268,7 +269,6 @@ class PreparingTest {
             new WorkingLeases(registry, timer, "prepare:test:", Duration.ofSeconds(60)),
             config.leases(),
             config.garbage().maxAge(),
-            StorageBackend.STORAGE_BACKEND_LOCAL,
             service.blobs,
             Clock.systemUTC()),
         files,
@@ -277,6 +277,7 @@ class PreparingTest {
         new CopiesAhead(Optional.empty(), files, new RegistryContent(registry), config.prepare()),
         SignatureCheck.none(),
         config.prepare(),
+HostFacts.ofThisHost(Map.of()),
         FailPoints.off());
   }
 

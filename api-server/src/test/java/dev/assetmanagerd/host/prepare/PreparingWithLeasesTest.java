@@ -1,5 +1,6 @@
 package dev.assetmanagerd.host.prepare;
 
+import dev.assetmanagerd.set.HostFacts;
 import static dev.assetmanagerd.server.ServiceFixture.bytes;
 import static dev.assetmanagerd.server.ServiceFixture.fields;
 import static dev.assetmanagerd.server.ServiceFixture.header;
@@ -421,7 +422,6 @@ class PreparingWithLeasesTest {
             new WorkingLeases(registry, timer, "prepare:test:", workingTtl),
             config.leases(),
             config.garbage().maxAge(),
-            StorageBackend.STORAGE_BACKEND_LOCAL,
             service.blobs,
             Clock.systemUTC()),
         files,
@@ -430,6 +430,7 @@ class PreparingWithLeasesTest {
         new CopiesAhead(Optional.empty(), files, new RegistryContent(registry), config.prepare()),
         SignatureCheck.none(),
         config.prepare(),
+HostFacts.ofThisHost(Map.of()),
         failPoints);
   }
 

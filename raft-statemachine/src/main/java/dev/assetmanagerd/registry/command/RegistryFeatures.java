@@ -32,7 +32,8 @@ public final class RegistryFeatures {
           LabelHandler.FEATURE,
           SignatureHandler.FEATURE,
           UndeleteHandler.FEATURE,
-          SetHandler.FEATURE);
+          SetHandler.FEATURE,
+          StoreHandler.FEATURE);
 
   /** All tables, in the order of the state hash. */
   public static final List<Table> TABLES =

@@ -50,7 +50,8 @@ public enum Feature {
   HOSTS(6),
   /** Blobs have a digest that skips zeros. */
   SPARSE_DIGESTS(6),
-  SETS(6);
+  SETS(6),
+  STORE_MOVES(6);
 
   private final int level;
 

@@ -1,5 +1,7 @@
 package dev.assetmanagerd.storage.blob;
 
+import java.util.List;
+
 /**
  * A small metadata file beside a blob, at the blob's location plus a suffix. It can be read like a
  * blob, but not registered or deleted on its own. Deleting the blob deletes it.
@@ -17,5 +19,16 @@ public final class BlobCompanion {
   /** Returns whether this is the location of a companion. */
   public static boolean isCompanion(String location) {
     return location.endsWith(SUFFIX);
+  }
+
+  /**
+   * Returns where metadata may be. For {@code x.ext4}, that is {@code x.ext4.metadata.json} or
+   * {@code x.metadata.json}.
+   */
+  public static List<String> candidates(String location) {
+    int dot = location.lastIndexOf('.');
+    return dot <= location.lastIndexOf('/') + 1
+        ? List.of(locationOf(location))
+        : List.of(locationOf(location), locationOf(location.substring(0, dot)));
   }
 }

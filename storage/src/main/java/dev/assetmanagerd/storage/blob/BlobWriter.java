@@ -32,4 +32,10 @@ public interface BlobWriter {
    * @throws InvalidLocationException if the location does not belong to the digest
    */
   void put(Path staged, String location, Sha256 digest, long sizeBytes) throws IOException;
+
+  /** Like {@link #put}, for a free location that is not made of the digest. */
+  default void putAt(Path staged, String location, Sha256 digest, long sizeBytes)
+      throws IOException {
+    throw new InvalidLocationException(location, "cannot be written in this store");
+  }
 }

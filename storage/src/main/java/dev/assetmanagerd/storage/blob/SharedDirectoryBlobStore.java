@@ -216,6 +216,27 @@ public final class SharedDirectoryBlobStore implements BlobStore {
   }
 
   @Override
+  public void putAt(Path staged, String location, Sha256 digest, long sizeBytes)
+      throws IOException {
+    try {
+      LocationSyntax.check(location);
+      requirePresent();
+      StagingArea.requireWhole(staged, sizeBytes);
+      Path directory = root;
+      String[] names = location.split("/", -1);
+      for (int i = 0; i < names.length - 1; i++) {
+        createDirectory(directory.resolve(names[i])); // refuses a symbolic link
+        DurableFiles.syncDirectory(directory);
+        directory = directory.resolve(names[i]);
+      }
+      publish(staged, directory.resolve(names[names.length - 1]), sizeBytes);
+      DurableFiles.syncDirectory(directory);
+    } finally {
+      DurableFiles.discard(staged);
+    }
+  }
+
+  @Override
   public boolean delete(String location) throws IOException {
     String relative = LocationSyntax.relative(location, rootSpellings);
     if (BlobCompanion.isCompanion(relative)) {

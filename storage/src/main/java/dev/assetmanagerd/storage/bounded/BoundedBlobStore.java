@@ -107,6 +107,13 @@ public final class BoundedBlobStore implements BlobStore {
         });
   }
 
+  @Override
+  public void putAt(Path staged, String location, Sha256 digest, long sizeBytes)
+      throws IOException {
+    new StagedStep(steps, staged)
+        .run("publish a file", () -> store.putAt(staged, location, digest, sizeBytes));
+  }
+
   /**
    * Deletes the blob. A deletion that hangs may happen later, and could then hit a blob that was
    * put again. So until it has ended, this node neither puts nor deletes blobs at the same

@@ -212,6 +212,18 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
   }
 
   @Override
+  public void putAt(Path staged, String location, Sha256 digest, long sizeBytes)
+      throws IOException {
+    try {
+      StagingArea.requireWhole(staged, sizeBytes);
+      uploads.put(
+          keys.key(keys.location(location)), new S3Upload.Source(staged, digest, sizeBytes));
+    } finally {
+      DurableFiles.discard(staged);
+    }
+  }
+
+  @Override
   public boolean delete(String location) throws IOException {
     String relative = keys.location(location);
     if (BlobCompanion.isCompanion(relative)) {

@@ -22,7 +22,7 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 
 /** An agent behind a supervisor that holds its socket and starts it again, as systemd does. */
-final class AgentProcess implements AutoCloseable {
+public final class AgentProcess implements AutoCloseable {
   private static final String PREFIX = "UNKEY_ASSETMANAGERD_";
   private static final Duration WAIT_MAX = Duration.ofMinutes(2);
   private static final Duration POLL = Duration.ofMillis(10);
@@ -34,7 +34,7 @@ final class AgentProcess implements AutoCloseable {
   private final ChildProcess supervisor;
 
   /** The agent is told of one node, and has to learn the others. */
-  AgentProcess(TestCluster cluster, Path directory, Map<String, String> options)
+  public AgentProcess(TestCluster cluster, Path directory, Map<String, String> options)
       throws IOException {
     Node seed = cluster.nodes().get(0);
     Map<String, String> environment = new TreeMap<>();
@@ -68,11 +68,11 @@ final class AgentProcess implements AutoCloseable {
     supervisor = ChildProcess.start("agent", command, environment, log);
   }
 
-  URI uri() {
+  public URI uri() {
     return URI.create("http://127.0.0.1:" + port);
   }
 
-  void awaitListening() {
+  public void awaitListening() {
     await("the agent listens")
         .atMost(WAIT_MAX)
         .until(() -> !supervisor.isRunning() || Files.readString(log).contains(" listens on "));

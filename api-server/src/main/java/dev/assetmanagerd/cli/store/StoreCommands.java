@@ -1,0 +1,134 @@
+package dev.assetmanagerd.cli.store;
+
+import dev.assetmanagerd.cli.base.ExitCodes;
+import dev.assetmanagerd.cli.base.RemoteCommand;
+import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.store.v1.AbortMoveRequest;
+import dev.assetmanagerd.store.v1.BeginMoveRequest;
+import dev.assetmanagerd.store.v1.GetStoreRequest;
+import dev.assetmanagerd.store.v1.StoreServiceGrpc;
+import dev.assetmanagerd.store.v1.StoreStatus;
+import io.grpc.Status;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** {@code store}: moves the cluster to another blob store. */
+@Command(
+    name = "store",
+    mixinStandardHelpOptions = true,
+    description = "Moves the cluster to another blob store.",
+    subcommands = {StoreCommands.Move.class, StoreCommands.Show.class, StoreCommands.Abort.class})
+public final class StoreCommands {
+  private static StoreStatus status(NodeClient client) {
+    return client.read(StoreServiceGrpc.getGetStoreMethod(), GetStoreRequest.getDefaultInstance());
+  }
+
+  private static String text(StoreStatus status) {
+    List<String> lines = new ArrayList<>();
+    lines.add(
+        status.getMoveId().isEmpty()
+            ? "the cluster uses " + status.getStore()
+            : "moving to %s: %d blobs copied, %d left (%s)"
+                .formatted(
+                    status.getTarget(),
+                    status.getBlobsCopied(),
+                    status.getBlobsLeft(),
+                    Table.size(status.getBytesLeft())));
+    status.getDamagedList().forEach(location -> lines.add("missing or damaged: " + location));
+    status.getObstaclesList().forEach(obstacle -> lines.add("waiting: " + obstacle));
+    if (status.getUploadsInFormerStore() > 0) {
+      lines.add(
+          "unfinished uploads that still need the former store: "
+              + status.getUploadsInFormerStore());
+    }
+    return lines.stream().map(Table::shown).collect(Collectors.joining("\n"));
+  }
+
+  @Command(
+      name = "move",
+      mixinStandardHelpOptions = true,
+      description = {
+        "Copies all blobs to the store in the nodes' NEXT_STORE_FILE, and switches to it.",
+        "Deletes nothing at the source. The move goes on if this command is interrupted."
+      })
+  static final class Move extends RemoteCommand {
+    private static final Duration PAUSE = Duration.ofSeconds(1);
+    private static final Duration FAILOVER = Duration.ofMinutes(2);
+
+    @Option(
+        names = "--skip-damaged",
+        description =
+            "Finish without blobs that are missing or damaged. Their assets become unusable.")
+    private boolean skipDamaged;
+
+    @Option(names = "--no-wait", description = "Return when the move has begun.")
+    private boolean noWait;
+
+    @Override
+    protected int run(NodeClient client) {
+      StoreStatus status =
+          client.change(
+              StoreServiceGrpc.getBeginMoveMethod(),
+              BeginMoveRequest.newBuilder().setSkipDamaged(skipDamaged).build());
+      String id = status.getMoveId();
+      String shown = "";
+      while (!noWait && !id.isEmpty() && !id.equals(status.getStoreId())) {
+        if (!id.equals(status.getMoveId())) {
+          err().println("error: the move was aborted");
+          return ExitCodes.CONFLICT;
+        }
+        if (!shown.equals(text(status))) {
+          shown = text(status);
+          err().println(shown);
+          err().flush();
+        }
+        if (!skipDamaged && status.getBlobsLeft() == 0 && status.getDamagedCount() > 0) {
+          err()
+              .println(
+                  "error: the move waits; repair these blobs and run it again, or add --skip-damaged");
+          return ExitCodes.INTEGRITY;
+        }
+        NodeClient.pause(PAUSE, false);
+        status =
+            client.retry(
+                Set.of(Status.Code.UNAVAILABLE, Status.Code.DEADLINE_EXCEEDED),
+                FAILOVER,
+                PAUSE,
+                () -> status(client));
+      }
+      return print(status, text(status));
+    }
+  }
+
+  @Command(
+      name = "status",
+      mixinStandardHelpOptions = true,
+      description = "Shows the store in use, or the progress of a move.")
+  static final class Show extends RemoteCommand {
+    @Override
+    protected int run(NodeClient client) {
+      StoreStatus status = status(client);
+      return print(status, text(status));
+    }
+  }
+
+  @Command(
+      name = "abort",
+      mixinStandardHelpOptions = true,
+      description = "Ends an unfinished move. Its copies stay.")
+  static final class Abort extends RemoteCommand {
+    @Override
+    protected int run(NodeClient client) {
+      StoreStatus status =
+          client.change(
+              StoreServiceGrpc.getAbortMoveMethod(), AbortMoveRequest.getDefaultInstance());
+      return print(status, text(status));
+    }
+  }
+}

@@ -1,0 +1,162 @@
+package dev.assetmanagerd.move;
+
+import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.registry.table.StoreRows;
+import dev.assetmanagerd.storage.blob.BlobIndexes;
+import dev.assetmanagerd.storage.blob.BlobParts;
+import dev.assetmanagerd.storage.blob.BlobStat;
+import dev.assetmanagerd.storage.blob.BlobStore;
+import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.file.FileModes;
+import dev.assetmanagerd.storage.file.IoSteps;
+import java.io.IOException;
+import java.nio.channels.ReadableByteChannel;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Passes each call to the store that the cluster uses at that moment. Thread-safe. */
+public final class CurrentStore implements BlobStore, BlobParts {
+  private final Stores stores;
+  private volatile @Nullable StoreMover mover;
+
+  public CurrentStore(Stores stores) {
+    this.stores = stores;
+  }
+
+  void copyNewBlobsWith(StoreMover mover) {
+    this.mover = mover;
+  }
+
+  @Override
+  public void put(Path staged, String location, Sha256 digest, long sizeBytes) throws IOException {
+    StoreMover copies = mover;
+    Store store = storeFor(staged);
+    boolean secret =
+        copies != null
+            && steps()
+                .run("read a mode", () -> Files.getPosixFilePermissions(staged))
+                .equals(PosixFilePermissions.fromString(FileModes.SECRET));
+    store.blobs().put(staged, location, digest, sizeBytes);
+    if (copies != null) {
+      copies.copyNew(new StoreRows.Blob(location, digest.hex()), secret);
+    }
+  }
+
+  /** A part that was staged before the switch stays in the former store, with the earlier ones. */
+  @Override
+  public void putPart(String uploadId, String partId, Path staged, long sizeBytes)
+      throws IOException {
+    Store now = storeFor(staged);
+    Store store = staged.startsWith(now.blobs().stagingDirectory()) ? now : stores.configured;
+    store.parts().putPart(uploadId, partId, staged, sizeBytes);
+  }
+
+  private Store storeFor(Path staged) throws IOException {
+    try {
+      return stores.current();
+    } catch (IOException | RuntimeException e) {
+      steps().runAction("delete a file", () -> DurableFiles.discard(staged));
+      throw e;
+    }
+  }
+
+  @Override
+  public ReadableByteChannel openPart(String uploadId, String partId) throws IOException {
+    Store now = stores.current();
+    try {
+      return now.parts().openPart(uploadId, partId);
+    } catch (NoSuchFileException e) {
+      if (now.equals(stores.configured)) {
+        throw e;
+      }
+      return stores.configured.parts().openPart(uploadId, partId);
+    }
+  }
+
+  @Override
+  public void deleteParts(String uploadId) throws IOException {
+    stores.current().parts().deleteParts(uploadId);
+  }
+
+  @Override
+  public Stream<BlobParts.Upload> listUploads() throws IOException {
+    return stores.current().parts().listUploads();
+  }
+
+  @Override
+  public Path stagingDirectory() {
+    return stores.last().blobs().stagingDirectory();
+  }
+
+  @Override
+  public IoSteps steps() {
+    return stores.last().blobs().steps();
+  }
+
+  @Override
+  public BlobIndexes indexes() {
+    return stores.last().blobs().indexes();
+  }
+
+  @Override
+  public Optional<BlobStat> stat(String location) throws IOException {
+    return stores.current().blobs().stat(location);
+  }
+
+  @Override
+  public ReadableByteChannel open(String location, long offset) throws IOException {
+    return stores.current().blobs().open(location, offset);
+  }
+
+  @Override
+  public ReadableByteChannel open(String location, long offset, long length) throws IOException {
+    return stores.current().blobs().open(location, offset, length);
+  }
+
+  @Override
+  public Optional<Path> localFile(String location) throws IOException {
+    return stores.current().blobs().localFile(location);
+  }
+
+  @Override
+  public void dropCached(String location) throws IOException {
+    stores.current().blobs().dropCached(location);
+  }
+
+  @Override
+  public boolean delete(String location) throws IOException {
+    return stores.current().blobs().delete(location);
+  }
+
+  @Override
+  public boolean canSetAside(long sizeBytes, boolean replaceable) {
+    return stores.last().blobs().canSetAside(sizeBytes, replaceable);
+  }
+
+  @Override
+  public boolean setAside(BlobStat wrong, boolean replaceable) throws IOException {
+    return stores.current().blobs().setAside(wrong, replaceable);
+  }
+
+  @Override
+  public Stream<BlobStat> list() throws IOException {
+    return stores.current().blobs().list();
+  }
+
+  @Override
+  public Instant storeTime() throws IOException {
+    return stores.current().blobs().storeTime();
+  }
+
+  @Override
+  public int cleanUp(Duration olderThan) throws IOException {
+    return stores.current().blobs().cleanUp(olderThan);
+  }
+}

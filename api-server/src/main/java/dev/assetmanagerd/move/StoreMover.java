@@ -1,0 +1,146 @@
+package dev.assetmanagerd.move;
+
+import com.google.common.cache.CacheBuilder;
+import com.google.common.collect.Iterators;
+import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.cluster.member.MemberStatuses;
+import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.leader.LeaderJob;
+import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.MoveStore;
+import dev.assetmanagerd.registry.table.StoreRows;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Copies what a move has left, and finishes it. The registry records each copy, so the next leader
+ * continues where this one stopped. Thread-safe.
+ */
+final class StoreMover implements LeaderJob {
+  private static final Logger log = LoggerFactory.getLogger(StoreMover.class);
+  private static final int THREADS = 4;
+  private static final int PAGE = 256;
+  private static final Duration RETRY = Duration.ofSeconds(30);
+
+  private final NodeContext node;
+  private final RegistryAccess registry;
+  private final Stores stores;
+  private final MemberStatuses members;
+  private final BlobCopier copier;
+  private final ExecutorService threads;
+
+  /** Why blobs could not be copied, by location. They rest while they are here. */
+  private final Map<String, String> failures =
+      CacheBuilder.newBuilder().expireAfterWrite(RETRY).<String, String>build().asMap();
+
+  StoreMover(NodeContext node, Stores stores, Store target, MemberStatuses members) {
+    this.node = node;
+    this.registry = node.registry();
+    this.stores = stores;
+    this.members = members;
+    this.copier =
+        new BlobCopier(stores.configured.blobs(), target.blobs(), target.maxBytes(), node.nodeId());
+    this.threads = node.threads(Threads.pool("store-move-%d", THREADS));
+  }
+
+  @Override
+  public void run(long term) {
+    String id = stores.markerInNext();
+    String after = "";
+    while (node.leader().holds(term) && runs(id) && !keepsFailing()) {
+      String from = after;
+      List<StoreRows.Blob> page = registry.readLocal(view -> view.store().left(from, PAGE));
+      if (page.isEmpty()) {
+        finish(term, id);
+        return;
+      }
+      try {
+        threads.invokeAll(
+            page.stream().map(blob -> Executors.callable(() -> copyLeft(term, id, blob))).toList());
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+        return;
+      }
+      after = page.get(page.size() - 1).location();
+    }
+  }
+
+  /** Counts by hand, because the size of the map includes what has expired. */
+  private boolean keepsFailing() {
+    return Iterators.size(failures.keySet().iterator()) >= PAGE;
+  }
+
+  private boolean runs(String id) {
+    return !id.isEmpty()
+        && id.equals(stores.markerInNext())
+        && id.equals(registry.readLocal(view -> view.store().state()).getMoveId());
+  }
+
+  private void finish(long term, String id) {
+    if (members.ask(false).join().stream().allMatch(member -> member.getStoreMoveId().equals(id))
+        && registry.readLocal(view -> view.store().canFinish())) {
+      registry.proposeInTerm(
+          term,
+          Command.newBuilder().setMoveStore(MoveStore.newBuilder().setId(id).setFinish(true)));
+    }
+  }
+
+  private void copyLeft(long term, String id, StoreRows.Blob blob) {
+    if (node.leader().holds(term) && runs(id) && !failures.containsKey(blob.location())) {
+      copy(id, blob, registry.readLocal(view -> view.store().mayBeSecret(blob.location())));
+    }
+  }
+
+  /**
+   * Copies an upload before it is registered, on any node, or a busy cluster would never finish. If
+   * that fails, the upload goes on, and the leader copies it.
+   */
+  void copyNew(StoreRows.Blob blob, boolean secret) {
+    String id = stores.markerInNext();
+    if (runs(id)) {
+      copy(id, blob, secret);
+    }
+  }
+
+  private void copy(String id, StoreRows.Blob blob, boolean secret) {
+    try {
+      // The first reading may have been wrong, and not the blob.
+      boolean copied = copier.copy(blob, secret) || copier.copy(blob, secret);
+      MoveStore.Copy.Builder copy =
+          MoveStore.Copy.newBuilder()
+              .setLocation(blob.location())
+              .setChecksum(blob.checksum())
+              .setDamaged(!copied);
+      if (runs(id)) {
+        // A copy is good in any term.
+        registry.proposeInTerm(
+            0, Command.newBuilder().setMoveStore(MoveStore.newBuilder().setId(id).setCopied(copy)));
+      }
+    } catch (IOException | RuntimeException e) {
+      String failure =
+          blob.location()
+              + " could not be copied: "
+              + (e.getClass() == IOException.class ? e.getMessage() : e);
+      log.warn("{}", failure);
+      if (!(e instanceof StatusRuntimeException)) {
+        failures.put(blob.location(), failure);
+      }
+    }
+  }
+
+  List<String> someFailures() {
+    return failures.values().stream().sorted().limit(5).toList();
+  }
+
+  void retryNow() {
+    failures.clear();
+  }
+}

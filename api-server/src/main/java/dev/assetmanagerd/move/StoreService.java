@@ -1,0 +1,169 @@
+package dev.assetmanagerd.move;
+
+import dev.assetmanagerd.call.Answers;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.cluster.member.MemberStatuses;
+import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.leader.Schedule;
+import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.MoveStore;
+import dev.assetmanagerd.log.v1.StoreState;
+import dev.assetmanagerd.node.v1.NodeStatus;
+import dev.assetmanagerd.registry.table.StoreRows;
+import dev.assetmanagerd.store.v1.AbortMoveRequest;
+import dev.assetmanagerd.store.v1.BeginMoveRequest;
+import dev.assetmanagerd.store.v1.GetStoreRequest;
+import dev.assetmanagerd.store.v1.StoreServiceGrpc;
+import dev.assetmanagerd.store.v1.StoreStatus;
+import io.grpc.stub.StreamObserver;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+
+/** Begins, shows and aborts the move to another store. Answers on the leader. */
+public final class StoreService implements StoreServiceGrpc.AsyncService {
+  private static final int MAX_DAMAGED = 100;
+
+  private final String nodeId;
+  private final RegistryAccess registry;
+  private final Stores stores;
+  private final MemberStatuses members;
+  private final Optional<StoreMover> mover;
+
+  /** Also starts the leader's job, if the node has a next store. */
+  public StoreService(NodeContext node, Stores stores, CurrentStore blobs, MemberStatuses members) {
+    this.nodeId = node.nodeId();
+    this.registry = node.registry();
+    this.stores = stores;
+    this.members = members;
+    this.mover = stores.next.map(target -> new StoreMover(node, stores, target, members));
+    if (mover.isPresent()) {
+      blobs.copyNewBlobsWith(mover.get());
+      node.leaderJob("store-mover", Schedule.every(Duration.ofSeconds(1)))
+          .interruptAtClose()
+          .start(mover.get());
+    }
+  }
+
+  @Override
+  public void beginMove(BeginMoveRequest request, StreamObserver<StoreStatus> response) {
+    Answers.answerBlocking(response, () -> begin(request));
+  }
+
+  private StoreStatus begin(BeginMoveRequest request) throws IOException {
+    StoreState state = state();
+    if (!stores.current().equals(stores.configured)) {
+      return status();
+    }
+    List<String> unfit = unfitMembers("");
+    if (stores.next.isEmpty() || (!state.hasRunning() && !unfit.isEmpty())) {
+      throw ApiErrors.failedPrecondition(
+          "every member needs the next store: " + String.join("; ", unfit));
+    }
+    Store target = stores.next.get();
+    String id = state.hasRunning() ? state.getMoveId() : UUID.randomUUID().toString();
+    if (!state.hasRunning()) {
+      target.mark(id, nodeId);
+      if (stores.configured.isTargetOf(id)) {
+        throw ApiErrors.failedPrecondition(
+            "NEXT_STORE_FILE: " + target.name() + " is the present store under another name");
+      }
+    }
+    propose(
+        MoveStore.newBuilder()
+            .setId(id)
+            .setBegin(
+                MoveStore.Plan.newBuilder()
+                    .setSource(stores.configured.backend())
+                    .setTarget(target.backend())
+                    .setTargetName(target.name())
+                    .setSkipDamaged(request.getSkipDamaged())));
+    mover.ifPresent(StoreMover::retryNow);
+    // The members have had no time to find the marker.
+    return status().toBuilder().clearObstacles().build();
+  }
+
+  @Override
+  public void abortMove(AbortMoveRequest request, StreamObserver<StoreStatus> response) {
+    Answers.answerBlocking(
+        response,
+        () -> {
+          StoreState state = state();
+          if (state.hasRunning()) {
+            propose(MoveStore.newBuilder().setId(state.getMoveId()).setAbort(true));
+          }
+          return status();
+        });
+  }
+
+  @Override
+  public void getStore(GetStoreRequest request, StreamObserver<StoreStatus> response) {
+    Answers.answerBlocking(response, this::status);
+  }
+
+  private StoreState state() {
+    return registry.readLinearizableAndWait(registry.deadline(), view -> view.store().state());
+  }
+
+  private void propose(MoveStore.Builder step) {
+    var unused =
+        registry.proposeAndWait(
+            CallScope.current(), Command.newBuilder().setMoveStore(step), registry.deadline());
+  }
+
+  private StoreStatus status() throws IOException {
+    StoreStatus.Builder status =
+        registry.readLinearizableAndWait(registry.deadline(), view -> recorded(view.store()));
+    if (!status.getMoveId().isEmpty()) {
+      status.addAllObstacles(unfitMembers(status.getMoveId()));
+      mover.ifPresent(job -> status.addAllObstacles(job.someFailures()));
+    }
+    return status.setStore(stores.current().name()).build();
+  }
+
+  private static StoreStatus.Builder recorded(StoreRows rows) {
+    StoreState state = rows.state();
+    StoreStatus.Builder status =
+        StoreStatus.newBuilder()
+            .setStoreId(state.getStoreId())
+            .setUploadsInFormerStore(rows.formerUploads());
+    if (!state.hasRunning()) {
+      return status;
+    }
+    if (rows.directUploads() > 0) {
+      status.addObstacles("direct uploads are open; see `upload list`");
+    }
+    StoreRows.Counts counts = rows.counts();
+    return status
+        .setMoveId(state.getMoveId())
+        .setTarget(state.getRunning().getTargetName())
+        .setBlobsCopied(counts.copied())
+        .setBlobsLeft(counts.left())
+        .setBytesLeft(counts.bytesLeft())
+        .addAllDamaged(rows.damaged(MAX_DAMAGED));
+  }
+
+  /**
+   * @param moveId empty before the move
+   */
+  private List<String> unfitMembers(String moveId) {
+    List<String> unfit = new ArrayList<>();
+    for (NodeStatus member : members.ask(false).join()) {
+      if (member.getNextStore().isEmpty()) {
+        unfit.add(
+            member.getNodeId()
+                + (member.getError().isEmpty() ? " has no NEXT_STORE_FILE" : " does not answer"));
+      } else if (!moveId.isEmpty() && !moveId.equals(member.getStoreMoveId())) {
+        unfit.add(
+            "%s does not find %s in %s; all nodes must share that store, as the same kind"
+                .formatted(member.getNodeId(), Store.marker(moveId), member.getNextStore()));
+      }
+    }
+    return unfit;
+  }
+}

@@ -1,0 +1,147 @@
+package dev.assetmanagerd.move;
+
+import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.asset.StoreInUse;
+import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.host.files.LocalCopies;
+import dev.assetmanagerd.log.v1.StoreState;
+import dev.assetmanagerd.node.v1.NodeStatus;
+import dev.assetmanagerd.storage.blob.BlobReader;
+import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
+import dev.assetmanagerd.storage.blob.DirectUploads;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Chooses between a node's configured store and its next one, as the registry says. Thread-safe.
+ */
+public final class Stores {
+  private static final Logger log = LoggerFactory.getLogger(Stores.class);
+  private static final Duration INTERVAL = Duration.ofMillis(250);
+
+  /**
+   * @param refusal why the store must not be used; empty if it may
+   */
+  private record Choice(StoreState state, Store store, String refusal) {}
+
+  final Store configured;
+  final Optional<Store> next;
+  private volatile Choice choice;
+  private volatile Supplier<StoreState> recorded = StoreState::getDefaultInstance;
+  private volatile String markerInNext = "";
+
+  public Stores(Store configured, Optional<Store> next) {
+    this.configured = configured;
+    this.next = next;
+    this.choice = new Choice(StoreState.getDefaultInstance(), configured, "");
+  }
+
+  /** Follows the registry from now on. */
+  public void follow(NodeContext node) {
+    recorded = () -> node.registry().readLocal(view -> view.store().state());
+    look();
+    Threads.repeat(node.threads(Threads.timer("store-choice")), INTERVAL, INTERVAL, this::look);
+  }
+
+  private void look() {
+    try {
+      StoreState state = (choice.refusal().isEmpty() ? fresh() : choose()).state();
+      if (state.hasRunning() && next.isPresent()) {
+        boolean found =
+            next.get().backend() == state.getRunning().getTarget()
+                && next.get().isTargetOf(state.getMoveId());
+        markerInNext = found ? state.getMoveId() : "";
+      }
+    } catch (IOException | RuntimeException e) {
+      markerInNext = "";
+      log.debug("cannot look for the marker of the store", e);
+    }
+  }
+
+  private Choice fresh() throws IOException {
+    Choice last = choice;
+    return last.state().equals(recorded.get()) ? last : choose();
+  }
+
+  /** Reads the state under the lock, so that an older choice never replaces a newer one. */
+  private synchronized Choice choose() throws IOException {
+    StoreState state = recorded.get();
+    String id = state.getStoreId();
+    Store store = configured;
+    String refusal = "";
+    if (!id.isEmpty() && id.equals(markerInNext)) {
+      store = next.orElseThrow();
+    } else if (!id.isEmpty() && !configured.isTargetOf(id)) {
+      if (next.isPresent() && next.get().isTargetOf(id)) {
+        store = next.get();
+      } else {
+        refusal =
+            "the cluster has moved to %s, which has the file %s; configure that store"
+                .formatted(state.getFinished().getTargetName(), Store.marker(id));
+      }
+    }
+    if (state.hasRunning() && store.isTargetOf(state.getMoveId())) {
+      refusal =
+          "the move to it has not finished; configure the former store, and this one in NEXT_STORE_FILE";
+    }
+    if (!store.equals(choice.store())) {
+      log.info("the cluster has moved to the store {}", store.name());
+    }
+    choice = new Choice(state, store, refusal);
+    return choice;
+  }
+
+  /** The store to use now. Only a node with two stores pays for asking the registry each time. */
+  Store current() throws IOException {
+    Choice now = next.isPresent() ? fresh() : choice;
+    if (!now.refusal().isEmpty()) {
+      throw new BlobStoreUnavailableException(now.store().name(), now.refusal(), null);
+    }
+    return now.store();
+  }
+
+  /** The store that was chosen last. Like all that follows, it does not block. */
+  Store last() {
+    return choice.store();
+  }
+
+  public StoreInUse inUse() {
+    Choice now = choice;
+    return new StoreInUse(
+        now.store().backend(), now.refusal().isEmpty() ? now.state().getStoreId() : "refused");
+  }
+
+  public Optional<DirectUploads> direct() {
+    return last().direct();
+  }
+
+  public Optional<String> problem() {
+    return Optional.of(choice.refusal()).filter(text -> !text.isEmpty()).or(last().hanging());
+  }
+
+  /** The id of the move whose target is this node's next store; empty if there is none. */
+  String markerInNext() {
+    return markerInNext;
+  }
+
+  public void describe(NodeStatus.Builder status) {
+    status.setNextStore(next.map(Store::name).orElse("")).setStoreMoveId(markerInNext);
+  }
+
+  /** Adds both stores by their backends: a call may hold a record from before the switch. */
+  public LocalCopies addTo(LocalCopies copies) {
+    Map<StorageBackend, BlobReader> readers = new HashMap<>(copies.others());
+    if (next.isPresent() && next.get().backend() != configured.backend()) {
+      readers.put(configured.backend(), configured.blobs());
+      readers.put(next.get().backend(), next.get().blobs());
+    }
+    return new LocalCopies(copies.cache(), readers, copies.peers());
+  }
+}

@@ -1,0 +1,140 @@
+package dev.assetmanagerd.registry.command;
+
+import dev.assetmanagerd.log.v1.DeletedRecord;
+import dev.assetmanagerd.log.v1.MoveStore;
+import dev.assetmanagerd.log.v1.NoteBlobs;
+import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.Rejection;
+import dev.assetmanagerd.log.v1.StoreState;
+import dev.assetmanagerd.registry.audit.Audit;
+import dev.assetmanagerd.registry.model.EntryTime;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.sql.StoredMessages;
+import dev.assetmanagerd.registry.table.StoreRows;
+import java.util.List;
+
+/**
+ * Moves the registry to another store. No blob can be missed: an asset that is registered before
+ * the last step must have a copy for that step to pass, and a later one must name the new store.
+ */
+final class StoreHandler {
+  static final RegistryFeature<StoreHandler> FEATURE =
+      new RegistryFeature<>(
+          StoreHandler::new,
+          List.of(
+              CommandType.command(
+                  MoveStore.class,
+                  Feature.STORE_MOVES,
+                  Audit.id(MoveStore::getId)
+                      .onSuccess(
+                          (command, outcome) ->
+                              command.hasCopied() ? null : Audit.event(command.getId())),
+                  StoreHandler::move)),
+          StoreRows.TABLES);
+
+  private final Sql sql;
+  private final BlobHandler blobs;
+
+  StoreHandler(HandlerContext context) {
+    this.sql = context.sql();
+    this.blobs = new BlobHandler(context);
+  }
+
+  private Outcome move(MoveStore command, EntryTime time) {
+    StoreRows rows = new StoreRows(sql, time);
+    StoreState.Builder state = rows.state().toBuilder();
+    String id = command.getId();
+    boolean fits =
+        state.hasRunning()
+            ? id.equals(state.getMoveId())
+            : command.hasBegin() && !id.isEmpty() && !id.equals(state.getStoreId());
+    if (!fits) {
+      return Outcomes.rejected(
+          Rejection.Rule.RULE_STORE_MOVE, "id", "\"" + id + "\" is not the running move");
+    }
+    switch (command.getStepCase()) {
+      case BEGIN -> {
+        sql.update("DELETE FROM store_copies WHERE damaged");
+        state.setMoveId(id).setRunning(command.getBegin());
+      }
+      case COPIED -> {
+        MoveStore.Copy copy = command.getCopied();
+        sql.update(
+            "INSERT INTO store_copies VALUES (?1, ?2, ?3) ON CONFLICT DO UPDATE SET damaged = min(damaged, ?3)",
+            copy.getLocation(),
+            copy.getChecksum(),
+            copy.getDamaged() ? 1 : 0);
+      }
+      case FINISH -> {
+        if (!rows.canFinish()) {
+          return Outcomes.rejected(
+              Rejection.Rule.RULE_STORE_MOVE, "finish", "some bytes are not in the next store yet");
+        }
+        noteWhatStaysBehind();
+        rewrite(state.getRunning().getSourceValue(), state.getRunning().getTargetValue());
+        end(state.setStoreId(id).setFinished(state.getRunning()));
+      }
+      case ABORT -> end(state);
+      case STEP_NOT_SET -> {
+        return Outcomes.invalid("step", "the command has no step");
+      }
+    }
+    sql.update(
+        "INSERT OR REPLACE INTO store VALUES (?, ?)", 1, StoredMessages.encoded(state.build()));
+    return Outcome.newBuilder().setStoreState(state).build();
+  }
+
+  private void end(StoreState.Builder state) {
+    state.clearMoveId().clearRunning();
+    sql.update("DELETE FROM store_copies");
+  }
+
+  private void noteWhatStaysBehind() {
+    List<String> lost =
+        sql.list(
+            "SELECT id FROM store_copies JOIN assets USING (location, checksum) WHERE damaged ORDER BY id",
+            row -> row.text(1));
+    var unused = blobs.note(NoteBlobs.newBuilder().addAllMissingAssetIds(lost).build());
+    sql.update("DELETE FROM former_uploads");
+    sql.update("INSERT INTO former_uploads SELECT id FROM uploads WHERE asset_id = ''");
+  }
+
+  /** Includes rows of stores that the cluster has left without a move. */
+  private void rewrite(int source, int target) {
+    // What was condemned in one store must not take the blob of another with it.
+    sql.update(
+        "DELETE FROM blob_tombstones WHERE backend <> ? OR (state = 1 AND location IN (SELECT location FROM ("
+            + StoreRows.NEEDED
+            + ")))",
+        source);
+    sql.update("UPDATE blob_tombstones SET backend = ?", target);
+    // Their uploads begin again with new ones.
+    sql.update("DELETE FROM blob_reservations");
+    String others = " WHERE backend <> ?1 AND " + StoreRows.STORED;
+    // Setting the location tells those who watch.
+    sql.update("UPDATE assets SET backend = ?1, location = location" + others, target);
+    sql.update(
+        "INSERT INTO kept_blobs SELECT location, ?1, last_backup FROM kept_blobs"
+            + others
+            + " ON CONFLICT DO UPDATE SET last_backup = max(last_backup, excluded.last_backup)",
+        target);
+    sql.update("DELETE FROM kept_blobs" + others, target);
+    for (long number :
+        sql.list("SELECT number FROM deleted_assets" + others, row -> row.integer(1), target)) {
+      byte[] stored =
+          sql.first(
+                  "SELECT record FROM deleted_assets WHERE number = ?", row -> row.bytes(1), number)
+              .orElseThrow();
+      DeletedRecord.Builder record =
+          StoredMessages.decoded(DeletedRecord.parser(), stored).toBuilder();
+      record.getAssetBuilder().setBackendValue(target);
+      sql.updateOne(
+          "UPDATE deleted_assets SET backend = ?, record = ? WHERE number = ?",
+          target,
+          StoredMessages.encoded(record.build()),
+          number);
+    }
+  }
+}
