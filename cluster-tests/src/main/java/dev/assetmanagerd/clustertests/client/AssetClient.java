@@ -4,6 +4,7 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc.AssetManagerServiceBlockingStub;
 import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.ListAssetsRequest;
 import dev.assetmanagerd.api.v1.ListAssetsResponse;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
@@ -100,12 +101,24 @@ public final class AssetClient {
 
   /** Returns all assets with this status. */
   public List<Asset> list(AssetStatus status) throws CallFailedException {
+    return list(status, AssetType.ASSET_TYPE_UNSPECIFIED);
+  }
+
+  /** Like {@link #list}, but with the files of sets, which lists without a type leave out. */
+  public List<Asset> listWithFiles(AssetStatus status) throws CallFailedException {
+    List<Asset> assets = list(status);
+    assets.addAll(list(status, AssetType.ASSET_TYPE_SET_FILE));
+    return assets;
+  }
+
+  private List<Asset> list(AssetStatus status, AssetType type) throws CallFailedException {
     List<Asset> assets = new ArrayList<>();
     String token = "";
     do {
       ListAssetsRequest request =
           ListAssetsRequest.newBuilder()
               .setStatus(status)
+              .setType(type)
               .setPageSize(PAGE_MAX)
               .setPageToken(token)
               .build();

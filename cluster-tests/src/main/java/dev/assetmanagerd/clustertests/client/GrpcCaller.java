@@ -9,12 +9,16 @@ import io.grpc.Channel;
 import io.grpc.ClientInterceptors;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import io.grpc.StatusException;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.ClientCalls;
 import io.grpc.stub.MetadataUtils;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
@@ -53,6 +57,39 @@ public final class GrpcCaller implements UnaryCaller {
       Duration timeout)
       throws CallFailedException {
     return Uploads.overGrpc(with(node, headers), metadata, content.open(), timeout);
+  }
+
+  /** Sends a stream of requests, and returns the one answer. */
+  public static <Q, S> S stream(
+      Node node,
+      MethodDescriptor<Q, S> method,
+      List<Q> requests,
+      Map<String, String> headers,
+      Duration timeout)
+      throws CallFailedException {
+    var call =
+        ClientCalls.blockingClientStreamingCall(
+            with(node, headers),
+            method,
+            CallOptions.DEFAULT.withDeadlineAfter(timeout.toMillis(), TimeUnit.MILLISECONDS));
+    try {
+      boolean open = true;
+      for (Q request : requests) {
+        open = open && call.write(request);
+      }
+      if (open) {
+        call.halfClose();
+      }
+      S answer = Objects.requireNonNull(call.read());
+      var unused = call.hasNext(); // lets the call end
+      return answer;
+    } catch (StatusException e) {
+      throw GrpcLeaseClient.failure(e.getStatus().asRuntimeException(e.getTrailers()));
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      call.cancel("interrupted", e);
+      throw GrpcLeaseClient.failure(Status.CANCELLED.asRuntimeException());
+    }
   }
 
   private static Channel with(Node node, Map<String, String> headers) {

@@ -3,6 +3,7 @@ package dev.assetmanagerd.clustertests.observe;
 import static org.awaitility.Awaitility.await;
 
 import com.google.common.collect.Sets;
+import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.clustertests.Node;
 import dev.assetmanagerd.clustertests.client.AssetClient;
 import dev.assetmanagerd.clustertests.client.CallFailedException;
@@ -92,7 +93,9 @@ public final class ChangeObserver extends Observer {
 
   private static Set<String> registry(AssetClient client) throws CallFailedException {
     Set<String> names = new HashSet<>();
-    client.listAll().forEach(asset -> names.add(Change.Kind.KIND_ASSET + " " + asset.getId()));
+    client
+        .listWithFiles(AssetStatus.ASSET_STATUS_UNSPECIFIED)
+        .forEach(asset -> names.add(Change.Kind.KIND_ASSET + " " + asset.getId()));
     LeaseLists.leases(client)
         .forEach(lease -> names.add(Change.Kind.KIND_LEASE + " " + lease.getId()));
     return names;

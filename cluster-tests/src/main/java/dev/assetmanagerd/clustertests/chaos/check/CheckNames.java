@@ -53,6 +53,12 @@ public final class CheckNames {
   /** {@link PlacedFilesCheck}. */
   public static final String PLACED = "placed files have their checksums";
 
+  /** The clients' own checks of the directories that sets were prepared into. */
+  public static final String ONE_SET = "no VM gets files of two sets";
+
+  /** The clients' own checks of the members of sets. */
+  public static final String WHOLE_SETS = "no set lacks a member";
+
   /** The nodes' writes, threads and files after the clients have ended. */
   public static final String REST = "a cluster left alone comes to rest";
 

@@ -24,7 +24,11 @@ public final class EnoughCheck implements HistoryCheck {
 
   @Override
   public Verdict check(History history) {
-    Amounts amounts = Amounts.of(history);
+    return of(Amounts.of(history));
+  }
+
+  /** Judges a run, or a part of one. */
+  public static Verdict of(Amounts amounts) {
     List<Finding> lacking = lacking(amounts);
     Map<String, String> figures = new LinkedHashMap<>();
     figures.put("faults", Long.toString(amounts.faults()));

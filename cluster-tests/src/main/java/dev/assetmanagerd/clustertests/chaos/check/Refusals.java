@@ -34,7 +34,7 @@ final class Refusals {
   /** Returns the codes that depend on the registry's state. */
   private static Set<String> byState(Kind kind) {
     return switch (kind) {
-      case REGISTER, UPLOAD, UPLOAD_UNDELETABLE, ADD_IMAGE -> TAKEN;
+      case REGISTER, UPLOAD, UPLOAD_UNDELETABLE, ADD_IMAGE, UPLOAD_MEMBER -> TAKEN;
       case ACQUIRE, PREPARE, PREPARE_UNDELETED -> NOT_USABLE;
       case RELEASE,
           DELETE,
@@ -51,20 +51,23 @@ final class Refusals {
           DELETE_UNDOABLY,
           DELETE_NOW,
           GET_IMAGE,
-          DELETE_IMAGE ->
+          DELETE_IMAGE,
+          DELETE_SET,
+          DELETE_MEMBER ->
           NOT_FOUND;
       case MOVE_CHANNEL, WARM_CHANNEL, CHANGE_LABELS, MOVE_LABEL -> Set.of("aborted");
       case ROLL_BACK_CHANNEL -> Set.of("aborted", "not_found", "failed_precondition");
       case UNDELETE -> Set.of("not_found", "already_exists");
       case ADD_SIGNATURE, SHELTER -> Set.of("failed_precondition");
-      case RELABEL_IMAGE -> NOT_USABLE;
+      case RELABEL_IMAGE, GET_SET, PREPARE_SET, MOVE_TO_SET -> NOT_USABLE;
       // The host may have left the cluster.
       case PREFETCH_IMAGE, LOCATE_IMAGE ->
           Set.of("not_found", "failed_precondition", "invalid_argument");
       // PlacedFilesCheck demands a reason for data_loss.
       case PREPARE_IMAGE, PREPARE_RESTORED ->
           Set.of("not_found", "failed_precondition", "data_loss");
-      case UNDELETE_IMAGE -> Set.of("not_found", "already_exists", "failed_precondition");
+      case UNDELETE_IMAGE, UPLOAD_SET, UNDELETE_SET ->
+          Set.of("not_found", "already_exists", "failed_precondition");
       default -> Set.of();
     };
   }

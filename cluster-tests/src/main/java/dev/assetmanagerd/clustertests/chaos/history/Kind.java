@@ -96,6 +96,22 @@ public enum Kind {
   DAMAGE_IMAGE(false, Topic.IMAGE),
   /** No call of a node: the client changes that byte back. */
   RESTORE_IMAGE(false, Topic.IMAGE),
+  /** UploadAsset of a kernel for a set. */
+  UPLOAD_MEMBER(true, Topic.SET),
+  /** UploadSet. */
+  UPLOAD_SET(true, Topic.SET),
+  /** GetSet. */
+  GET_SET(false, Topic.SET),
+  /** PrepareAssets of a set or its channel. */
+  PREPARE_SET(true, Topic.SET),
+  /** MoveChannel to a set. */
+  MOVE_TO_SET(true, Topic.SET),
+  /** DeleteAsset of a set. */
+  DELETE_SET(true, Topic.SET),
+  /** DeleteAsset of a member. */
+  DELETE_MEMBER(true, Topic.SET),
+  /** UndeleteAsset of a set. */
+  UNDELETE_SET(true, Topic.SET),
   /** MoveChannel before the clients start, so that no collection takes an asset. */
   SHELTER(true, Topic.NONE),
   /** PurgeDeletedAssets of all ids, after the clients have ended. */
@@ -124,6 +140,7 @@ public enum Kind {
         || this == PREPARE_BY_CHANNEL
         || this == PREPARE_UNDELETED
         || this == PREPARE_IMAGE
+        || this == PREPARE_SET
         || this == PREPARE_RESTORED;
   }
 

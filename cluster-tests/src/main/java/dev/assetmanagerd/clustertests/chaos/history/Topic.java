@@ -17,6 +17,8 @@ public enum Topic {
   SIGNATURES,
   /** An image that hosts prefetch, copy and evict, and whose source is damaged and restored. */
   IMAGE,
+  /** A set and its members, which the clients check themselves. */
+  SET,
   /** Setting up and tidying up, which no model explains. */
   NONE
 }

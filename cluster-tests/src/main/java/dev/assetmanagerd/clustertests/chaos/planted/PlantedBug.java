@@ -129,7 +129,25 @@ public enum PlantedBug {
       new Edit(
           "api-server/src/main/java/dev/assetmanagerd/host/prepare/CopiesAhead.java",
           "() -> assets.exist(checksum)",
-          "() -> true"));
+          "() -> true")),
+
+  /** A repeated prepare after a move puts the new set into the directory of the old one. */
+  SETS_MIXED(
+      "transfer-storm",
+      ImmutableSet.of(CheckNames.ONE_SET),
+      new Edit(
+          "api-server/src/main/java/dev/assetmanagerd/host/prepare/Layout.java",
+          "\"the manifest of set \" + id",
+          "\"\"")),
+
+  /** A member is deleted although a set has it. */
+  MEMBER_NOT_KEPT(
+      "transfer-storm",
+      ImmutableSet.of(CheckNames.WHOLE_SETS),
+      new Edit(
+          "raft-statemachine/src/main/java/dev/assetmanagerd/registry/command/DeletionHandler.java",
+          "if (!inSets.isEmpty()) {",
+          "if (inSets.size() > 1) {"));
 
   /** A seed with which every bug has been found. */
   public static final long SEED = 5;

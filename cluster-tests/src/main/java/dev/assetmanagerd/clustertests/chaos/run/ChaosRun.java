@@ -151,7 +151,7 @@ final class ChaosRun {
         watcher.start();
       }
       List<Long> processes = pids(cluster);
-      verdicts.add(new Harm(options, pace, nanoClock).to(cluster, props.stage(), history));
+      verdicts.addAll(new Harm(options, pace, nanoClock).to(cluster, props.stage(), history));
       if (workload.isBroken()) {
         verdicts.add(failed("clients work", new AssertionError("a client ended by itself")));
       }
@@ -190,6 +190,7 @@ final class ChaosRun {
       verdicts.addAll(observers.stop());
       atRest.map(Supplier::get).ifPresent(verdicts::add);
       verdicts.add(workload.bytesVerdict());
+      verdicts.addAll(workload.setVerdicts());
       verdicts.add(equalReplicas(cluster));
       return new Played(
           end,

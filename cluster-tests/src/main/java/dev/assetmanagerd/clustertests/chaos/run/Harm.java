@@ -6,12 +6,14 @@ import dev.assetmanagerd.clustertests.chaos.check.EnoughCheck;
 import dev.assetmanagerd.clustertests.chaos.check.Verdict;
 import dev.assetmanagerd.clustertests.chaos.check.Verdict.Finding;
 import dev.assetmanagerd.clustertests.chaos.check.Verdict.Result;
+import dev.assetmanagerd.clustertests.chaos.history.Amounts;
 import dev.assetmanagerd.clustertests.chaos.history.HistoryWriter;
 import dev.assetmanagerd.clustertests.chaos.nemesis.Effects;
 import dev.assetmanagerd.clustertests.chaos.nemesis.Nemesis;
 import dev.assetmanagerd.clustertests.chaos.nemesis.Pace;
 import dev.assetmanagerd.clustertests.chaos.nemesis.Scene;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
@@ -44,8 +46,31 @@ final class Harm {
     this.nanoClock = nanoClock;
   }
 
+  /** Returns the verdicts on each phase of the scenario. Stops after the first that is not kept. */
+  List<Verdict> to(TestCluster cluster, Scene.Stage stage, HistoryWriter history)
+      throws InterruptedException {
+    List<Verdict> verdicts = new ArrayList<>();
+    List<List<Nemesis>> phases = options.scenario().phases();
+    for (List<Nemesis> nemeses : phases) {
+      Amounts before = verdicts.isEmpty() ? Amounts.NONE : history.amounts();
+      verdicts.add(phase(nemeses, before, cluster, stage, history));
+      if (phases.size() > 1) { // the calls under one fault prove nothing about another
+        verdicts.add(EnoughCheck.of(history.amounts().since(before)));
+      }
+      if (!verdicts.stream().allMatch(Verdict::isKept)) {
+        break;
+      }
+    }
+    return verdicts;
+  }
+
   /** Runs one nemesis after the other. Each undoes its harm. Stops at the first one that fails. */
-  Verdict to(TestCluster cluster, Scene.Stage stage, HistoryWriter history)
+  private Verdict phase(
+      List<Nemesis> nemeses,
+      Amounts before,
+      TestCluster cluster,
+      Scene.Stage stage,
+      HistoryWriter history)
       throws InterruptedException {
     CountDownLatch over = new CountDownLatch(1);
     Scene scene = new Scene(cluster, stage, options.seed(), history, over, pace);
@@ -63,7 +88,7 @@ final class Harm {
                     nanoClock.getAsLong() - begin,
                     length,
                     most,
-                    EnoughCheck.isEnough(history.amounts()))) {
+                    EnoughCheck.isEnough(history.amounts().since(before)))) {
                   over.countDown();
                 }
               },
@@ -71,7 +96,7 @@ final class Harm {
               LOOK_MILLIS,
               TimeUnit.MILLISECONDS);
       while (!over.await(pause(random), TimeUnit.MILLISECONDS)) {
-        List<Nemesis> nemeses = options.scenario().nemeses();
+
         nemeses.get(random.nextInt(nemeses.size())).round().of(scene);
         rounds++;
       }

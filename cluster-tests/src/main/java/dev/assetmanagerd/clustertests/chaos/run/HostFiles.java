@@ -1,6 +1,7 @@
 package dev.assetmanagerd.clustertests.chaos.run;
 
 import com.google.common.collect.Sets;
+import dev.assetmanagerd.clustertests.chaos.workload.Workload;
 import dev.assetmanagerd.clustertests.client.Sha256Sum;
 import dev.assetmanagerd.clustertests.observe.StoreAudit;
 import java.io.IOException;
@@ -49,11 +50,11 @@ final class HostFiles {
     this.mayBeCached = Set.copyOf(Sets.union(checksums, justPurged));
   }
 
-  /** Returns the SHA-256 of each file in a VM's directory. */
+  /** Returns the SHA-256 of each file in a VM's directory. Those of sets have their own check. */
   static Map<Path, String> placed(Path jails) throws IOException {
     Map<Path, String> placed = new HashMap<>();
     for (String file : StoreAudit.files(jails)) {
-      if (!HIDDEN.matcher(file).matches()) {
+      if (!HIDDEN.matcher(file).matches() && !Path.of(file).startsWith(Workload.SET_VMS)) {
         placed.put(jails.resolve(file), Sha256Sum.of(jails.resolve(file)));
       }
     }

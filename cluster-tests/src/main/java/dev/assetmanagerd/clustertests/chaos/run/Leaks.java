@@ -125,10 +125,10 @@ final class Leaks {
       sweep();
       List<String> left = new ArrayList<>();
       client
-          .list(AssetStatus.ASSET_STATUS_DELETING)
+          .listWithFiles(AssetStatus.ASSET_STATUS_DELETING)
           .forEach(asset -> left.add("still being deleted: " + asset.getId()));
       List<Asset> stored =
-          client.listAll().stream()
+          client.listWithFiles(AssetStatus.ASSET_STATUS_UNSPECIFIED).stream()
               .filter(asset -> asset.getBackend() != StorageBackend.STORAGE_BACKEND_HTTP)
               .toList();
       left.addAll(StoreAudit.check(store, stored));

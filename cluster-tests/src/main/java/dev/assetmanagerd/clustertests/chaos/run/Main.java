@@ -32,22 +32,19 @@ import picocli.CommandLine.Parameters;
     mixinStandardHelpOptions = true,
     description = "Does harm to clusters under load and checks what they promise.")
 public final class Main implements Callable<Integer> {
-  /** One minute of each of these scenarios is enough to trust a change. */
+  /**
+   * One minute of each of these faults is enough to trust a change. They share clusters, because
+   * starting and checking one takes longer than a fault. Those that end no process stay among
+   * themselves, because their check for staging files is stricter. The longest runs come first.
+   */
   private static final List<String> CI =
       List.of(
           "ten-failovers",
-          "kill-all",
-          "pause",
-          "partition-leader",
-          "one-way-leader",
-          "flapping",
-          "loss",
-          "clock-steps",
-          "fsync-fails",
-          "power-loss",
-          "wiped",
-          "change-members",
-          "transfer-storm");
+          "partition-leader+one-way-leader+flapping+loss",
+          "pause+transfer-storm+clock-steps",
+          "wiped+change-members",
+          "kill-all+fsync-fails",
+          "power-loss");
 
   /** No run that looks for a planted bug starts after this time. */
   private static final Duration FIND_MAX = Duration.ofMinutes(4);

@@ -9,12 +9,13 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 
 /**
  * The harm that is done to one cluster.
  *
- * @param id the name of a single nemesis, or {@code mix}
- * @param nemeses run one after the other, in random order
+ * @param id the name of a single nemesis, several names joined by {@code +}, or {@code mix}
+ * @param nemeses run one after the other; see {@link #phases}
  */
 record Scenario(String id, List<Nemesis> nemeses) {
   /** The scenario in which all nemeses take turns. */
@@ -68,7 +69,14 @@ record Scenario(String id, List<Nemesis> nemeses) {
 
   /** Returns the scenario with this id. */
   static Scenario named(String id) {
-    return id.equals(MIX) ? mix() : of(Nemeses.named(id));
+    return id.equals(MIX)
+        ? mix()
+        : new Scenario(id, Stream.of(id.split("\\+", -1)).map(Nemeses::named).toList());
+  }
+
+  /** Returns the parts that each take the length of a run. In each, the order is random. */
+  List<List<Nemesis>> phases() {
+    return id.equals(MIX) ? List.of(nemeses) : nemeses.stream().map(List::of).toList();
   }
 
   /** Returns the equipment that the nemeses need. */

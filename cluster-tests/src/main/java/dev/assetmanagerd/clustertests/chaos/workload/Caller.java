@@ -135,6 +135,11 @@ final class Caller {
           within);
     }
 
+    /** For a stream, or a request that depends on the node. */
+    <T> Ended<T> attempts(RecordedCalls.Attempt<T> attempt, Function<T, Value> value) {
+      return calls.make(new Plan<>(kind, assets, input, headers, key, attempt, value), within);
+    }
+
     /** Runs an action instead of a request, and records it like a call. */
     void locally(Runnable action, Value value) {
       calls.locally(kind, assets, input, action, value);

@@ -44,7 +44,7 @@ final class FinalStates {
 
   private static Map<String, Seen> assets(AssetClient client) throws CallFailedException {
     Map<String, Seen> assets = new HashMap<>();
-    for (Asset asset : client.list(AssetStatus.ASSET_STATUS_AVAILABLE)) {
+    for (Asset asset : client.listWithFiles(AssetStatus.ASSET_STATUS_AVAILABLE)) {
       assets.put(asset.getId(), AssetSteps.seen(asset));
     }
     return assets;

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.clustertests.chaos.workload;
 
-import dev.assetmanagerd.clustertests.chaos.check.CheckNames;
 import dev.assetmanagerd.clustertests.chaos.check.Verdict;
 import dev.assetmanagerd.clustertests.chaos.check.Verdict.Finding;
 import java.util.ArrayList;
@@ -14,6 +13,12 @@ final class Violations {
 
   private final List<String> violations = new ArrayList<>();
   private final Map<String, Long> looks = new TreeMap<>();
+
+  private final String check;
+
+  Violations(String check) {
+    this.check = check;
+  }
 
   synchronized void violated(String what) {
     if (violations.size() < KEPT) {
@@ -29,6 +34,6 @@ final class Violations {
     List<Finding> findings = violations.stream().map(what -> new Finding(what, List.of())).toList();
     Map<String, String> figures = new TreeMap<>();
     looks.forEach((at, times) -> figures.put(at, Long.toString(times)));
-    return Verdict.of(CheckNames.BYTES, findings, figures);
+    return Verdict.of(check, findings, figures);
   }
 }

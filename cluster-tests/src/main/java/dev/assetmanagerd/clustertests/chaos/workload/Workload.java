@@ -2,6 +2,7 @@ package dev.assetmanagerd.clustertests.chaos.workload;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.clustertests.Node;
+import dev.assetmanagerd.clustertests.chaos.check.CheckNames;
 import dev.assetmanagerd.clustertests.chaos.check.FinalState;
 import dev.assetmanagerd.clustertests.chaos.check.Verdict;
 import dev.assetmanagerd.clustertests.chaos.history.HistoryWriter;
@@ -27,6 +28,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 
 /**
  * Clients that use a cluster and record all their calls. Only one thread may start, stop and query
@@ -41,6 +43,9 @@ import java.util.function.Supplier;
 public final class Workload implements AutoCloseable {
   /** The time for which the cluster must keep deleted assets. */
   public static final Duration UNDELETE_WINDOW = Duration.ofSeconds(3);
+
+  /** The directory, below that of all VMs, into which sets are prepared. */
+  public static final String SET_VMS = "sets";
 
   private static final Duration RELEASE_MAX = Duration.ofSeconds(60);
   private static final int RUN_ID_CHARS = 6;
@@ -62,6 +67,7 @@ public final class Workload implements AutoCloseable {
   private final ExecutorService threads;
   private final List<Future<?>> running = new ArrayList<>();
   private final Set<String> imageChecksums = new HashSet<>();
+  private final SetChecks sets = new SetChecks();
   private volatile boolean release;
 
   private Workload(
@@ -86,6 +92,7 @@ public final class Workload implements AutoCloseable {
                 + Beacon.READERS
                 + Curators.CLIENTS
                 + Racers.CLIENTS
+                + SetClients.CLIENTS
                 + 1); // the ImageClient
   }
 
@@ -110,7 +117,7 @@ public final class Workload implements AutoCloseable {
     SplittableRandom beaconRandom = new SplittableRandom(~options.seed());
     String run = "w" + UUID.randomUUID().toString().substring(0, RUN_ID_CHARS);
     Catalogue catalogue = new Catalogue(run, options.assets(), random.split());
-    Violations violations = new Violations();
+    Violations violations = new Violations(CheckNames.BYTES);
     Tally tally = new Tally();
     CountDownLatch abort = new CountDownLatch(1);
     Crew crew = new Crew(options, run, nodes, history, tally, abort);
@@ -151,6 +158,13 @@ public final class Workload implements AutoCloseable {
           crew.caller(process + 1, nodes, max, max, new SplittableRandom(process)));
       workload.imageChecksums.addAll(images.checksums());
       workload.running.add(workload.threads.submit(images));
+      List<Caller> callers =
+          IntStream.range(process + 2, process + 2 + SetClients.CLIENTS)
+              .mapToObj(n -> crew.caller(n, new SplittableRandom(options.seed() + n)))
+              .toList();
+      workload.running.add(
+          workload.threads.submit(
+              new SetClients(ground, callers, workload.sets, workload.threads, ending)));
     }
     for (int i = 0; i < options.clients(); i++) {
       Caller caller = crew.caller(i, random.split());
@@ -317,6 +331,11 @@ public final class Workload implements AutoCloseable {
    */
   public Verdict bytesVerdict() {
     return violations.verdict();
+  }
+
+  /** Returns the verdicts on sets and on the directories that they were prepared into. */
+  public List<Verdict> setVerdicts() {
+    return sets.verdicts();
   }
 
   /** Stops all clients at once, even during a call. */

@@ -2,6 +2,7 @@ package dev.assetmanagerd.clustertests.chaos.run;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.assetmanagerd.clustertests.chaos.nemesis.Need;
 import dev.assetmanagerd.clustertests.chaos.nemesis.Nemeses;
 import dev.assetmanagerd.clustertests.chaos.nemesis.Nemesis;
 import org.junit.jupiter.api.Test;
@@ -17,5 +18,15 @@ final class ScenarioTest {
     assertThat(Scenario.leftOutOfMix())
         .containsKeys("delay", "object-store", "builder", "disk-full-blobs", "disk-full-hosts")
         .allSatisfy((id, why) -> assertThat(why).as(id).isNotBlank());
+  }
+
+  @Test
+  void joinedFaultsEachGetAPhaseAndTheirEquipment() {
+    Scenario joined = Scenario.named("loss+clock-steps");
+
+    assertThat(joined.phases())
+        .extracting(phase -> phase.get(0).id())
+        .containsExactly("loss", "clock-steps");
+    assertThat(joined.needs()).containsExactlyInAnyOrder(Need.LINKS, Need.CLOCKS);
   }
 }
