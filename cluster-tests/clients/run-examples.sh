@@ -19,7 +19,7 @@ for program in "$work/startvm" "$root/docs/examples/start_vm.py"; do
   am asset prepare "$snapshot" --target "$vm.resumed"
   diff -r --exclude set.json "$vm" "$vm.resumed"
   am asset get "$snapshot" -o json | jq -e '.asset.referenceCount == 1'
-  am asset get example -o json | jq -e '.asset.id and .asset.referenceCount == null'
+  am asset get example -o json | jq -e '.asset.referenceCount == 0'
   said=$("$program" "http://$agent" no/such "$vm" true 2>&1) && exit 1
   grep not_found <<<"$said"
 done

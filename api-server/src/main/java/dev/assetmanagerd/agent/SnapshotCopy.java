@@ -19,6 +19,7 @@ import dev.assetmanagerd.storage.file.DiskFailure;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.place.VmFile;
 import dev.assetmanagerd.storage.place.VmFiles;
+import dev.assetmanagerd.text.FileText;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -75,6 +76,7 @@ final class SnapshotCopy implements AutoCloseable {
         });
     for (Copied file : copied) {
       Answers.checkAwaited();
+      cache.makeRoomOnDisk(file.source().dataBytes());
       file.source().copyTo(file.copy().file());
     }
     for (Copied file : copied) {
@@ -109,7 +111,7 @@ final class SnapshotCopy implements AutoCloseable {
                 + source.sizeBytes()
                 + " bytes");
       }
-      source.requireExactHoles();
+      source.findExactHoles();
       LocalBlob held = files.hold(base.get(), fetchTimeout);
       basesOfDiffs.put(wanted.getName(), held);
       bytes = Math.min(source.sizeBytes(), bytes + SparseFiles.dataBytes(held.path()));
@@ -138,7 +140,7 @@ final class SnapshotCopy implements AutoCloseable {
 
   /** Returns the error for the caller. */
   RuntimeException explain(IOException failure) {
-    String message = "files: cannot copy them to the cache: " + failure;
+    String message = "files: cannot copy them to the cache: " + FileText.describe(failure);
     return !copied.isEmpty()
             && DiskFailure.of(failure, copied.get(0).copy().file().resolveSibling(""), 0)
                 == DiskFailure.NO_SPACE

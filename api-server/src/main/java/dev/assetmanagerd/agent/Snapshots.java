@@ -177,7 +177,7 @@ final class Snapshots {
       // No channel: it may have moved since the VM started, and a diff would be merged onto other
       // memory.
       String id = Fields.id("parent", request.getParent());
-      uploads.find(id).filter(upload -> !upload.isDone()).ifPresent(Cluster::await);
+      uploads.find(id).ifPresent(upload -> awaitParent(id, upload));
       Found parent = assets.resolve(scope, List.of(id)).get(0);
       if (!SetContent.isSet(parent.asset())) {
         throw ApiErrors.invalid("parent", id, "is not a set");
@@ -187,6 +187,15 @@ final class Snapshots {
           .forEach(file -> files.put(file, parent.member(file)));
     }
     return files;
+  }
+
+  /** The VM is paused meanwhile, so its caller decides whether to wait longer. */
+  private static void awaitParent(String id, CompletableFuture<Asset> upload) {
+    var unused = Await.failure(upload, OfflineAnswers.WAIT);
+    if (!upload.isDone()) {
+      throw ApiErrors.unchanged(
+          "parent: snapshot " + ApiErrors.quoted(id) + " is still being uploaded; await it first");
+    }
   }
 
   /** Does not block. */

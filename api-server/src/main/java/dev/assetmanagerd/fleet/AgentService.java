@@ -34,6 +34,7 @@ import dev.assetmanagerd.raft.PeerSpec;
 import dev.assetmanagerd.raft.RaftNode;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.table.SetRows;
 import dev.assetmanagerd.set.SetContent;
 import dev.assetmanagerd.storage.place.PlacementSource;
 import io.grpc.stub.StreamObserver;
@@ -168,11 +169,12 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
     List<String> references = PrepareRequests.references(request.getAssetIdsList());
     ResolveAssetsResponse.Builder response = ResolveAssetsResponse.newBuilder();
     for (AssetSource.Found found : assets.resolve(CallScope.current(), references)) {
-      if (SetContent.isSet(found.asset()) && !request.getKnowsSets()) {
+      if ((SetContent.isSet(found.asset()) || SetRows.isFile(found.asset()))
+          && !request.getKnowsSets()) {
         throw ApiErrors.failedPrecondition(
             "asset_ids: "
                 + ApiErrors.quoted(found.asset().getId())
-                + " is a set; upgrade this host's agent");
+                + " is a set or its file; upgrade this host's agent");
       }
       KnownAsset.Builder known = response.addAssetsBuilder().mergeFrom(known(found));
       found.members().forEach(member -> response.addMembers(known(member)));

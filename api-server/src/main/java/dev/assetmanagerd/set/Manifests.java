@@ -18,7 +18,7 @@ import java.util.function.UnaryOperator;
 /** Checks, writes and reads the content of sets. */
 public final class Manifests {
   /** Says which files of a directory belong to a set. */
-  public static final String FILE_NAME = "set.json";
+  public static final String FILE_NAME = Placement.MANIFEST;
 
   public static final int MAX_FILES = 64;
   private static final int MAX_REQUIREMENTS = 8;

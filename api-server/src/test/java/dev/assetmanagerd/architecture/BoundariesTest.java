@@ -178,6 +178,7 @@ class BoundariesTest {
             "client",
             "importer.olddaemon",
             "packing",
+            "set",
             "storage.file",
             "storage.index",
             "storage.stream",

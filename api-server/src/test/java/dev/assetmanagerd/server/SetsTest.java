@@ -107,7 +107,12 @@ class SetsTest extends SetFixture {
   @Test
   void repeatedCallKeepsWhatTheVmHasWrittenAndNeverMixesSets() throws Exception {
     upload("own", 4096);
-    ok(create("one", "{'name': 'own', 'assetId': 'own', 'extendToBytes': 8192}, " + SCRATCH));
+    upload("stranger", 10);
+    ok(
+        create(
+            "one",
+            "{'name': 'own', 'assetId': 'own', 'extendToBytes': 8192}, {'name': 'linked', 'assetId': 'own', 'shared': true},  "
+                + SCRATCH));
     ok(create("other", "{'name': 'else', 'assetId': 'own'}"));
     TestAgent agent = agent("repeat");
     ok(prepare(agent, "one", "vm", ""));
@@ -119,6 +124,14 @@ class SetsTest extends SetFixture {
 
     assertThat(prepare(agent, "other", "vm", "").body())
         .contains("failed_precondition", "set.json");
+    assertThat(prepare(agent, "one", "vm", ", 'disks': [{'name': 'own', 'shared': true}]").body())
+        .contains("was placed as a copy");
+    for (String name : List.of("own", "scratch", "linked")) {
+      assertThat(
+              prepare(agent, "stranger", "vm", "", "Assetmanager-Target-Names", "stranger=" + name)
+                  .body())
+          .contains("failed_precondition");
+    }
     assertThat(vm(agent, "vm/else")).doesNotExist();
     assertThat(vm(agent, "vm/own")).hasContent("written");
     assertThat(vm(agent, "vm/scratch")).hasContent("written");

@@ -103,6 +103,9 @@ class SnapshotsTest extends SetFixture {
       file.setLength(expected.length);
     }
 
+    assertThat(exec("fallocate", "--offset=1M", "--length=1M", diff.toString())).isZero();
+    assertThat(Files.readAllBytes(diff)).hasSameSizeAs(expected);
+
     store(agent, "merged", fields);
 
     ByteBuffer.wrap(expected).put(PAGE, new byte[PAGE]).put(3 * PAGE, bytes(3, PAGE));
@@ -127,6 +130,8 @@ class SnapshotsTest extends SetFixture {
     Files.writeString(memory, "the VM goes on");
 
     assertThat(list("SET") + list("SNAPSHOT_FILE")).doesNotContain("paused");
+    assertThat(publish(agent, "child", "'parent': 'paused', " + MEMORY).body())
+        .contains("unavailable", "await it first");
     network.heal();
     ok(outcome(agent, "paused"));
     assertThat(publish(agent, "paused", MEMORY).body()).contains("already_exists");
@@ -151,6 +156,20 @@ class SnapshotsTest extends SetFixture {
       ok(prepare(target, "secret", user, "", "Assetmanager-Owner", user + ":100"));
     }
 
+    String member =
+        ok(sets(node, "GetSet", "{'id': 'secret'}"))
+            .getAsJsonArray("members")
+            .get(0)
+            .getAsJsonObject()
+            .get("id")
+            .toString();
+    assertThat(
+            node.call(
+                    "assetmanagerd.agent.v1.AgentService/ResolveAssets",
+                    "{\"assetIds\": [" + member + "]}")
+                .body())
+        .as("an agent that knows no secrets")
+        .contains("upgrade this host");
     Path shared = vm(target, "2001/memory");
     assertThat(Files.isSameFile(shared, vm(target, "2002/memory"))).isTrue();
     assertThat(

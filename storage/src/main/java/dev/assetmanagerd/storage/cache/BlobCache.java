@@ -273,6 +273,17 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     }
   }
 
+  /** Deletes spare files, and then evicts others, if the disk has no room for an incoming blob. */
+  public void makeRoomOnDisk(long bytes) {
+    LongSupplier missing = () -> bytes - files.directory().toFile().getUsableSpace();
+    if (missing.getAsLong() > 0) {
+      var unused = space.deleteSpares(files.directory());
+    }
+    if (missing.getAsLong() > 0) {
+      var unused = space.giveWay(null, missing.getAsLong());
+    }
+  }
+
   /** Returns the digests of all files in the cache, in no particular order. */
   public List<Sha256> digests() {
     return contents.digests();

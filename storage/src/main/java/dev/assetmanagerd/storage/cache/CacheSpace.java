@@ -178,7 +178,7 @@ final class CacheSpace {
   /**
    * Evicts files for a blob, because the disk is full. Returns false if there was nothing to evict.
    */
-  boolean giveWay(Sha256 digest, long bytes) {
+  boolean giveWay(@Nullable Sha256 digest, long bytes) {
     return evict(bytes, worthOf(digest));
   }
 

@@ -104,21 +104,24 @@ final class FileStager {
       if (existing != null && existing.attributes().isDirectory()) {
         throw new PlacementException(Reason.IN_THE_WAY, name, "is a directory", null);
       }
+      if (item.origin().isEmpty() && !Origins.of(existing).isEmpty()) {
+        throw inTheWay(item, name, existing);
+      }
       if (item.source() instanceof PlacementSource.OfBytes source) {
-        Staged staged = stageBytes(source, item.mode(), existing);
+        Staged staged = stageBytes(source, item, existing);
         // A power cut may have left an empty file.
         if (!item.origin().isEmpty()
             && staged.temp() != null
             && existing != null
             && existing.size() > 0) {
-          throw inTheWay(item, name);
+          throw inTheWay(item, name, existing);
         }
         return staged;
       }
       if (existing != null && !item.origin().isEmpty()) {
-        if (!Origins.isOn(existing, item.origin())
+        if (!Origins.of(existing).equals(item.origin())
             || !access.owner().map(existing::isOf).orElse(true)) {
-          throw inTheWay(item, name);
+          throw inTheWay(item, name, existing);
         }
         return staged(null, existing.size());
       }
@@ -128,14 +131,17 @@ final class FileStager {
     }
   }
 
-  private static PlacementException inTheWay(PlacementItem item, Path name) {
+  private static PlacementException inTheWay(
+      PlacementItem item, Path name, @Nullable Inode existing) {
+    String found = Origins.of(existing);
+    String what =
+        found.isEmpty()
+            ? "exists"
+            : "was placed as "
+                + found
+                + (found.equals(item.origin()) ? ", for another owner or variant" : "");
     return new PlacementException(
-        Reason.IN_THE_WAY,
-        name,
-        "exists, and was not placed for this owner as "
-            + item.origin()
-            + "; use a new directory, or empty this one",
-        null);
+        Reason.IN_THE_WAY, name, what + "; use a new directory, or empty this one", null);
   }
 
   private Staged stageBlocks(PlacementItem item, PlacementSource.OfBlocks blocks)
@@ -147,7 +153,7 @@ final class FileStager {
         SparseFiles.write(file.getChannel(), data.getValue().duplicate(), data.getKey());
       }
     }
-    Origins.put(temp, item.origin());
+    Origins.putAndFlush(temp, item.origin());
     handOver(temp, access.permissions(), access.owner());
     return new Staged(PlacementMethod.COPIED, temp, blocks.sizeBytes());
   }
@@ -186,7 +192,7 @@ final class FileStager {
     if (file.item().origin().isEmpty()) {
       stamp(copy, file.cloned(), file.stamp());
     } else {
-      Origins.put(copy.file(), file.item().origin());
+      Origins.putAndFlush(copy.file(), file.item().origin());
     }
     handOver(copy.file(), file.permissions(), file.owner());
   }
@@ -300,9 +306,9 @@ final class FileStager {
   }
 
   private Staged stageBytes(
-      PlacementSource.OfBytes source, PlacementMode mode, @Nullable Inode existing)
+      PlacementSource.OfBytes source, PlacementItem item, @Nullable Inode existing)
       throws IOException {
-    boolean writable = mode == PlacementMode.COPY;
+    boolean writable = item.mode() == PlacementMode.COPY;
     Set<PosixFilePermission> permissions = writable ? access.permissions() : READ_ONLY;
     if (existing != null
         && (writable ? isGuestsOwn(existing) : existing.permissions().equals(permissions))
@@ -312,6 +318,9 @@ final class FileStager {
       return staged(null, source.bytes().length);
     }
     Path temp = Files.write(staging.newFile(), source.bytes(), StandardOpenOption.CREATE_NEW);
+    if (!item.origin().isEmpty()) {
+      Origins.put(temp, item.origin());
+    }
     handOver(temp, permissions, writable ? access.owner() : Optional.empty());
     return staged(new Made(PlacementMethod.COPIED, temp), source.bytes().length);
   }

@@ -53,6 +53,9 @@ import java.util.function.BooleanSupplier;
  * one wins.
  */
 public final class Placement {
+  /** Describes the set that a directory holds. Requests without it replace no file there. */
+  public static final String MANIFEST = "set.json";
+
   private static final Duration ABANDONED_AFTER = Duration.ofHours(1);
 
   private final AllowedRoots roots;

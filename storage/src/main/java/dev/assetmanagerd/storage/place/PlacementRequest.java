@@ -94,7 +94,7 @@ final class PlacementRequest {
 
   /** Runs before the first rename, so that either all files are replaced or none. */
   private void checkAwaited(HeldPath real, List<PlacementItem> items, List<Staged> staged)
-      throws InterruptedIOException {
+      throws IOException {
     for (int i = 0; i < items.size(); i++) {
       String name = items.get(i).fileName();
       if (staged.get(i).temp() != null && exists(real.path().resolve(name))) {
@@ -102,7 +102,23 @@ final class PlacementRequest {
           throw new InterruptedIOException(
               name + " would be replaced, but the caller no longer waits");
         }
+        requireNoSet(real, items, name);
         return;
+      }
+    }
+  }
+
+  private static void requireNoSet(HeldPath real, List<PlacementItem> items, String replaced)
+      throws IOException {
+    try (HeldPath manifest = HeldPath.ofAny(real.path().resolve(Placement.MANIFEST), real.name())) {
+      if (manifest != null
+          && !Origins.of(manifest.inode()).isEmpty()
+          && items.stream().noneMatch(item -> item.fileName().equals(Placement.MANIFEST))) {
+        throw new PlacementException(
+            PlacementException.Reason.IN_THE_WAY,
+            real.name().resolve(replaced),
+            "is not replaced, because the directory holds a set; use a new directory, or empty this one",
+            null);
       }
     }
   }

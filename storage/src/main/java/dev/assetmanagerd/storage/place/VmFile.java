@@ -1,6 +1,8 @@
 package dev.assetmanagerd.storage.place;
 
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.file.Buffers;
+import dev.assetmanagerd.storage.file.PageCache;
 import dev.assetmanagerd.storage.file.Reflink;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.file.SparseFiles.Data;
@@ -25,7 +27,7 @@ public final class VmFile {
   private final HeldPath held;
   private final Inode inode;
   private final Object changed;
-  private final List<Data> data;
+  private List<Data> data;
 
   VmFile(HeldPath held) throws IOException {
     this.held = held;
@@ -54,14 +56,18 @@ public final class VmFile {
     return FileStager.source(blob).isSameAs(inode) || SparseFiles.haveSameBytes(blob, held.path());
   }
 
-  /** Throws unless the holes are exactly the pages that nobody has written. */
-  public void requireExactHoles() throws IOException {
+  /** Finds exactly the pages that nobody has written, or throws. */
+  public void findExactHoles() throws IOException {
     FileStore disk = Files.getFileStore(held.path());
     if (!EXACT_HOLES.contains(disk.type()) || disk.getBlockSize() > SparseFiles.BLOCK_BYTES) {
       throw refused(
           "is on %s with blocks of %d bytes; a diff needs ext4, XFS or Btrfs with at most 4096"
               .formatted(disk.type(), disk.getBlockSize()));
     }
+    // Preallocated pages count as data once somebody has read them.
+    DurableFiles.syncFile(held.path());
+    PageCache.drop(held.path());
+    data = SparseFiles.findData(held.path());
   }
 
   /** Replaces a file with a copy that only this process's user can read. */
