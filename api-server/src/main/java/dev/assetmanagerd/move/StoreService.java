@@ -113,7 +113,9 @@ public final class StoreService implements StoreServiceGrpc.AsyncService {
   private void propose(MoveStore.Builder step) {
     var unused =
         registry.proposeAndWait(
-            CallScope.current(), Command.newBuilder().setMoveStore(step), registry.deadline());
+            CallScope.current(),
+            CallScope.current().withOrigin(Command.newBuilder().setMoveStore(step)),
+            registry.deadline());
   }
 
   private StoreStatus status() throws IOException {
