@@ -131,7 +131,7 @@ step_agent_handover() {
 
   before=$(property 5 assetmanagerd-agent MainPID)
   refused upgrade "cannot listen on" "${options[@]}" -e assetmanagerd_agent_peer_port=22
-  refused upgrade "this node belongs to the cluster" "${options[@]}" -e assetmanagerd_cluster_id=another
+  refused upgrade "this node belongs to the cluster" "${options[@]}" -e assetmanagerd_cluster_id=another -e "assetmanagerd_authority_dir=$WORK/authority/prod"
   [[ $(on 5 pgrep --uid assetmanagerd-agent) == "$before" ]] || fail "the old process does not go on alone"
   play upgrade "${options[@]}"
   await on 5 test ! -e "/proc/$before"
