@@ -112,8 +112,11 @@ final class StoreMover implements LeaderJob {
 
   private void copy(String id, StoreRows.Blob blob, boolean secret) {
     try {
-      // The first reading may have been wrong, and not the blob.
-      boolean copied = copier.copy(blob, secret) || copier.copy(blob, secret);
+      boolean copied = copier.copy(blob, secret);
+      if (!copied) {
+        copied =
+            copier.copy(blob, secret); // the first reading may have been wrong, and not the blob
+      }
       MoveStore.Copy.Builder copy =
           MoveStore.Copy.newBuilder()
               .setLocation(blob.location())

@@ -58,6 +58,8 @@ public final class StoreRows {
       "SELECT count(*) FROM uploads WHERE asset_id = '' AND expires_at > ? AND ";
 
   /**
+   * A blob to copy.
+   *
    * @param checksum empty if the registry does not know it
    */
   public record Blob(String location, String checksum) {}
