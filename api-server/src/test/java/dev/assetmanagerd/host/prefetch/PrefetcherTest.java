@@ -67,6 +67,7 @@ class PrefetcherTest {
                 ServiceFixture.config(Map.of()).prepare()),
             new PeerBlobs(new NodeLinks(List.of(), ChannelSecurity.PLAIN), System::nanoTime)
                 ::arrivingAt,
+            (set, host) -> Map.of(),
             new PrefetchOptions(Map.of(), bytesPerSecond, maxBytes, Duration.ofHours(1), true),
             new TestContext().node.meters());
   }
