@@ -31,6 +31,12 @@ public final class CallFailedException extends RuntimeException {
     this(code, false, message);
   }
 
+  /** For an option that a node would refuse. */
+  public static CallFailedException invalid(String option, String value, String rule) {
+    return new CallFailedException(
+        Status.Code.INVALID_ARGUMENT, option + ": \"" + value + "\" " + rule);
+  }
+
   /**
    * @param changes whether the call changes something
    */

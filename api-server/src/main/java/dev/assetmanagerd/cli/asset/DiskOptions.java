@@ -1,8 +1,8 @@
 package dev.assetmanagerd.cli.asset;
 
 import dev.assetmanagerd.api.v1.Disk;
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.set.v1.SetFile;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -61,7 +61,8 @@ final class DiskOptions {
 
   private static void add(Map<String, Disk> all, String name, Disk.Builder disk) {
     if (all.put(name, disk.setName(name).build()) != null) {
-      throw ApiErrors.invalid("--shared, --empty and --extend", name, "may be named only once");
+      throw CallFailedException.invalid(
+          "--shared, --empty and --extend", name, "may be named only once");
     }
   }
 
@@ -83,7 +84,7 @@ final class DiskOptions {
       List<String> names = files.stream().map(SetFile::getName).toList();
       int at = names.indexOf(name);
       if (at < 0) {
-        throw ApiErrors.invalid(
+        throw CallFailedException.invalid(
             disk.getShared() ? "--shared" : "--extend", name, "is not one of the files " + names);
       }
       files.set(

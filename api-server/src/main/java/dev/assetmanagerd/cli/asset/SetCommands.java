@@ -4,12 +4,12 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.GetAssetRequest;
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.cli.base.AssetNames;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.ShortIds;
 import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.set.SetContent;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
@@ -74,7 +74,7 @@ public final class SetCommands {
         if (parts.length < 2
             || text.matches(".*,.*=.*")
             || all.put(parts[0].strip(), text.substring(parts[0].length() + 1).strip()) != null) {
-          throw ApiErrors.invalid(
+          throw CallFailedException.invalid(
               "--require", text, "must be one KEY=VALUE, with a key of its own");
         }
       }

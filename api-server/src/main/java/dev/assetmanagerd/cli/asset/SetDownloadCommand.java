@@ -1,17 +1,18 @@
 package dev.assetmanagerd.cli.asset;
 
 import com.google.common.hash.Hashing;
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.cli.base.OutputFile;
 import dev.assetmanagerd.cli.base.Progress;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.set.Manifests;
 import dev.assetmanagerd.set.v1.GetSetResponse;
 import dev.assetmanagerd.set.v1.Manifest;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.Variant;
+import io.grpc.Status;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -73,7 +74,8 @@ final class SetDownloadCommand extends RemoteCommand {
     if (Files.exists(before)
         && (Files.size(before) != json.length
             || !Arrays.equals(Files.readAllBytes(before), json))) {
-      throw ApiErrors.failedPrecondition(
+      throw new CallFailedException(
+          Status.Code.FAILED_PRECONDITION,
           "--to: " + directory + " has the set.json of another set or variant");
     }
     // In this order, the part of a file "x" cannot replace a file "x.part".
@@ -104,7 +106,8 @@ final class SetDownloadCommand extends RemoteCommand {
     String checksum =
         Hashing.sha256().hashBytes(Manifests.write(manifest).toByteArray()).toString();
     if (!checksum.equals(set.getAsset().getChecksum())) {
-      throw ApiErrors.dataLoss("the manifest of " + id + " is damaged, or needs a newer program");
+      throw new CallFailedException(
+          Status.Code.DATA_LOSS, "the manifest of " + id + " is damaged, or needs a newer program");
     }
     Manifests.check(manifest); // no name leads out of the directory
     int count = manifest.getVariantsCount();

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.storage.place;
 
-import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.file.Buffers;
 import dev.assetmanagerd.storage.file.PageCache;
 import dev.assetmanagerd.storage.file.Reflink;
@@ -11,6 +10,7 @@ import dev.assetmanagerd.storage.place.PlacementException.Reason;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -65,7 +65,9 @@ public final class VmFile {
               .formatted(disk.type(), disk.getBlockSize()));
     }
     // Preallocated pages count as data once somebody has read them.
-    DurableFiles.syncFile(held.path());
+    try (FileChannel file = FileChannel.open(held.path())) {
+      file.force(false);
+    }
     PageCache.drop(held.path());
     data = SparseFiles.findData(held.path());
   }
