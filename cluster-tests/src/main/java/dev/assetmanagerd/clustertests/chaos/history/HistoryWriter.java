@@ -8,12 +8,14 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -36,7 +38,7 @@ public final class HistoryWriter implements AutoCloseable {
   private final Set<PendingCall> pending = ConcurrentHashMap.newKeySet();
   private final BufferedWriter out;
   private final Thread thread;
-  private volatile Amounts amounts = Amounts.NONE; // set only by the writer's thread
+  private final AtomicReference<Amounts> amounts = new AtomicReference<>(Amounts.NONE);
   private volatile boolean closed;
   private volatile @Nullable IOException failure;
 
@@ -76,9 +78,9 @@ public final class HistoryWriter implements AutoCloseable {
     return clockNanos - startNanos;
   }
 
-  /** Returns the amounts of what has been written so far. */
+  /** Returns the amounts of what has been recorded so far, even if it is not written yet. */
   public Amounts amounts() {
-    return amounts;
+    return Objects.requireNonNull(amounts.get());
   }
 
   /**
@@ -118,6 +120,7 @@ public final class HistoryWriter implements AutoCloseable {
    */
   public void add(HistoryEvent event) {
     try {
+      amounts.updateAndGet(before -> before.with(event));
       while (!queue.offer(event, FLUSH_MILLIS, TimeUnit.MILLISECONDS)) {
         checkAlive();
       }
@@ -190,7 +193,6 @@ public final class HistoryWriter implements AutoCloseable {
       JsonObject json = EventJson.toJson(event);
       out.write(json.toString());
       out.write('\n');
-      amounts = amounts.with(event);
     }
     if (queue.isEmpty()) {
       out.flush();

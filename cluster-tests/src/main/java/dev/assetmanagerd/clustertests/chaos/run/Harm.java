@@ -26,13 +26,13 @@ import java.util.function.LongSupplier;
 import org.awaitility.core.ConditionTimeoutException;
 
 /**
- * Does harm for the length of a run, and continues until enough has happened: for at most three
- * minutes, or three times the length if that is more.
+ * Does harm for the length of a run, and continues until enough has happened: for at most five
+ * minutes, or five times the length if that is more.
  */
 final class Harm {
   private static final Duration PAUSE_LEAST = Duration.ofMillis(500);
   private static final Duration PAUSE_MOST = Duration.ofSeconds(3);
-  private static final int LONGER_MAX = 3;
+  private static final int LONGER_MAX = 5;
   private static final Duration LEAST = Duration.ofMinutes(1);
   private static final long LOOK_MILLIS = 100;
 
