@@ -279,7 +279,7 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     if (missing.getAsLong() > 0) {
       var unused = space.deleteSpares(files.directory());
     }
-    if (missing.getAsLong() > 0) {
+    if (missing.getAsLong() > 0 && missing.getAsLong() <= bytesHeld()) {
       var unused = space.giveWay(null, missing.getAsLong());
     }
   }
