@@ -11,6 +11,7 @@ import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
 import dev.assetmanagerd.agent.v1.ReportRequest;
 import dev.assetmanagerd.api.v1.AcquireAssetRequest;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.DeleteAssetRequest;
@@ -249,6 +250,10 @@ class ConsoleTest {
     assertThat(browser.violations()).isEmpty();
     browser.type("td a[title=member]", Keys.ENTER);
     browser.awaitText("h1", "member");
+
+    // Otherwise the member would outlast the last test's collection.
+    var deletion = DeleteAssetRequest.newBuilder().setId("machine").setNow(true).build();
+    client.over(channel -> AssetManagerServiceGrpc.newBlockingStub(channel).deleteAsset(deletion));
   }
 
   @Test
