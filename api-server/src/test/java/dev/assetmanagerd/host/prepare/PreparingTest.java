@@ -1,6 +1,5 @@
 package dev.assetmanagerd.host.prepare;
 
-import dev.assetmanagerd.set.HostFacts;
 import static dev.assetmanagerd.server.ServiceFixture.bytes;
 import static dev.assetmanagerd.server.ServiceFixture.fields;
 import static dev.assetmanagerd.server.ServiceFixture.kernel;
@@ -28,6 +27,7 @@ import dev.assetmanagerd.prepare.RegistryAssets;
 import dev.assetmanagerd.prepare.RegistryContent;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.server.ServiceFixture;
+import dev.assetmanagerd.set.HostFacts;
 import dev.assetmanagerd.storage.place.Placement;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
@@ -277,7 +277,7 @@ class PreparingTest {
         new CopiesAhead(Optional.empty(), files, new RegistryContent(registry), config.prepare()),
         SignatureCheck.none(),
         config.prepare(),
-HostFacts.ofThisHost(Map.of()),
+        HostFacts.ofThisHost(Map.of()),
         FailPoints.off());
   }
 

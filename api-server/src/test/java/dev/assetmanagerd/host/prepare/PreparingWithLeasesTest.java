@@ -1,6 +1,5 @@
 package dev.assetmanagerd.host.prepare;
 
-import dev.assetmanagerd.set.HostFacts;
 import static dev.assetmanagerd.server.ServiceFixture.bytes;
 import static dev.assetmanagerd.server.ServiceFixture.fields;
 import static dev.assetmanagerd.server.ServiceFixture.header;
@@ -34,6 +33,7 @@ import dev.assetmanagerd.prepare.RegistryContent;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.server.ServiceFixture;
+import dev.assetmanagerd.set.HostFacts;
 import dev.assetmanagerd.storage.place.FileAccess;
 import dev.assetmanagerd.storage.place.Placement;
 import dev.assetmanagerd.storage.place.PlacementItem;
@@ -430,7 +430,7 @@ class PreparingWithLeasesTest {
         new CopiesAhead(Optional.empty(), files, new RegistryContent(registry), config.prepare()),
         SignatureCheck.none(),
         config.prepare(),
-HostFacts.ofThisHost(Map.of()),
+        HostFacts.ofThisHost(Map.of()),
         failPoints);
   }
 

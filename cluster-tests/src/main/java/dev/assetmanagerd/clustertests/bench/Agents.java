@@ -1,6 +1,5 @@
 package dev.assetmanagerd.clustertests.bench;
 
-import java.net.http.HttpClient;
 import com.google.common.base.Stopwatch;
 import dev.assetmanagerd.clustertests.ChildProcess;
 import dev.assetmanagerd.clustertests.Encryption;
@@ -13,6 +12,7 @@ import dev.assetmanagerd.prefetch.v1.ListHostsRequest;
 import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
 import java.io.IOException;
 import java.net.URI;
+import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
@@ -132,7 +132,8 @@ final class Agents implements AutoCloseable {
         HttpRequest.newBuilder(
                 URI.create(encryption.scheme() + "://" + host.apiAddress() + "/readyz"))
             .build();
-    HttpClient http = encryption.secure(HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1)).build();
+    HttpClient http =
+        encryption.secure(HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1)).build();
     Awaitility.await(host.name() + " is ready; see " + log)
         .atMost(PATIENCE)
         .pollInterval(Duration.ofMillis(25))

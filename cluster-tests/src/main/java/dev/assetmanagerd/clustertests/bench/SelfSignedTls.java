@@ -1,7 +1,5 @@
 package dev.assetmanagerd.clustertests.bench;
 
-import java.nio.file.Files;
-import java.nio.file.StandardOpenOption;
 import dev.assetmanagerd.clustertests.Encryption;
 import io.grpc.netty.GrpcSslContexts;
 import io.grpc.netty.NettyChannelBuilder;
@@ -12,26 +10,39 @@ import io.netty.handler.ssl.SslProvider;
 import java.io.File;
 import java.io.IOException;
 import java.net.http.HttpClient;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.Map;
 
 /** Mutual TLS with a certificate from openssl. All of one directory trust each other. */
 final class SelfSignedTls implements Encryption {
   private static final String DOMAIN = "spiffe://bench/";
 
-private final File trusted;
+  private final File trusted;
 
   private final File certificate;
   private final File key;
   private final SslContext grpc;
   private final JdkSslContext http;
 
-  /** @param name "node" first, then "client" for agents and commands */
-SelfSignedTls(Path directory, String name) throws IOException {
-trusted = directory.resolve("trusted.pem").toFile();
-certificate = directory.resolve(name + ".pem").toFile(); key = directory.resolve(name + ".key").toFile();
-var unused = MeasuredCommand.ofLine("openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=%s -out %s -keyout %s -addext subjectAltName=IP:127.0.0.1,URI:%s".formatted(name, certificate, key, DOMAIN + name), directory);
-Files.write(trusted.toPath(), Files.readAllBytes(certificate.toPath()), StandardOpenOption.CREATE, StandardOpenOption.APPEND);
+  /**
+   * @param name "node" first, then "client" for agents and commands
+   */
+  SelfSignedTls(Path directory, String name) throws IOException {
+    trusted = directory.resolve("trusted.pem").toFile();
+    certificate = directory.resolve(name + ".pem").toFile();
+    key = directory.resolve(name + ".key").toFile();
+    var unused =
+        MeasuredCommand.ofLine(
+            "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=%s -out %s -keyout %s -addext subjectAltName=IP:127.0.0.1,URI:%s"
+                .formatted(name, certificate, key, DOMAIN + name),
+            directory);
+    Files.write(
+        trusted.toPath(),
+        Files.readAllBytes(certificate.toPath()),
+        StandardOpenOption.CREATE,
+        StandardOpenOption.APPEND);
     grpc = GrpcSslContexts.configure(client()).build();
     http = (JdkSslContext) client().sslProvider(SslProvider.JDK).build();
   }
@@ -62,7 +73,12 @@ Files.write(trusted.toPath(), Files.readAllBytes(certificate.toPath()), Standard
         certificate.toString(),
         "TLS_KEY_FILE",
         key.toString(),
-        "TLS_CA_FILE", trusted.toString(), "TLS_PEER_NAMES", DOMAIN + "node", "ACCESS_POLICY", DOMAIN + "*=operator+host+consumer+producer");
+        "TLS_CA_FILE",
+        trusted.toString(),
+        "TLS_PEER_NAMES",
+        DOMAIN + "node",
+        "ACCESS_POLICY",
+        DOMAIN + "*=operator+host+consumer+producer");
   }
 
   @Override
