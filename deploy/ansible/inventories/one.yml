@@ -14,3 +14,6 @@ all:
     assetmanagerd_xfs_size: 100G
     assetmanagerd_config:
       LOCAL_STORAGE_PATH: /srv/assetmanagerd/blobs
+      PREPARE_OWNER: "1000:1000"  # the user and group of your VMs
+    assetmanagerd_agent_config:
+      MAX_CACHE_SIZE: 30GiB  # the rest is for blobs and VMs

@@ -48,6 +48,22 @@ step_one_machine() {
   on 6 assetmanagerd doctor || fail "doctor finds a problem"
 }
 
+step_store_move() {
+  step "that machine moves its store to another disk, and root needs no options for it"
+  local inventories=(one)
+  on 6 'assetmanagerd asset upload /etc/os-release --type kernel --id moved'
+  play upgrade "${alone[@]}" -e '{"assetmanagerd_next_store": {"STORAGE_BACKEND": "local", "LOCAL_STORAGE_PATH": "/data/blobs"}}'
+  refused upgrade BACKUP_LOCATON "${alone[@]}" -e '{"assetmanagerd_config": {"BACKUP_LOCATON": "file:///mnt/backups"}}'
+  on 6 grep /data/blobs /etc/systemd/system/assetmanagerd.service.d/paths.conf || fail "refused options have changed the service"
+  on 6 assetmanagerd store move
+  ! agent_sees 6 /etc/assetmanagerd/secrets/next-store.env || fail "the agent can read the keys of the next store"
+  sed -i 's|/srv/assetmanagerd/blobs|/data/blobs|' "$WORK/one.yml"
+  play upgrade "${alone[@]}"
+  on 6 'rm -r /srv/assetmanagerd/blobs && test ! -e /etc/assetmanagerd/secrets/next-store.env' || fail "the keys are left"
+  on 6 assetmanagerd asset prepare moved --target /srv/assetmanagerd/jails/vm-1 --endpoint 127.0.0.1:8093 --tls-ca /etc/unkey/assetmanagerd/ca.crt
+  on 6 cmp /etc/os-release /srv/assetmanagerd/jails/vm-1/vmlinux
+}
+
 step_own_certificates() {
   step "upgrade gives that machine the operator's own certificates, and site checks the agent's"
   local inventories=(one own)

@@ -20,6 +20,7 @@ assetmanagerd_xfs_device: ""
 assetmanagerd_xfs_size: ""
 assetmanagerd_xfs_file: /var/lib/assetmanagerd-files.xfs
 assetmanagerd_config: {}
+assetmanagerd_next_store: {}
 assetmanagerd_java_options: ""
 
 assetmanagerd_tls_mode: spiffe

@@ -74,6 +74,10 @@ argument_specs:
           - The file is tried with the program before it takes the place of the former one.
         type: dict
         default: {}
+      assetmanagerd_next_store:
+        description: The options of the store that C(assetmanagerd store move) goes to, with a bucket's keys. Ansible does not print them.
+        type: dict
+        default: {}
       assetmanagerd_java_options:
         description: Options of the JVM, such as C(-Xmx1g).
         type: str

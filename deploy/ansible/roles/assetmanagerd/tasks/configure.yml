@@ -51,6 +51,25 @@
     - item.value | length > 0
     - not assetmanagerd__bare
 
+- name: Configure the next store
+  ansible.builtin.include_tasks: next_store.yml
+  when:
+    - assetmanagerd_next_store | length > 0
+    - not assetmanagerd__bare
+
+- name: Give root a context, unless it has some
+  ansible.builtin.command:
+    cmd: install -D --mode=0600 /dev/stdin /root/.config/assetmanagerd/contexts.yaml
+    stdin: "{{ {'current-context': 'cluster', 'contexts': {'cluster': context}} | to_nice_yaml(indent=2) }}"
+    creates: /root/.config/assetmanagerd/contexts.yaml
+  vars:
+    context:
+      endpoint: "{{ assetmanagerd__endpoints }}"
+      tls-ca: "{{ assetmanagerd__cli.ASSETMANAGERD_TLS_CA }}"
+      tls-cert: "{{ assetmanagerd__cli.ASSETMANAGERD_TLS_CERT }}"
+      tls-key: "{{ assetmanagerd__cli.ASSETMANAGERD_TLS_KEY }}"
+  when: assetmanagerd__managed
+
 - name: Make a place for what the service needs on this host
   ansible.builtin.file:
     path: "{{ assetmanagerd__paths_file | dirname }}"
@@ -58,15 +77,6 @@
     owner: root
     group: root
     mode: "0755"
-
-- name: Let the service write where the node keeps things
-  ansible.builtin.template:
-    src: paths.conf.j2
-    dest: "{{ assetmanagerd__paths_file }}"
-    owner: root
-    group: root
-    mode: "0644"
-  notify: Say that a restart is due
 
 - name: Confine hosts in a new cluster
   ansible.builtin.import_tasks: new_option.yml
@@ -92,6 +102,22 @@
       'if assetmanagerd config check --help >/dev/null 2>&1; then assetmanagerd config check; else assetmanagerd config print; fi'
   notify: Say that a restart is due
   when: not assetmanagerd__bare
+
+# After the options: if they are refused, the former ones keep their paths.
+- name: Let the service write where the node keeps things
+  ansible.builtin.template:
+    src: paths.conf.j2
+    dest: "{{ assetmanagerd__paths_file }}"
+    owner: root
+    group: root
+    mode: "0644"
+  notify: Say that a restart is due
+
+- name: Remove the options and keys of a finished move
+  ansible.builtin.file:
+    path: "{{ assetmanagerd__next_store_file }}"
+    state: absent
+  when: assetmanagerd_next_store | length == 0 and 'NEXT_STORE_FILE' not in assetmanagerd_config
 
 # With the service's user and mounts: each path of ReadWritePaths= is a mount, and links do not cross mounts.
 - name: Try whether files can be linked from the cache to VM directories

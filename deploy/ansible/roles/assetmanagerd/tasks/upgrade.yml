@@ -20,9 +20,9 @@
   ansible.builtin.shell: |
     started=$(LC_ALL=C TZ=UTC systemctl show --property ExecMainStartTimestamp --value assetmanagerd.service)
     seconds=$(date --date "${started:-1970-01-01}" +%s)
-    # A dry run may lack one of them.
+    # Some may be missing.
     find {{ assetmanagerd__env_file | quote }} {{ assetmanagerd__paths_file | quote }} /var/lib/dpkg/info/assetmanagerd.list \
-      -newermt "@$((seconds + 1))" || true
+      {{ assetmanagerd__next_store_file | quote }} -newermt "@$((seconds + 1))" || true
   register: assetmanagerd__newer
   changed_when: false
   check_mode: false

@@ -30,6 +30,7 @@ assetmanagerd__other_package: "{{ assetmanagerd__package is changed or assetmana
 assetmanagerd__unit: assetmanagerd.service
 assetmanagerd__etc: /etc/assetmanagerd
 assetmanagerd__env_file: "{{ assetmanagerd__etc }}/assetmanagerd.env"
+assetmanagerd__next_store_file: "{{ assetmanagerd__etc }}/secrets/next-store.env"
 assetmanagerd__paths_file: /etc/systemd/system/assetmanagerd.service.d/paths.conf
 
 # What the node writes to besides the two directories that the package's service may write to. VM directories below /srv that are
@@ -37,6 +38,7 @@ assetmanagerd__paths_file: /etc/systemd/system/assetmanagerd.service.d/paths.con
 assetmanagerd__paths: >-
   {{ ([assetmanagerd_data_dir, assetmanagerd_files_dir]
       + (['CACHE_DIR', 'LOCAL_STORAGE_PATH', 'NFS_PATH'] | map('extract', assetmanagerd_config) | select('defined'))
+      + (['LOCAL_STORAGE_PATH', 'NFS_PATH'] | map('extract', assetmanagerd_next_store) | select('defined'))
       + (assetmanagerd_config.PREPARE_ROOTS | default('') | split(',') | map('trim') | map('regex_replace', '^/srv/(?!assetmanagerd(/|$)).*', '/srv'))
       + (assetmanagerd_config.BACKUP_LOCATION | default('') | regex_findall('^file://(.+)')))
      | map('trim') | select | unique | reject('match', '(/var/lib|/srv)/assetmanagerd(/|$)') }}

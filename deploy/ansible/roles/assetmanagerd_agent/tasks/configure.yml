@@ -27,14 +27,6 @@
   register: assetmanagerd_agent__set_aside
   when: assetmanagerd_agent__is_node
 
-- name: Let the service write to the cache and the VM directories, and hide a node's files from it
-  ansible.builtin.template:
-    src: paths.conf.j2
-    dest: "{{ assetmanagerd_agent__paths_file }}"
-    owner: root
-    group: root
-    mode: "0644"
-
 - name: Let a new agent give leases while the cluster is away
   ansible.builtin.import_role:
     name: assetmanagerd.cluster.assetmanagerd
@@ -56,6 +48,15 @@
     group: root
     mode: "0640"
     validate: systemd-run --quiet --pipe --wait --collect --property=EnvironmentFile=%s /usr/bin/assetmanagerd config check
+
+# After the options: if they are refused, the former ones keep their paths.
+- name: Let the service write to the cache and the VM directories, and hide a node's files from it
+  ansible.builtin.template:
+    src: paths.conf.j2
+    dest: "{{ assetmanagerd_agent__paths_file }}"
+    owner: root
+    group: root
+    mode: "0644"
 
 - name: Set the agent's port
   ansible.builtin.template:

@@ -1,4 +1,10 @@
 ---
+- name: See that the cluster has nodes
+  ansible.builtin.assert:
+    that: groups[assetmanagerd_group] | default([]) | length > 0
+    fail_msg: "The inventory has no hosts in the group {{ assetmanagerd_group }}. Put the nodes there."
+    quiet: true
+
 - name: See that the cluster has a name
   ansible.builtin.assert:
     that: assetmanagerd_cluster_id | default('', true) | string | trim | length > 0
