@@ -56,6 +56,7 @@ public final class TestCluster implements AutoCloseable {
   private final NodeLaunch launch;
   private final HttpClient http;
   private volatile Duration firstStart = Duration.ZERO;
+  private volatile boolean headStarts;
 
   private TestCluster(
       ClusterOptions options, List<Node> founders, NodeLaunch launch, HttpClient http) {
@@ -198,6 +199,14 @@ public final class TestCluster implements AutoCloseable {
   public void start(Node node) {
     createDirectories(node.dataDirectory());
     node.start(launch.serve(node), launch.environment(node));
+    if (headStarts) {
+      HeadStart.give(node);
+    }
+  }
+
+  /** Nodes that start from now on get the CPU before the others, until they are ready. */
+  public void giveHeadStarts() {
+    headStarts = true;
   }
 
   /**

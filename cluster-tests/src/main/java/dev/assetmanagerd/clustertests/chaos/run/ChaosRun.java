@@ -95,6 +95,7 @@ final class ChaosRun {
     try (Props props = Props.make(options.scenario().needs(), plain);
         TestCluster cluster = TestCluster.start(props.options())) {
       Pace pace = Pace.of(cluster.firstStart());
+      cluster.giveHeadStarts();
       Optional<Played> played = Optional.empty();
       try {
         played = Optional.of(play(cluster, props, pace, file, verdicts));
