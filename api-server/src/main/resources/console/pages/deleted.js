@@ -90,7 +90,9 @@ export function deletion(assets, done) {
             now: Boolean(now),
             force: Boolean(force),
           });
-          if (!deleted) throw new CallError({ code: "failed_precondition", message });
+          if (deleted) return;
+          const why = message?.replace(/( has \d+) reference/, "$1 lease");
+          throw new CallError({ code: "failed_precondition", message: why });
         },
         dialog,
       ).finally(() => {

@@ -10,8 +10,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Result of checking that the blobs of a backup are in the store, with the right size. Blobs of
- * other backends are not checked.
+ * Result of checking that the blobs of a backup are in the store, with the right size. A blob of
+ * another backend counts only if it is there, because a move of the store keeps its location.
  *
  * @param checked number of checked blobs
  * @param missing how many of them are missing or have another size
@@ -28,9 +28,10 @@ public record BlobCheck(long checked, long missing, List<String> locations) {
     BlobList.read(
         backup.blobs(),
         blob -> {
-          if (blob.blob().backend() == backend) {
+          boolean there = isThere(store, blob.blob().location(), blob.sizeBytes());
+          if (there || blob.blob().backend() == backend) {
             counts[0]++;
-            if (!isThere(store, blob.blob().location(), blob.sizeBytes())) {
+            if (!there) {
               counts[1]++;
               if (locations.size() < LOCATIONS_MAX) {
                 locations.add(blob.blob().location());

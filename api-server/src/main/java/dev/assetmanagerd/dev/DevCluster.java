@@ -24,7 +24,7 @@ import java.util.stream.Stream;
 /** The processes of a development cluster. Used by one thread. */
 final class DevCluster implements AutoCloseable {
   private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
-  private static final Duration LEVEL_TIMEOUT = Duration.ofSeconds(10);
+  private static final Duration LEVEL_TIMEOUT = Duration.ofSeconds(60);
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(40);
   private static final Duration KILL_TIMEOUT = Duration.ofSeconds(5);
 

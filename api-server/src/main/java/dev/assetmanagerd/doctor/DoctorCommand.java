@@ -152,6 +152,13 @@ public final class DoctorCommand implements Callable<Integer> {
       } else {
         NodeChecks nodes = new NodeChecks(config, tls, clock);
         all.addAll(doctor.examine(checks(config, jvmArguments(environment), nodes)));
+        config
+            .withNextStore()
+            .ifPresent(
+                next ->
+                    all.add(
+                        doctor.examine(
+                            new Check(StoreChecks.NEXT_STORE, () -> StoreChecks.nextStore(next)))));
       }
       return new Findings(all);
     } finally {

@@ -28,6 +28,7 @@ import java.util.stream.Collectors;
 
 /** The checks of the blob store and of the roots of VM directories that {@code doctor} makes. */
 final class StoreChecks {
+  static final String NEXT_STORE = "next-store";
   private static final String STORE = "blob-store";
   private static final String PLACEMENT = "placement";
   private static final long SLOW_MILLIS = 1000;
@@ -36,6 +37,11 @@ final class StoreChecks {
 
   static Finding store(NodeConfig config) throws IOException {
     return config.storage().kind() == StorageKind.S3 ? bucket(config) : directory(config);
+  }
+
+  static Finding nextStore(NodeConfig next) throws IOException {
+    Finding store = store(next);
+    return new Finding(NEXT_STORE, store.result(), store.found(), store.advice());
   }
 
   /** Tests the bucket like a starting node, but spools files in another directory. */

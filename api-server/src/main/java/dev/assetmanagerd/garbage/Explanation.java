@@ -170,7 +170,7 @@ final class Explanation {
   }
 
   private static String usedRecently(Asset asset, long idle, long idleSeconds) {
-    return "it was last used %s ago, at %s; it is garbage after %s without use, which is in %s, at %s"
+    return "it was last used %s ago, at %s; unless something holds it, it is garbage after %s without use, which is in %s, at %s"
         .formatted(
             Spans.text(Math.max(0, idle)),
             Instant.ofEpochSecond(asset.getLastAccessedAt()),

@@ -107,6 +107,20 @@ class DoctorTest {
   }
 
   @Test
+  void nextStoreIsExaminedToo() throws IOException {
+    Path next = Files.createDirectory(directory.resolve("next"));
+    set(
+        "NEXT_STORE_FILE",
+        Files.write(
+            directory.resolve("next.env"),
+            List.of(PREFIX + "STORAGE_BACKEND=nfs", PREFIX + "NFS_PATH=" + next)));
+
+    assertThat(examine().of("next-store"))
+        .startsWith("problem: " + next)
+        .contains("mount the export");
+  }
+
+  @Test
   void hostOfAStoppedNodeIsExaminedAndLeftUnchanged() throws IOException {
     environment.put("ASSETMANAGERD_JAVA_OPTS", "-Xmx64m -XX:MaxDirectMemorySize=16m");
     List<String> before = files();

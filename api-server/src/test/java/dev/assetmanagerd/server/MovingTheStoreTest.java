@@ -32,11 +32,13 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Moves the store of one node. */
+@Tag("slow")
 @Timeout(600)
 class MovingTheStoreTest {
   private static final String TRANSFER = "assetmanagerd.transfer.v1.TransferService/";
@@ -86,6 +88,7 @@ class MovingTheStoreTest {
             .get("id")
             .getAsString();
     write(open, 0, "before ");
+    String backup = node.run("backup", "create").replaceFirst("(?s).*?([0-9A-Z]{26}).*", "$1");
 
     assertThat(node.run("store", "move")).contains("still need the former store: 1");
 
@@ -102,6 +105,10 @@ class MovingTheStoreTest {
 
     node.run("asset", "undelete", "deleted");
     assertAllHaveTheirBytes();
+    String[] verify = {"backup", "verify", backup, "--blobs"};
+    assertThat(node.run(verify)).contains("2 blobs looked for, 0 missing");
+    Files.delete(nfs.resolve("images/x.ext4"));
+    assertThat(node.run(verify)).contains("that this one lacks: 1");
     assertThat(nfs.resolve("images/x.metadata.json")).hasContent("{}");
     assertThat(nfs.resolve(".indexes/" + sparse.substring(3))).exists();
     assertThat(mode(nfs.resolve(sparse))).isEqualTo("r--r--r--");
@@ -194,6 +201,9 @@ class MovingTheStoreTest {
                     "SHUTDOWN_DELAY=0s",
                     "BUILDERD_ENABLED=false",
                     "SCRUB_RATE=0",
+                    "BACKUP_INTERVAL=0s",
+                    "BACKUP_LOCATION=file://"
+                        + Files.createDirectories(directory.resolve("backups")),
                     "NEXT_STORE_FILE=" + file("next", next)))));
     return NodeConfig.read(environment);
   }

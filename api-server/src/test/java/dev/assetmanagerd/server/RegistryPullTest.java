@@ -10,6 +10,7 @@ import static org.awaitility.Awaitility.await;
 import com.sun.net.httpserver.HttpHandler;
 import dev.assetmanagerd.rootfs.Ext4Writer;
 import dev.assetmanagerd.rootfs.TestLayer;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
@@ -411,9 +412,12 @@ class RegistryPullTest extends PullFixture {
 
   @Test
   void onlyTheFilesOfTheTreeCountForTheLimit() throws Exception {
-    TestLayer layer = new TestLayer();
-    IntStream.range(0, 340).forEach(i -> layer.files("a", "a/", "a/".repeat(900)));
-    web.image("replaced", "amd64", layer.bytes());
+    byte[] once = new TestLayer().files("a", "a/", "a/".repeat(900)).bytes();
+    ByteArrayOutputStream layer = new ByteArrayOutputStream();
+    IntStream.range(1, 340)
+        .forEach(i -> layer.write(once, 0, once.length - 1024)); // without its end mark
+    layer.writeBytes(once);
+    web.image("replaced", "amd64", layer.toByteArray());
 
     run(0, pull("replaced"));
 

@@ -133,8 +133,6 @@ final class StoreMoveTest {
           .isEqualTo(content(id));
     }
     cluster.assertReplicasEqual();
-    System.out.printf(
-        "%d assets, %d deleted ones, %d starts%n", kept.size(), deleted.size(), starts.get());
   }
 
   private void awaitMore(List<Future<?>> load) {
@@ -153,8 +151,7 @@ final class StoreMoveTest {
     Path hidden = Files.move(blob, directory.resolve("hidden"));
     Node leader = cluster.leader();
     Cli.ok(cluster.nodes(), "store move --no-wait");
-    System.out.println(
-        soon().until(this::status, status -> status.matches("(?s).*: [1-9]\\d* blobs copied.*")));
+    soon().until(this::status, status -> status.matches("(?s).*: [1-9]\\d* blobs copied.*"));
     cluster.kill(leader);
     soon()
         .untilAsserted(

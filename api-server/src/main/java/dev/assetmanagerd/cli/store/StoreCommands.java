@@ -102,6 +102,11 @@ public final class StoreCommands {
                 PAUSE,
                 () -> status(client));
       }
+      if (!noWait && !id.isEmpty()) {
+        err()
+            .println(
+                "next: configure this store as the nodes' own, unset NEXT_STORE_FILE, and restart them");
+      }
       return print(status, text(status));
     }
   }

@@ -31,7 +31,7 @@ public final class VmDirectory {
     if (!options.remoteCallers() && !OwnHost.contains(scope.caller())) {
       throw ApiErrors.permissionDenied(
           "target_path: is a directory of this node's host, and the caller is on another; ask the"
-              + " node on the caller's own host. If a proxy sent the call here, that node may be down:"
+              + " agent (port 8093) or node on the caller's own host. If a proxy sent the call here, that node may be down:"
               + " check \"systemctl status assetmanagerd\" there, and repeat the call when it is ready");
     }
     this.access = access(options, scope.prepare());
