@@ -32,6 +32,18 @@
         name: assetmanagerd.cluster.assetmanagerd
         tasks_from: upgrade
 
+- name: Check the nodes that were not ready
+  hosts: "{{ assetmanagerd_group | default('assetmanagerd') }}"
+  become: true
+  any_errors_fatal: true
+  gather_facts: false
+  tasks:
+    - name: See that the node is ready
+      ansible.builtin.import_role:
+        name: assetmanagerd.cluster.assetmanagerd
+        tasks_from: await
+      when: not ansible_check_mode and assetmanagerd__readiness.status | default(0) != 200
+
 # After the nodes: the proxy leaves it to the nodes to send clients back to their own host, and nodes of 0.1 do not.
 - name: Upgrade the proxy for clients
   hosts: "{{ assetmanagerd_proxy_group | default('assetmanagerd_proxy' if 'assetmanagerd_proxy' in groups else '!all') }}"

@@ -49,19 +49,27 @@ step_one_machine() {
 }
 
 step_store_move() {
-  step "that machine moves its store to another disk, and root needs no options for it"
+  step "that machine moves its store to a share, and root needs no options for it"
   local inventories=(one)
   on 6 'assetmanagerd asset upload /etc/os-release --type kernel --id moved'
-  play upgrade "${alone[@]}" -e '{"assetmanagerd_next_store": {"STORAGE_BACKEND": "local", "LOCAL_STORAGE_PATH": "/data/blobs"}}'
+  play upgrade "${alone[@]}" -e '{"assetmanagerd_next_store": {"STORAGE_BACKEND": "local", "LOCAL_STORAGE_PATH": "/mnt/vm-assets/first"}}'
   refused upgrade BACKUP_LOCATON "${alone[@]}" -e '{"assetmanagerd_config": {"BACKUP_LOCATON": "file:///mnt/backups"}}'
-  on 6 grep /data/blobs /etc/systemd/system/assetmanagerd.service.d/paths.conf || fail "refused options have changed the service"
+  on 6 grep /mnt/vm-assets/first /etc/systemd/system/assetmanagerd.service.d/paths.conf || fail "refused options have changed the service"
   on 6 assetmanagerd store move
   ! agent_sees 6 /etc/assetmanagerd/secrets/next-store.env || fail "the agent can read the keys of the next store"
-  sed -i 's|/srv/assetmanagerd/blobs|/data/blobs|' "$WORK/one.yml"
+  sed -i 's|/srv/assetmanagerd/blobs|/mnt/vm-assets/first|' "$WORK/one.yml"
   play upgrade "${alone[@]}"
   on 6 'rm -r /srv/assetmanagerd/blobs && test ! -e /etc/assetmanagerd/secrets/next-store.env' || fail "the keys are left"
   on 6 assetmanagerd asset prepare moved --target /srv/assetmanagerd/jails/vm-1 --endpoint 127.0.0.1:8093 --tls-ca /etc/unkey/assetmanagerd/ca.crt
   on 6 cmp /etc/os-release /srv/assetmanagerd/jails/vm-1/vmlinux
+}
+
+step_crash_loop() {
+  step "upgrade fails while the node exits again and again"
+  local inventories=(one)
+  on 6 'cd /var/lib/assetmanagerd && cp node.json /root && echo junk >node.json && systemctl kill --signal=KILL assetmanagerd'
+  refused upgrade "node.json is damaged" "${alone[@]}"
+  on 6 'cat /root/node.json >/var/lib/assetmanagerd/node.json && systemctl reset-failed assetmanagerd && systemctl start assetmanagerd'
 }
 
 step_own_certificates() {
@@ -89,5 +97,17 @@ END
   LOOPBACK=DNS:other.example "$here/certificates" "$WORK/tls" "agent:solo-agent=$NET.16"
   on_stdin 6 'cat >/etc/assetmanagerd-agent/agent.crt' <"$WORK/tls/solo-agent.crt"
   refused site "must have the alternative name IP:127.0.0.1" --tags trial
+}
+
+step_grow() {
+  step "that machine's cluster grows to three nodes"
+  local inventories=(one own grown) host
+  echo "assetmanagerd: {hosts: {n2: {ansible_host: $NET.12}, n3: {ansible_host: $NET.13}}}" >"$WORK/grown.yml"
+  "$here/certificates" "$WORK/tls" "solo=$NET.16" "n2=$NET.12" "n3=$NET.13" "agent:solo-agent=$NET.16"
+  play site "${alone[@]}" -e assetmanagerd_xfs_size= -e '{"assetmanagerd_config": {"LOCAL_STORAGE_PATH": "/mnt/vm-assets/first"}}' --skip-tags trial
+  on 6 systemctl restart assetmanagerd
   "$here/hosts" crash 6
+  cli 2 asset download moved --to /root/moved --timeout 2m
+  for host in 2 3; do "$here/hosts" crash "$host" && "$here/hosts" new "$host" && await_ssh "$host"; done
+  rm -r "$WORK/blobs/first"
 }

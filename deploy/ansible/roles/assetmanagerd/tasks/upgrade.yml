@@ -31,4 +31,7 @@
   ansible.builtin.include_tasks: restart.yml
   when:
     - not ansible_check_mode
-    - assetmanagerd__other_package or assetmanagerd__newer.stdout | length > 0 or not assetmanagerd__running
+    - assetmanagerd__other_package or assetmanagerd__newer.stdout | length > 0 or not assetmanagerd__running or crashes
+  vars:
+    # Its process is always newer than its files.
+    crashes: "{{ assetmanagerd__service.status.ActiveState == 'activating' and assetmanagerd__service.status.NRestarts | int > 0 }}"

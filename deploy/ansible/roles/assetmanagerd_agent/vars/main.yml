@@ -1,6 +1,6 @@
 ---
 # Variables without "agent" are those of the role assetmanagerd. Its defaults hold wherever tasks are imported from it.
-assetmanagerd_agent__is_node: "{{ inventory_hostname in groups[assetmanagerd_group] }}"
+assetmanagerd_agent__is_node: "{{ inventory_hostname in groups[assetmanagerd_group] | default([]) }}"
 assetmanagerd_agent__first_node: "{{ hostvars[groups[assetmanagerd_group][0]] }}"
 
 # NODE: API_HOST:PORT of all members.
