@@ -1,7 +1,7 @@
 ---
 namespace: assetmanagerd
 name: cluster
-version: 1.2.1
+version: 1.2.2
 readme: README.md
 authors:
   - The assetmanagerd authors

@@ -66,6 +66,7 @@ step_upgrade() {
   begin_vms
   begin_load
   play upgrade "${upgrade[@]}"
+  ! grep 'a call may fail' "$WORK/upgrade.log" || fail "an agent has accepted connections while it stopped"
   grep -q 'Waiting for assetmanagerd-classes' "$WORK/upgrade.log" || fail "upgrade does not say what it waits for"
   for host in 1 5; do
     on "$host" "ls -l /proc/$(property "$host" assetmanagerd-agent MainPID)/fd" | grep -e -next.jar >/dev/null || fail "host $host runs the former agent"

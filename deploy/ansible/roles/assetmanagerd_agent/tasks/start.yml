@@ -52,10 +52,22 @@
       check_mode: false
       when: assetmanagerd_agent__outdated and assetmanagerd_agent__upgrade
 
+    - name: Restart an agent that cannot
+      ansible.builtin.script:
+        cmd: restart.py
+        executable: python3
+      register: assetmanagerd_agent__restart
+      when: assetmanagerd_agent__replacement.stdout | default('') == 'restarted'
+
+    - name: Say whether callers were safe
+      ansible.builtin.debug:
+        msg: "{{ assetmanagerd_agent__restart.stdout | trim }}"
+      when: assetmanagerd_agent__restart is not skipped
+
     - name: Start the service, or replace its process for an upgrade
       ansible.builtin.systemd:
         name: assetmanagerd-agent.service
-        state: "{{ assetmanagerd_agent__replacement.stdout | default('started') }}"
+        state: "{{ 'reloaded' if assetmanagerd_agent__replacement.stdout | default('') == 'reloaded' else 'started' }}"
         enabled: true
 
     - name: See that the agent works
