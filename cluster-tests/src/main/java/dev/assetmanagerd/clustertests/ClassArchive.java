@@ -44,9 +44,17 @@ final class ClassArchive {
     if (jvm.stream().anyMatch(argument -> argument.startsWith(SHARE))) {
       return List.of();
     }
-    return Made.FILE == null
-        ? List.of()
-        : List.of(USE + Made.FILE, AHEAD_OF_TIME ? "-Xlog:aot*=off" : "-Xlog:cds=off");
+    if (Made.FILE == null) {
+      return List.of();
+    }
+    List<String> arguments =
+        new ArrayList<>(
+            List.of(USE + Made.FILE, AHEAD_OF_TIME ? "-Xlog:aot*=off" : "-Xlog:cds=off"));
+    if (AHEAD_OF_TIME && System.getProperty("rehearsal.rounds") == null) {
+      // Most processes of tests end before they call what the rehearsal would have compiled.
+      arguments.addAll(List.of("-XX:+UnlockDiagnosticVMOptions", "-XX:-AOTReplayTraining"));
+    }
+    return arguments;
   }
 
   /** Creates the archive when it is first needed. */

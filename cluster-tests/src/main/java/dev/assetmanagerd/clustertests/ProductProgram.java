@@ -71,11 +71,14 @@ public final class ProductProgram {
 
   /** Returns the command line that runs the program with these arguments. */
   public static List<String> command(List<String> arguments) {
-    List<String> command = new ArrayList<>();
-    command.add(java());
-    command.addAll(jvmArguments());
-    command.addAll(ClassArchive.jvmArguments(List.of()));
-    command.addAll(List.of("-XX:TieredStopAtLevel=1", "-cp", ownClassPath(), MAIN));
+    List<String> jvm = new ArrayList<>(jvmArguments());
+    jvm.addAll(ClassArchive.jvmArguments(List.of()));
+    jvm.addAll(
+        List.of("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:ReservedCodeCacheSize=512m"));
+    List<String> command = new ArrayList<>(List.of(java()));
+    command.addAll(jvm);
+    command.add("-Dassetmanagerd.node.jvm=" + String.join(" ", jvm)); // for the nodes of "dev"
+    command.addAll(List.of("-cp", ownClassPath(), MAIN));
     command.addAll(arguments);
     return command;
   }

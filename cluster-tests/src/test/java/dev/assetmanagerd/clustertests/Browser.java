@@ -119,7 +119,7 @@ final class Browser implements AutoCloseable {
     driver.executeScript(Resources.toString(Resources.getResource("axe.min.js"), UTF_8));
     return (List<?>)
         driver.executeScript(
-            "return axe.run({preload: false}).then(r => r.violations.map(v => v.id + v.nodes[0].html))");
+            "return axe.run({preload: false, resultTypes: ['violations']}).then(r => r.violations.map(v => v.id + v.nodes[0].html))");
   }
 
   /** The buttons and messages that one would have to scroll sideways for. */

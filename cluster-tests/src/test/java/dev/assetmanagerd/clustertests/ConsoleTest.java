@@ -286,7 +286,7 @@ class ConsoleTest {
     assertThat(browser.texts("[data-name=Until]")).containsExactly("no expiry");
     browser.confirm();
 
-    browser.awaitText("dialog [role=alert]", "delete with force");
+    browser.awaitText("dialog [role=alert]", "has 1 lease");
     assertThat(browser.texts("dialog label")).anyMatch(label -> label.startsWith("Force"));
     assertThat(browser.texts("dialog").toString()).contains("You can undo this for 2 hours");
     assertThat(browser.texts("dialog .danger")).containsExactly("Delete");

@@ -68,7 +68,7 @@ final class TourTest {
    * developer's .dev/.
    */
   private void launcher() throws IOException {
-    String command = String.join(" ", ProductProgram.command(List.of()));
+    String command = "'" + String.join("' '", ProductProgram.command(List.of())) + "'";
     Path launcher = work.resolve("assetmanagerd");
     Files.writeString(launcher, "#!/bin/sh\nexec " + command + " \"$@\"\n");
     assertThat(launcher.toFile().setExecutable(true)).isTrue();

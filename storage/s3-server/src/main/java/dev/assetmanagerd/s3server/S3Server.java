@@ -38,7 +38,15 @@ public final class S3Server implements AutoCloseable {
 
   /** Starts a separate server, with settings for a quick start. */
   public static S3Server start() throws IOException {
-    List<String> jvmArguments = List.of("-Xmx384m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC");
+    List<String> jvmArguments =
+        List.of(
+            "-Xmx384m",
+            "-XX:TieredStopAtLevel=1",
+            "-XX:+UseSerialGC",
+            "-XX:ReservedCodeCacheSize=256m",
+            "-XX:MetaspaceSize=128m",
+            "-XX:+UnlockDiagnosticVMOptions",
+            "-XX:-BytecodeVerificationRemote");
     Path directory = Files.createTempDirectory("s3-server");
     List<String> args =
         List.of(
