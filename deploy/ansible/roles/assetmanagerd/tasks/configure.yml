@@ -57,7 +57,8 @@
     - assetmanagerd_next_store | length > 0
     - not assetmanagerd__bare
 
-- name: Give root a context, unless it has some
+# The linter does not know the role's variables.
+- name: Give root a context, unless it has some  # noqa: jinja[invalid]
   ansible.builtin.command:
     cmd: install -D --mode=0600 /dev/stdin /root/.config/assetmanagerd/contexts.yaml
     stdin: "{{ {'current-context': 'cluster', 'contexts': {'cluster': context}} | to_nice_yaml(indent=2) }}"
