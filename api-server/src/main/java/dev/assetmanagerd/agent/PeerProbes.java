@@ -78,6 +78,16 @@ final class PeerProbes {
             && probe.answered().getNow(false));
   }
 
+  /**
+   * Whether a peer is only late: its probe has not failed, and its silence is shorter than a
+   * timeout.
+   */
+  boolean mayAnswer(String peer) {
+    Probe probe = probes.get(peer);
+    return probe == null
+        || probe.answered().getNow(System.nanoTime() - probe.sinceNanos() < TIMEOUT.toNanos());
+  }
+
   void countFailure() {
     failures.increment();
   }

@@ -201,10 +201,11 @@ final class SwarmSource implements BlobSource {
         if (parentIsLate || peers.isEmpty()) {
           search(true);
         }
-        if ((peers.isEmpty()
-                || Iterables.isEmpty(usable)
-                || waited > (hurry ? URGENT_PEER_WAIT : PEER_WAIT).toNanos())
-            && fromNode()) {
+        // In a rollout, busy peers answer late. If their children gave up on them, all would ask
+        // the nodes.
+        boolean alone =
+            hurry ? Iterables.isEmpty(usable) : peers.stream().noneMatch(sources.probes::mayAnswer);
+        if ((alone || waited > (hurry ? URGENT_PEER_WAIT : PEER_WAIT).toNanos()) && fromNode()) {
           return;
         }
         LockSupport.parkNanos((hurry ? URGENT_POLLS : POLLS).pause(polls).toNanos());

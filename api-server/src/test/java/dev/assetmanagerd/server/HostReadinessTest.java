@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnknownFieldSet;
@@ -17,6 +18,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileTime;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
@@ -207,11 +209,7 @@ class HostReadinessTest extends HostFixture {
       List<TestRelay> peers = List.of(one, two, three);
       for (TestRelay peer : peers) {
         peer.pause();
-        ok(
-            node.call(
-                "assetmanagerd.agent.v1.AgentService/Report",
-                "{\"agent\": {\"id\": \"p%d\", \"peerAddress\": \"%s\"}, \"holdings\": {\"%s\": {\"state\": \"STATE_PRESENT\"}}}"
-                    .formatted(peers.indexOf(peer), peer.address(), TestWeb.sha256(bytes))));
+        announce("p" + peers.indexOf(peer), peer, bytes);
       }
 
       ok(agent.prepare("shared", "Connect-Timeout-Ms", "8000"));
@@ -224,6 +222,32 @@ class HostReadinessTest extends HostFixture {
             assertThat(agent.metric("assetmanager_agent_peer_failures_total"))
                 .isGreaterThanOrEqualTo(3));
     assertThat(node.run("host", "list")).contains("NODE", "n1");
+  }
+
+  @Test
+  void prefetchWaitsForABusyPeerAndSparesTheNode() throws Exception {
+    byte[] bytes = upload("rolled-out", MIB);
+    TestAgent agent = agent("patient");
+    try (TestRelay peer = new TestRelay(6, node.port)) {
+      peer.pause();
+      announce("busy", peer, bytes);
+
+      node.run("asset", "prefetch", "rolled-out", "--hosts=patient", "--no-wait");
+      await().during(Duration.ofSeconds(5)).until(() -> cached(agent, bytes).isEmpty());
+      peer.heal();
+
+      soon(() -> assertThat(cached(agent, bytes)).isPresent());
+    }
+    assertThat(agent.metric(RECEIVED.formatted("swarm"))).isEqualTo(bytes.length);
+  }
+
+  /** Tells the node that a peer has these bytes. */
+  private void announce(String id, TestRelay peer, byte[] bytes) throws Exception {
+    ok(
+        node.call(
+            "assetmanagerd.agent.v1.AgentService/Report",
+            "{\"agent\": {\"id\": \"%s\", \"peerAddress\": \"%s\"}, \"holdings\": {\"%s\": {\"state\": \"STATE_PRESENT\"}}}"
+                .formatted(id, peer.address(), TestWeb.sha256(bytes))));
   }
 
   @Test
