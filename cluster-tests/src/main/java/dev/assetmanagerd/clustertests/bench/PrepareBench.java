@@ -14,6 +14,7 @@ import dev.assetmanagerd.clustertests.TestCluster;
 import dev.assetmanagerd.clustertests.client.CallFailedException;
 import dev.assetmanagerd.clustertests.client.RandomContent;
 import dev.assetmanagerd.clustertests.client.Uploads;
+import dev.assetmanagerd.storage.file.PageCache;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -95,6 +96,7 @@ final class PrepareBench {
         List.of(
             "ms",
             "first",
+            "first `cp` and `sync`",
             "repeated",
             "next VMs p50, most",
             "`ln`",
@@ -137,7 +139,9 @@ final class PrepareBench {
     String id = "image-" + image.bytes() + "-" + image.percent();
     Path blob = blobs.resolve(upload(node, id, image).getLocation());
     Path vm = jails.resolve("vm");
-    command("sync");
+    coolDown(blob, reflinks);
+    double firstCopy = shell("cp --sparse=always", blob, jails, "sync");
+    coolDown(blob, reflinks);
     double once = prepare(node, id, vm);
     double again = prepare(node, id, vm);
     List<Double> next = new ArrayList<>();
@@ -168,6 +172,7 @@ final class PrepareBench {
         List.of(
             name + ", " + image,
             millis(once),
+            millis(firstCopy),
             millis(again),
             millis(new Spread(next).median()) + ", " + millis(new Spread(next).most()),
             millis(new Spread(link).median()),
@@ -176,6 +181,16 @@ final class PrepareBench {
             reflinks ? millis(new Spread(clone).median()) : "-"));
     delete(node, id);
     command("find", jails.toString(), "-mindepth", "2", "-not", "-name", "lock", "-delete");
+  }
+
+  /**
+   * A first copy reads from the disk. In a VM, it also fills pages far more slowly than those freed
+   * a moment ago.
+   */
+  private static void coolDown(Path blob, boolean reflinks) throws Exception {
+    command("sync");
+    var unused = PageCache.drop(blob);
+    command("sleep", reflinks ? "0" : "20");
   }
 
   /** Prepares many VMs without a pause, as a host does after a start. */
