@@ -1,7 +1,6 @@
 package dev.assetmanagerd.backup;
 
 import com.google.common.collect.Comparators;
-import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.backup.v1.BackupServiceGrpc;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.feature.NodeContext;
@@ -15,7 +14,6 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.ExecutorService;
 import java.util.function.Function;
-import java.util.function.Supplier;
 
 /** Backups: their service, and the leader's jobs that make them and forget old ones. */
 public final class BackupFeature {
@@ -31,7 +29,6 @@ public final class BackupFeature {
    * @param place where the cluster stores backups; empty if none is configured
    * @param copier writes a consistent copy of this node's registry
    * @param blobs the cluster's blob store
-   * @param backend backend of that store in the registry
    * @throws IOException if files of an earlier process cannot be removed
    */
   public static void start(
@@ -39,8 +36,7 @@ public final class BackupFeature {
       BackupOptions options,
       Optional<BackupPlace> place,
       Function<Path, LogPosition> copier,
-      BlobReader blobs,
-      Supplier<StorageBackend> backend)
+      BlobReader blobs)
       throws IOException {
     place.ifPresent(node::closeAtStop);
     BackupWork.clear(options.work());
@@ -63,7 +59,7 @@ public final class BackupFeature {
     node.servePlain(
         BackupServiceGrpc.bindService(
             new BackupService(
-                options, place, registry, maker, node.leader(), retention, blobs, backend, calls)));
+                options, place, registry, maker, node.leader(), retention, blobs, calls)));
 
     Schedule checks = Schedule.every(pause(options.interval())).firstAfter(SHORTEST_PAUSE);
     if (place.isPresent() && !options.interval().isZero()) {

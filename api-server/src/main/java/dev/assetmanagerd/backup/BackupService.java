@@ -1,7 +1,6 @@
 package dev.assetmanagerd.backup;
 
 import com.google.protobuf.ByteString;
-import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.backup.v1.BackupHeader;
 import dev.assetmanagerd.backup.v1.BackupServiceGrpc;
 import dev.assetmanagerd.backup.v1.BackupTrailer;
@@ -34,7 +33,6 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Supplier;
 
 /** The backup service for operators. Each call has its own thread. */
 final class BackupService implements BackupServiceGrpc.AsyncService {
@@ -49,12 +47,10 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
   private final LeaderJobs leader;
   private final BackupRetention retention;
   private final BlobReader blobs;
-  private final Supplier<StorageBackend> backend;
   private final Executor threads;
 
   /**
    * @param blobs the cluster's blob store
-   * @param backend backend of that store in the registry
    * @param threads may reject calls
    */
   BackupService(
@@ -65,7 +61,6 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
       LeaderJobs leader,
       BackupRetention retention,
       BlobReader blobs,
-      Supplier<StorageBackend> backend,
       Executor threads) {
     this.options = options;
     this.place = place;
@@ -74,7 +69,6 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
     this.leader = leader;
     this.retention = retention;
     this.blobs = blobs;
-    this.backend = backend;
     this.threads = threads;
   }
 
@@ -210,7 +204,7 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
               .setLeases(found.manifest().counts().leases())
               .setBlobs(found.manifest().blobCount());
       if (request.getCheckBlobs()) {
-        BlobCheck check = BlobCheck.of(found, blobs, backend.get());
+        BlobCheck check = BlobCheck.of(found, blobs);
         verified
             .setBlobsChecked(check.checked())
             .setBlobsMissing(check.missing())

@@ -10,8 +10,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Result of checking that the blobs of a backup are in the store, with the right size. A blob of
- * another backend counts only if it is there, because a move of the store keeps its location.
+ * Result of checking that the blobs of a backup are in the store, with the right size. Those of
+ * another backend count too, because a move of the store keeps their locations.
  *
  * @param checked number of checked blobs
  * @param missing how many of them are missing or have another size
@@ -21,17 +21,15 @@ public record BlobCheck(long checked, long missing, List<String> locations) {
   private static final int LOCATIONS_MAX = 1_000;
 
   /** Checks all blobs of a backup. */
-  public static BlobCheck of(UnpackedBackup backup, BlobReader store, StorageBackend backend)
-      throws IOException {
+  public static BlobCheck of(UnpackedBackup backup, BlobReader store) throws IOException {
     List<String> locations = new ArrayList<>();
     long[] counts = {0, 0};
     BlobList.read(
         backup.blobs(),
         blob -> {
-          boolean there = isThere(store, blob.blob().location(), blob.sizeBytes());
-          if (there || blob.blob().backend() == backend) {
+          if (blob.blob().backend() != StorageBackend.STORAGE_BACKEND_HTTP) {
             counts[0]++;
-            if (!there) {
+            if (!isThere(store, blob.blob().location(), blob.sizeBytes())) {
               counts[1]++;
               if (locations.size() < LOCATIONS_MAX) {
                 locations.add(blob.blob().location());

@@ -2,7 +2,6 @@ package dev.assetmanagerd.server;
 
 import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
 import dev.assetmanagerd.agent.v1.BlobServiceGrpc;
-import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.AssetContents;
 import dev.assetmanagerd.asset.AssetSettings;
 import dev.assetmanagerd.asset.LabelService;
@@ -77,7 +76,6 @@ import java.io.IOException;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.concurrent.ExecutorService;
-import java.util.function.Supplier;
 
 /**
  * The list of a node's features. Each gets a {@link NodeContext}, and adds its services, leader
@@ -167,7 +165,7 @@ record NodeFeatures(
                 cache.streamsForAgents(prefetcher),
                 prefetcher::expects)));
     cache.scrub(node, config, assets, blobs, copies);
-    startBackups(node, config, raft, blobs, assets::backend);
+    startBackups(node, config, raft, blobs);
     ClusterFeature.start(
         node,
         config.cluster().clusterId(),
@@ -245,12 +243,7 @@ record NodeFeatures(
   }
 
   private static void startBackups(
-      NodeContext node,
-      NodeConfig config,
-      RaftNode raft,
-      BlobStore blobs,
-      Supplier<StorageBackend> backend)
-      throws StartException {
+      NodeContext node, NodeConfig config, RaftNode raft, BlobStore blobs) throws StartException {
     BackupOptions options =
         new BackupOptions(
             config.cluster().clusterId(),
@@ -261,8 +254,7 @@ record NodeFeatures(
             config.backups().keep());
 
     try {
-      BackupFeature.start(
-          node, options, Backups.openPlace(config), raft::copyRegistry, blobs, backend);
+      BackupFeature.start(node, options, Backups.openPlace(config), raft::copyRegistry, blobs);
     } catch (IOException e) {
       throw new StartException("cannot remove the temporary files of earlier backups: " + e, e);
     }

@@ -150,7 +150,7 @@ public final class Backups {
   /** Checks that the blobs of a backup are in this node's store. The node may be running. */
   public static BlobCheck checkBlobs(NodeConfig config, UnpackedBackup found) throws IOException {
     try (OpenedStore store = BlobStores.openForReading(config)) {
-      return BlobCheck.of(found, store.blobs(), config.storage().assets().backend());
+      return BlobCheck.of(found, store.blobs());
     } catch (StartException e) {
       throw new IOException(e.getMessage(), e);
     }

@@ -151,7 +151,7 @@ final class StoreMoveTest {
     Path hidden = Files.move(blob, directory.resolve("hidden"));
     Node leader = cluster.leader();
     Cli.ok(cluster.nodes(), "store move --no-wait");
-    soon().until(this::status, status -> status.matches("(?s).*: [1-9]\\d* blobs copied.*"));
+    soon().until(this::status, status -> status.matches("(?s).*: [1-9]\\d* copied.*"));
     cluster.kill(leader);
     soon()
         .untilAsserted(

@@ -205,10 +205,6 @@ public final class BackupCommands {
         lines.add(
             "%d blobs looked for, %d missing"
                 .formatted(found.getBlobsChecked(), found.getBlobsMissing()));
-        long elsewhere = found.getBlobs() - found.getBlobsChecked();
-        if (elsewhere > 0) {
-          lines.add("blobs of another store that this one lacks: " + elsewhere);
-        }
       }
       print(found, String.join("\n", lines));
       return found.getBlobsMissing() > 0 ? ExitCodes.INTEGRITY : ExitCodes.OK;

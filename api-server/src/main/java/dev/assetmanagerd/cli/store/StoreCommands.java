@@ -34,7 +34,7 @@ public final class StoreCommands {
     lines.add(
         status.getMoveId().isEmpty()
             ? "the cluster uses " + status.getStore()
-            : "moving to %s: %d blobs copied, %d left (%s)"
+            : "moving to %s; blobs: %d copied, %d left (%s)"
                 .formatted(
                     status.getTarget(),
                     status.getBlobsCopied(),
@@ -105,7 +105,9 @@ public final class StoreCommands {
       if (!noWait && !id.isEmpty()) {
         err()
             .println(
-                "next: configure this store as the nodes' own, unset NEXT_STORE_FILE, and restart them");
+                status.getUploadsInFormerStore() > 0
+                    ? "next: keep the former store until \"store status\" shows no unfinished uploads"
+                    : "next: configure this store as the nodes' own, unset NEXT_STORE_FILE, and restart them");
       }
       return print(status, text(status));
     }
