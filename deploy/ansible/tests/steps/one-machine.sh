@@ -58,7 +58,9 @@ step_store_move() {
   on 6 assetmanagerd store move
   ! agent_sees 6 /etc/assetmanagerd/secrets/next-store.env || fail "the agent can read the keys of the next store"
   sed -i 's|/srv/assetmanagerd/blobs|/mnt/vm-assets/first|' "$WORK/one.yml"
-  play upgrade "${alone[@]}"
+  on 6 "sed -i 's/endpoint: .*/endpoint: 127.0.0.1:1/' /root/.config/assetmanagerd/contexts.yaml"
+  play upgrade "${alone[@]}" -e '{"assetmanagerd_next_store": null}'
+  on 6 assetmanagerd store status || fail "root's context keeps its former nodes"
   on 6 'rm -r /srv/assetmanagerd/blobs && test ! -e /etc/assetmanagerd/secrets/next-store.env' || fail "the keys are left"
   on 6 assetmanagerd asset prepare moved --target /srv/assetmanagerd/jails/vm-1 --endpoint 127.0.0.1:8093 --tls-ca /etc/unkey/assetmanagerd/ca.crt
   on 6 cmp /etc/os-release /srv/assetmanagerd/jails/vm-1/vmlinux

@@ -30,6 +30,7 @@ step_restore() {
   step "restore: a majority is lost"
   play backup
   play backup -e assetmanagerd_backup_to="$WORK/backup.tar.gz"
+  [[ $(stat --format %a "$WORK/backup.tar.gz") == 600 ]] || fail "others can read the backup"
   for host in 2 3; do "$here/hosts" crash "$host"; done
   for host in 2 3; do "$here/hosts" new "$host"; done
   for host in 2 3; do await_ssh "$host"; done

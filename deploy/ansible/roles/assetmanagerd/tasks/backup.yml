@@ -24,6 +24,15 @@
         src: "{{ assetmanagerd__place.path }}/backup.tar.gz"
         dest: "{{ assetmanagerd_backup_to }}"
         flat: true
+      register: assetmanagerd__fetched
+
+    - name: Keep it from other users
+      ansible.builtin.file:
+        path: "{{ assetmanagerd__fetched.dest }}"
+        mode: "0600"
+      delegate_to: localhost
+      vars:
+        ansible_become: false
   always:
     - name: Clear the place
       ansible.builtin.file:

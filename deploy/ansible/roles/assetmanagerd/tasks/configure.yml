@@ -54,7 +54,7 @@
 - name: Configure the next store
   ansible.builtin.include_tasks: next_store.yml
   when:
-    - assetmanagerd_next_store | length > 0
+    - assetmanagerd_next_store | default({}, true) | length > 0
     - not assetmanagerd__bare
 
 # The linter does not know the role's variables.
@@ -70,6 +70,13 @@
       tls-cert: "{{ assetmanagerd__cli.ASSETMANAGERD_TLS_CERT }}"
       tls-key: "{{ assetmanagerd__cli.ASSETMANAGERD_TLS_KEY }}"
   when: assetmanagerd__managed
+
+- name: Keep the nodes in that context up to date
+  ansible.builtin.replace:
+    path: /root/.config/assetmanagerd/contexts.yaml
+    regexp: '^(  cluster:\n    endpoint: ).*(?=\n    tls-ca: {{ assetmanagerd__cli.ASSETMANAGERD_TLS_CA | regex_escape }}$)'
+    replace: '\g<1>{{ assetmanagerd__endpoints | to_json }}'
+  when: assetmanagerd__managed and not ansible_check_mode
 
 - name: Make a place for what the service needs on this host
   ansible.builtin.file:
@@ -101,6 +108,7 @@
     validate: >-
       systemd-run --quiet --pipe --wait --collect --property=EnvironmentFile=%s /bin/sh -c
       'if assetmanagerd config check --help >/dev/null 2>&1; then assetmanagerd config check; else assetmanagerd config print; fi'
+  diff: "{{ ansible_diff_mode and 'S3_SECRET_ACCESS_KEY' not in assetmanagerd_config }}"
   notify: Say that a restart is due
   when: not assetmanagerd__bare
 
@@ -118,7 +126,7 @@
   ansible.builtin.file:
     path: "{{ assetmanagerd__next_store_file }}"
     state: absent
-  when: assetmanagerd_next_store | length == 0 and 'NEXT_STORE_FILE' not in assetmanagerd_config
+  when: assetmanagerd_next_store | default({}, true) | length == 0 and 'NEXT_STORE_FILE' not in assetmanagerd_config
 
 # With the service's user and mounts: each path of ReadWritePaths= is a mount, and links do not cross mounts.
 - name: Try whether files can be linked from the cache to VM directories

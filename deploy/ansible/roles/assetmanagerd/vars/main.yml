@@ -20,7 +20,7 @@ assetmanagerd__voter_ids: >-
 assetmanagerd__endpoints: >-
   {{ assetmanagerd_address }}:{{ assetmanagerd_api_port }}{{ ',' if assetmanagerd__other_endpoints else '' }}{{ assetmanagerd__other_endpoints }}
 assetmanagerd__other_endpoints: >-
-  {%- for host in assetmanagerd__voters | difference([inventory_hostname]) -%}
+  {%- for host in assetmanagerd__voters | difference([inventory_hostname]) | sort -%}
   {%- set its = hostvars[host] -%}
   {{ its.assetmanagerd_address | default(its.ansible_host | default(host)) }}:{{ assetmanagerd_api_port }}{{ '' if loop.last else ',' }}{%- endfor -%}
 
@@ -38,7 +38,7 @@ assetmanagerd__paths_file: /etc/systemd/system/assetmanagerd.service.d/paths.con
 assetmanagerd__paths: >-
   {{ ([assetmanagerd_data_dir, assetmanagerd_files_dir]
       + (['CACHE_DIR', 'LOCAL_STORAGE_PATH', 'NFS_PATH'] | map('extract', assetmanagerd_config) | select('defined'))
-      + (['LOCAL_STORAGE_PATH', 'NFS_PATH'] | map('extract', assetmanagerd_next_store) | select('defined'))
+      + (['LOCAL_STORAGE_PATH', 'NFS_PATH'] | map('extract', assetmanagerd_next_store | default({}, true)) | select('defined'))
       + (assetmanagerd_config.PREPARE_ROOTS | default('') | split(',') | map('trim') | map('regex_replace', '^/srv/(?!assetmanagerd(/|$)).*', '/srv'))
       + (assetmanagerd_config.BACKUP_LOCATION | default('') | regex_findall('^file://(.+)')))
      | map('trim') | select | unique | reject('match', '(/var/lib|/srv)/assetmanagerd(/|$)') }}

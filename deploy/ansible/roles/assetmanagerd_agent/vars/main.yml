@@ -66,7 +66,7 @@ assetmanagerd_agent__hidden: >-
   {{ ([assetmanagerd_data_dir, assetmanagerd_files_dir ~ '/cache']
       + (['CACHE_DIR', 'LOCAL_STORAGE_PATH', 'NFS_PATH', 'TLS_KEY_FILE', 'S3_ACCESS_KEY_ID_FILE', 'S3_SECRET_ACCESS_KEY_FILE']
          | map('extract', assetmanagerd_config) | select('defined'))
-      + (['LOCAL_STORAGE_PATH', 'NFS_PATH'] | map('extract', assetmanagerd_next_store | default({})) | select('defined'))
+      + (['LOCAL_STORAGE_PATH', 'NFS_PATH'] | map('extract', assetmanagerd_next_store | default({}, true)) | select('defined'))
       + (assetmanagerd_config.BACKUP_LOCATION | default('') | regex_findall('^file://(.+)'))
       + ([assetmanagerd_xfs_file] if assetmanagerd_xfs_size else [])
       + (assetmanagerd_agent__set_aside.files | default([]) | map(attribute='path') | sort))

@@ -15,13 +15,13 @@ import org.slf4j.LoggerFactory;
 /**
  * Reads the variables in a file for systemd's {@code EnvironmentFile=}. It accepts only the
  * unambiguous part of that syntax: one {@code NAME=VALUE} per line, the value bare or in quotes,
- * without backslashes.
+ * and backslashes only as escapes in double quotes.
  */
 public final class EnvironmentFile {
   private static final Pattern LINE =
       Pattern.compile(
           "\\s*(?<name>[A-Za-z_][A-Za-z0-9_]*)\\s*=\\s*"
-              + "(?:\"(?<double>[^\"\\\\]*)\"|'(?<single>[^'\\\\]*)'|(?<bare>[^\"'\\\\]*))\\s*");
+              + "(?:\"(?<double>(?:[^\"\\\\]++|\\\\[\"\\\\$`])*+)\"|'(?<single>[^'\\\\]*)'|(?<bare>[^\"'\\\\]*))\\s*");
 
   private EnvironmentFile() {}
 
@@ -57,7 +57,7 @@ public final class EnvironmentFile {
         variables.put(matcher.group("name"), value(matcher));
       } else {
         problems.add(
-            "%s: line %d is not NAME=VALUE, bare or in quotes, without backslashes"
+            "%s: line %d is not NAME=VALUE, bare or in quotes; only double quotes allow escapes"
                 .formatted(file, i + 1));
       }
     }
@@ -71,7 +71,7 @@ public final class EnvironmentFile {
     for (String quoted : List.of("double", "single")) {
       String value = matcher.group(quoted);
       if (value != null) {
-        return value;
+        return value.replaceAll("\\\\(.)", "$1");
       }
     }
     return matcher.group("bare").strip();

@@ -125,6 +125,7 @@ public final class StoreService implements StoreServiceGrpc.AsyncService {
       status.addAllObstacles(unfitMembers(status.getMoveId()));
       mover.ifPresent(job -> status.addAllObstacles(job.someFailures()));
     }
+    stores.next.map(Store::name).ifPresent(status::setNextStore);
     return status.setStore(stores.current().name()).build();
   }
 

@@ -7,6 +7,7 @@ import com.google.common.io.ByteArrayDataOutput;
 import com.google.common.io.ByteStreams;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.ByteString;
+import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.config.EnvironmentFile;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.registry.FormatLevels;
@@ -25,6 +26,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
@@ -90,14 +92,17 @@ class MovingTheStoreTest {
     write(open, 0, "before ");
     String backup = node.run("backup", "create").replaceFirst("(?s).*?([0-9A-Z]{26}).*", "$1");
 
-    assertThat(node.run("store", "move")).contains("still need the former store: 1");
+    assertThat(node.run("store", "status")).contains("`store move` goes to http");
+    assertThat(node.run("store", "move"))
+        .contains("still need the former store: 1")
+        .doesNotContain("next:");
 
     write(open, 7, "and after");
     HostFixture.ok(node.call(TRANSFER + "CompleteUpload", "{\"uploadId\": \"" + open + "\"}"));
     assets.put("open", "before and after".getBytes(StandardCharsets.UTF_8));
     assertThat(node.blobs().resolve(upload("later", 200))).doesNotExist();
     assertThat(node.run("store", "move"))
-        .contains("the cluster uses http")
+        .contains("the cluster uses http", "next: configure")
         .doesNotContain("former");
 
     start(bucket, List.of("STORAGE_BACKEND=nfs", "NFS_PATH=" + nfs, "NFS_REQUIRE_MOUNT=false"));
@@ -141,6 +146,8 @@ class MovingTheStoreTest {
     node.run("store", "move", "--no-wait");
     HostFixture.soon(
         () -> assertThat(node.run("store", "status")).contains("another file at taken"));
+    assertThatThrownBy(() -> node.run("store", "move", "--skip-damaged", "--timeout=3s"))
+        .hasMessageContaining("--timeout has passed; the move goes on");
     node.run("asset", "delete", "purged", "--now");
     upload("missing", 300);
     assertThat(next.resolve(missing)).exists();
@@ -163,6 +170,19 @@ class MovingTheStoreTest {
     assertThatThrownBy(
             () -> node.run("asset", "register", "taken", "--name=x", "--type=disk-image"))
         .hasMessageContaining("unavailable");
+  }
+
+  @Test
+  void theCommandWaitsForAMoveOfAnyLength() {
+    RemoteCommand move =
+        Main.commandLineFor(new String[] {"store"})
+            .getSubcommands()
+            .get("store")
+            .getSubcommands()
+            .get("move")
+            .getCommand();
+
+    assertThat(move.defaultTimeout()).isGreaterThan(Duration.ofDays(30));
   }
 
   @Test

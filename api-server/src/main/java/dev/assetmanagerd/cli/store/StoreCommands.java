@@ -3,6 +3,7 @@ package dev.assetmanagerd.cli.store;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.store.v1.AbortMoveRequest;
 import dev.assetmanagerd.store.v1.BeginMoveRequest;
@@ -46,6 +47,11 @@ public final class StoreCommands {
       lines.add(
           "unfinished uploads that still need the former store: "
               + status.getUploadsInFormerStore());
+    } else if (status.getNextStore().equals(status.getStore())) {
+      lines.add(
+          "next: configure this store as the nodes' own, unset NEXT_STORE_FILE, and restart them");
+    } else if (status.getMoveId().isEmpty() && !status.getNextStore().isEmpty()) {
+      lines.add("next: `store move` goes to " + status.getNextStore());
     }
     return lines.stream().map(Table::shown).collect(Collectors.joining("\n"));
   }
@@ -69,6 +75,11 @@ public final class StoreCommands {
 
     @Option(names = "--no-wait", description = "Return when the move has begun.")
     private boolean noWait;
+
+    @Override
+    public Duration defaultTimeout() {
+      return noWait ? super.defaultTimeout() : ENDLESS;
+    }
 
     @Override
     protected int run(NodeClient client) {
@@ -95,21 +106,22 @@ public final class StoreCommands {
           return ExitCodes.INTEGRITY;
         }
         NodeClient.pause(PAUSE, false);
-        status =
-            client.retry(
-                Set.of(Status.Code.UNAVAILABLE, Status.Code.DEADLINE_EXCEEDED),
-                FAILOVER,
-                PAUSE,
-                () -> status(client));
-      }
-      if (!noWait && !id.isEmpty()) {
-        err()
-            .println(
-                status.getUploadsInFormerStore() > 0
-                    ? "next: keep the former store until \"store status\" shows no unfinished uploads"
-                    : "next: configure this store as the nodes' own, unset NEXT_STORE_FILE, and restart them");
+        status = poll(client);
       }
       return print(status, text(status));
+    }
+
+    private static StoreStatus poll(NodeClient client) {
+      try {
+        return client.retry(
+            Set.of(Status.Code.UNAVAILABLE, Status.Code.DEADLINE_EXCEEDED),
+            FAILOVER,
+            PAUSE,
+            () -> status(client));
+      } catch (CallFailedException e) {
+        String why = client.deadline().isExpired() ? "--timeout has passed" : e.getMessage();
+        throw new CallFailedException(e.code(), why + "; the move goes on, see `store status`");
+      }
     }
   }
 
