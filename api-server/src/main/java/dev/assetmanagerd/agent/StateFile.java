@@ -5,6 +5,7 @@ import com.google.common.primitives.Bytes;
 import dev.assetmanagerd.agent.v1.AgentState;
 import dev.assetmanagerd.base.DurableFiles;
 import java.io.IOException;
+import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
@@ -100,10 +101,12 @@ public final class StateFile {
   }
 
   private void noteContact(Duration age) {
-    try {
-      Files.writeString(
-          file.resolveSibling("contact"),
-          contactPrefix(Files.getLastModifiedTime(file)) + sinceBoot().minus(age));
+    // In place: ext4 writes a file that was emptied to the disk at once, and this runs every few
+    // seconds.
+    try (RandomAccessFile contact =
+        new RandomAccessFile(file.resolveSibling("contact").toFile(), "rw")) {
+      contact.writeBytes(contactPrefix(Files.getLastModifiedTime(file)) + sinceBoot().minus(age));
+      contact.setLength(contact.getFilePointer());
     } catch (IOException e) {
       log.debug("a restart would rely on the wall clock: {}", e.toString());
     }

@@ -45,6 +45,9 @@ final class SwarmSource implements BlobSource {
 
   private static final Backoff URGENT_POLLS = Backoff.ofMillis(25, 100);
 
+  /** Each search opens connections to more peers, which makes a slow rollout slower. */
+  private static final Backoff SEARCHES = Backoff.ofMillis(10_000, 20_000);
+
   /** How long the parent may lack a range before other peers are asked, unless a VM waits. */
   private static final Duration PARENT_WAIT = Duration.ofSeconds(3);
 
@@ -73,6 +76,7 @@ final class SwarmSource implements BlobSource {
   private final Set<String> left = ConcurrentHashMap.newKeySet();
   private final Set<String> slow = ConcurrentHashMap.newKeySet();
   private @Nullable Deadline nextSearch;
+  private int searches;
 
   SwarmSource(
       String name,
@@ -144,7 +148,8 @@ final class SwarmSource implements BlobSource {
     if (nextSearch == null || (again && nextSearch.isExpired())) {
       setPeers(peers.stream().limit(1), findPeers.get());
       peers.forEach(sources.probes::probe);
-      nextSearch = Deadlines.after(PARENT_WAIT);
+      nextSearch =
+          Deadlines.after(urgent.getAsBoolean() ? PARENT_WAIT : SEARCHES.pause(searches++));
     }
   }
 

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.clustertests.bench;
 
+import com.sun.jna.Function;
 import dev.assetmanagerd.clustertests.ClusterOptions;
 import dev.assetmanagerd.clustertests.TestCluster;
 import dev.assetmanagerd.s3server.RealServer;
@@ -14,6 +15,8 @@ import org.awaitility.Awaitility;
  */
 final class FleetBench {
   private static final Duration PATIENCE = Duration.ofMinutes(2);
+  private static final int PR_FUTEX_HASH = 78;
+  private static final long SET_SLOTS = 1;
 
   private final BenchOptions options;
   private final Report report;
@@ -37,6 +40,10 @@ final class FleetBench {
     report.line(
         "The machine's load average is %.1f before the start.",
         ManagementFactory.getOperatingSystemMXBean().getSystemLoadAverage());
+    // Linux sizes a process's table of futexes by its cores. The light agents have thousands of
+    // threads.
+    Function.getFunction("c", "prctl")
+        .invokeInt(new Object[] {PR_FUTEX_HASH, SET_SLOTS, 1L << 15, 0L, 0L});
     S3Server store = RealServer.MINIO.shared();
     ClusterOptions nodes =
         RolloutBench.onS3(ClusterOptions.of(3, directory), store.newBucket(), store.endpoint());
