@@ -26,9 +26,11 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A host keeps itself ready for VMs, whatever has happened to it. */
+@Tag("slow")
 class HostReadinessTest extends HostFixture {
   private static final String LEASES = "assetmanagerd.lease.v1.LeaseService/";
   private static final String RECEIVED = "assetmanager_cache_received_bytes_total{source=\"%s\"}";

@@ -20,9 +20,11 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Agents publish the files of VMs, and others resume them. */
+@Tag("slow")
 class SnapshotsTest extends SetFixture {
   private static final int PAGE = 4096;
   private static final String ROOMY = "MAX_CACHE_SIZE=200MiB";
