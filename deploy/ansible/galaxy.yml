@@ -1,7 +1,7 @@
 ---
 namespace: assetmanagerd
 name: cluster
-version: 1.2.4
+version: 1.2.5
 readme: README.md
 authors:
   - The assetmanagerd authors

@@ -59,7 +59,9 @@ step_store_move() {
   ! agent_sees 6 /etc/assetmanagerd/secrets/next-store.env || fail "the agent can read the keys of the next store"
   sed -i 's|/srv/assetmanagerd/blobs|/mnt/vm-assets/first|' "$WORK/one.yml"
   on 6 "sed -i 's/endpoint: .*/endpoint: 127.0.0.1:1/' /root/.config/assetmanagerd/contexts.yaml"
-  play upgrade "${alone[@]}" -e '{"assetmanagerd_next_store": null}'
+  on 6 'echo UNKEY_ASSETMANAGERD_S3_SECRET_ACCESS_KEY=misplaced-key >>/etc/assetmanagerd/assetmanagerd.env'
+  play upgrade "${alone[@]}" -e '{"assetmanagerd_next_store": null}' --diff
+  ! grep misplaced-key "$WORK/upgrade.log" || fail "the diff shows a key"
   on 6 assetmanagerd store status || fail "root's context keeps its former nodes"
   on 6 'rm -r /srv/assetmanagerd/blobs && test ! -e /etc/assetmanagerd/secrets/next-store.env' || fail "the keys are left"
   on 6 assetmanagerd asset prepare moved --target /srv/assetmanagerd/jails/vm-1 --endpoint 127.0.0.1:8093 --tls-ca /etc/unkey/assetmanagerd/ca.crt

@@ -96,6 +96,14 @@
       others: "{{ assetmanagerd__voters | difference([inventory_hostname]) }}"
       if_new: "{{ not assetmanagerd_restore_from | default('') }}"
 
+- name: Look for a secret key that the diff would show
+  ansible.builtin.command: grep --quiet S3_SECRET_ACCESS_KEY= {{ assetmanagerd__env_file | quote }}
+  register: assetmanagerd__has_key
+  changed_when: false
+  failed_when: false
+  check_mode: false
+  when: ansible_diff_mode
+
 # systemd reads the file as it will for the service, and the program says what it thinks of it.
 - name: Write the options of the node
   ansible.builtin.template:
@@ -108,7 +116,7 @@
     validate: >-
       systemd-run --quiet --pipe --wait --collect --property=EnvironmentFile=%s /bin/sh -c
       'if assetmanagerd config check --help >/dev/null 2>&1; then assetmanagerd config check; else assetmanagerd config print; fi'
-  diff: "{{ ansible_diff_mode and 'S3_SECRET_ACCESS_KEY' not in assetmanagerd_config }}"
+  diff: "{{ ansible_diff_mode and assetmanagerd__has_key.rc | default(0) != 0 and 'S3_SECRET_ACCESS_KEY' not in assetmanagerd_config }}"
   notify: Say that a restart is due
   when: not assetmanagerd__bare
 

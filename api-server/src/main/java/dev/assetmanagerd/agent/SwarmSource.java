@@ -131,9 +131,14 @@ final class SwarmSource implements BlobSource {
     return true;
   }
 
+  /** The first peer that may still answer, if there is one. */
+  private List<String> parent() {
+    return peers.stream().filter(sources.probes::mayAnswer).limit(1).toList();
+  }
+
   /** The peers that answer. Waits for each only when it is its turn. */
-  private Iterable<String> answering(Duration wait) {
-    return Iterables.filter(peers, peer -> sources.probes.answersWithin(peer, wait));
+  private Iterable<String> answering(List<String> candidates, Duration wait) {
+    return Iterables.filter(candidates, peer -> sources.probes.answersWithin(peer, wait));
   }
 
   private ReadCachedBlobRequest.Builder request() {
@@ -199,8 +204,10 @@ final class SwarmSource implements BlobSource {
         boolean hurry = urgent.getAsBoolean();
         long waited = System.nanoTime() - begin;
         boolean parentIsLate = waited > PARENT_WAIT.toNanos();
-        Iterable<String> usable = answering(hurry ? URGENT_PEER_WAIT : PARENT_WAIT);
-        if (fromPeer(hurry || parentIsLate ? usable : Iterables.limit(usable, 1))) {
+        // Even a prefetch does not block for long, because a VM may come to wait for it.
+        Iterable<String> usable =
+            answering(hurry || parentIsLate ? peers : parent(), URGENT_PEER_WAIT);
+        if (fromPeer(usable)) {
           return;
         }
         if (parentIsLate || peers.isEmpty()) {
@@ -208,8 +215,7 @@ final class SwarmSource implements BlobSource {
         }
         // In a rollout, busy peers answer late. If their children gave up on them, all would ask
         // the nodes.
-        boolean alone =
-            hurry ? Iterables.isEmpty(usable) : peers.stream().noneMatch(sources.probes::mayAnswer);
+        boolean alone = hurry ? Iterables.isEmpty(usable) : parent().isEmpty();
         if ((alone || waited > (hurry ? URGENT_PEER_WAIT : PEER_WAIT).toNanos()) && fromNode()) {
           return;
         }
@@ -245,7 +251,7 @@ final class SwarmSource implements BlobSource {
         return false;
       } catch (IOException e) {
         // Now a peer that is late is better than none.
-        if (!fromPeer(answering(PeerProbes.TIMEOUT))) {
+        if (!fromPeer(answering(peers, PeerProbes.TIMEOUT))) {
           throw e;
         }
         return true;

@@ -39,7 +39,9 @@ record AgentNodeChecks(AgentSettings settings, Optional<NodeSecurity> security) 
         serving > 0
             ? Finding.ok("cluster", found)
             : Finding.problem(
-                "cluster", found, "a new agent needs one; see the checks of the nodes"));
+                "cluster",
+                found,
+                "without a node, only cached images start; see the checks of the nodes"));
     return all;
   }
 

@@ -53,9 +53,8 @@ record BlobCopier(BlobStore source, BlobStore target, long maxBytes, String node
     }
     if (stat.get().sizeBytes() > maxBytes) {
       throw new IOException(
-          "it has more than the "
-              + maxBytes
-              + " bytes that MAX_ASSET_SIZE and MAX_CACHE_SIZE allow");
+          "it has %d bytes, but the next store takes %d; raise MAX_ASSET_SIZE or MAX_CACHE_SIZE"
+              .formatted(stat.get().sizeBytes(), maxBytes));
     }
     try (Spool spool = Spool.open(target, nodeId, maxBytes, Runnable::run);
         ReadableByteChannel bytes = source.open(location, 0)) {

@@ -1,7 +1,6 @@
 package dev.assetmanagerd.move;
 
-import com.google.common.cache.CacheBuilder;
-import com.google.common.collect.Iterators;
+import com.google.common.base.Ticker;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.cluster.member.MemberStatuses;
@@ -14,7 +13,6 @@ import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import org.slf4j.Logger;
@@ -37,9 +35,8 @@ final class StoreMover implements LeaderJob {
   private final BlobCopier copier;
   private final ExecutorService threads;
 
-  /** Why blobs could not be copied, by location. They rest while they are here. */
-  private final Map<String, String> failures =
-      CacheBuilder.newBuilder().expireAfterWrite(RETRY).<String, String>build().asMap();
+  /** Blobs rest while they are here. */
+  private final RecentFailures failures = new RecentFailures(RETRY, Ticker.systemTicker());
 
   StoreMover(NodeContext node, Stores stores, Store target, MemberStatuses members) {
     this.node = node;
@@ -73,9 +70,8 @@ final class StoreMover implements LeaderJob {
     }
   }
 
-  /** Counts by hand, because the size of the map includes what has expired. */
   private boolean keepsFailing() {
-    return Iterators.size(failures.keySet().iterator()) >= PAGE;
+    return failures.all().size() >= PAGE;
   }
 
   private boolean runs(String id) {
@@ -94,7 +90,7 @@ final class StoreMover implements LeaderJob {
   }
 
   private void copyLeft(long term, String id, StoreRows.Blob blob) {
-    if (node.leader().holds(term) && runs(id) && !failures.containsKey(blob.location())) {
+    if (node.leader().holds(term) && runs(id) && !failures.has(blob.location())) {
       copy(id, blob, registry.readLocal(view -> view.store().mayBeSecret(blob.location())));
     }
   }
@@ -140,7 +136,7 @@ final class StoreMover implements LeaderJob {
   }
 
   List<String> someFailures() {
-    return failures.values().stream().sorted().limit(5).toList();
+    return failures.some();
   }
 
   void retryNow() {

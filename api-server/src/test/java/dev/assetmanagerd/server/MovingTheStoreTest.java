@@ -147,7 +147,7 @@ class MovingTheStoreTest {
     HostFixture.soon(
         () -> assertThat(node.run("store", "status")).contains("another file at taken"));
     assertThatThrownBy(() -> node.run("store", "move", "--skip-damaged", "--timeout=3s"))
-        .hasMessageContaining("--timeout has passed; the move goes on");
+        .hasMessageContainingAll("--timeout has passed; the move goes on", "but was: 7");
     node.run("asset", "delete", "purged", "--now");
     upload("missing", 300);
     assertThat(next.resolve(missing)).exists();

@@ -191,8 +191,9 @@ public final class BackupCommands {
           ID.matcher(backup).matches() ? kept(client) : files.read(backup, blobs).summary();
       List<String> lines = new ArrayList<>();
       lines.add(
-          "good: backup %s, %s, registry at index %d: %d assets, %d leases, %d blobs"
+          "%s: backup %s, %s, registry at index %d: %d assets, %d leases, %d blobs"
               .formatted(
+                  found.getBlobsMissing() > 0 ? "lacks blobs" : "good",
                   found.getBackup().getId(),
                   Table.size(found.getBackup().getSizeBytes()),
                   found.getBackup().getLogIndex(),

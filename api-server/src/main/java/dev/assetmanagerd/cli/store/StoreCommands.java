@@ -120,7 +120,11 @@ public final class StoreCommands {
             () -> status(client));
       } catch (CallFailedException e) {
         String why = client.deadline().isExpired() ? "--timeout has passed" : e.getMessage();
-        throw new CallFailedException(e.code(), why + "; the move goes on, see `store status`");
+        throw new CallFailedException(
+            e.code(),
+            e.reason(),
+            /* outcomeUnknown= */ true,
+            why + "; the move goes on, see `store status`");
       }
     }
   }
