@@ -375,7 +375,7 @@ class DoctorTest {
   @Test
   void invalidLineOfTheEnvironmentFileIsNamedByItsNumberOnly() throws IOException {
     Path file = directory.resolve("odd.env");
-    Files.writeString(file, "# ours\n\nA='b'\nSECRET=\"hush\\\"hush\"\n");
+    Files.writeString(file, "# ours\n\nA='b'\nSECRET=\"hush\"hush\"\n");
 
     Report report = run("--env-file", file.toString());
 
