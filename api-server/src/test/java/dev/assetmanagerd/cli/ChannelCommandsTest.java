@@ -114,6 +114,20 @@ class ChannelCommandsTest {
   }
 
   @Test
+  void repeatedPrepareIsRefusedIfItsFirstAssetIsDeleted() throws IOException {
+    String key = " --for vm --lease-ttl 1h --idempotency-key ";
+    moveThrough("a");
+    assertThat(cli.prepared("os/stable", key + "k")).isEqualTo("bytes of a");
+    moveThrough("b");
+    cli.ok("asset delete a --force");
+    cli.refuses(
+        "asset prepare os/stable --target " + cli.node.vmRoot().resolve("vm") + key + "k",
+        ExitCodes.NOT_FOUND,
+        "\"a\"");
+    assertThat(cli.prepared("os/stable", key + "new")).isEqualTo("bytes of b");
+  }
+
+  @Test
   void eachRollbackGoesOneMoveFurtherBack() {
     moveThrough("a", "b", "c");
     cli.ok("channel rollback os/stable --reason panics --by release-job");

@@ -9,7 +9,9 @@ import dev.assetmanagerd.clustertests.chaos.history.Kind;
 import dev.assetmanagerd.clustertests.chaos.history.Seen;
 import dev.assetmanagerd.clustertests.chaos.history.Terms;
 import dev.assetmanagerd.clustertests.chaos.history.Value;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Predicate;
 
 /** Finds the prepares that ran while their asset was deleted or collected, or its channel moved. */
@@ -28,8 +30,16 @@ public final class PrepareRaces {
   /** The calls that changed an asset or a channel, or may have. */
   private final ListMultimap<Subject, Call> changes = ArrayListMultimap.create();
 
+  /**
+   * When the first attempt with each idempotency key began, of those that may have taken leases.
+   */
+  private final Map<String, Long> lostSince = new HashMap<>();
+
   private PrepareRaces(List<Call> calls) {
     prepares = calls.stream().filter(call -> call.kind().makesFiles()).toList();
+    prepares.stream()
+        .filter(call -> call.isUnknown() && !call.key().isEmpty() && call.input().asksForLeases())
+        .forEach(call -> lostSince.put(call.key(), call.invokeNanos()));
     calls.stream().filter(call -> call.isOk() || call.isUnknown()).forEach(this::note);
   }
 
@@ -77,7 +87,8 @@ public final class PrepareRaces {
 
   /**
    * Finds prepares by channel that found no asset without a reason. The present target of a channel
-   * cannot be deleted, so both a move and a deletion must have happened during the call.
+   * cannot be deleted, so both a move and a deletion must have happened during the call. A retry
+   * gets the asset of its lost attempt, so that attempt counts as a part of the call.
    */
   List<Finding> unexplained() {
     return prepares.stream()
@@ -93,10 +104,8 @@ public final class PrepareRaces {
   }
 
   private boolean mayOverlap(Rival rival, Call prepare) {
-    return any(
-        rival,
-        prepare,
-        change -> change.isUnknown() || change.returnNanos() >= prepare.invokeNanos());
+    long begin = lostSince.getOrDefault(prepare.key(), prepare.invokeNanos());
+    return any(rival, prepare, change -> change.isUnknown() || change.returnNanos() >= begin);
   }
 
   /** Whether a change began before the prepare ended, and did not end before it began. */

@@ -95,9 +95,11 @@ public record Call(
     words.append(input.terms().isEmpty() ? "" : " " + input.terms());
     words.append(key.isEmpty() ? "" : " key " + key);
     words.append(" at ").append(nodes).append(" -> ").append(ending());
-    return words
-        .append(" [%.3f s, %.3f s]".formatted(invokeNanos / 1e9, returnNanos / 1e9))
-        .toString();
+    words.append(" [%.3f s, %.3f s]".formatted(invokeNanos / 1e9, returnNanos / 1e9));
+    if (outcome instanceof Outcome.Fail fail && !fail.message().isEmpty()) {
+      words.append(": ").append(fail.message().replace('\n', ' '));
+    }
+    return words.toString();
   }
 
   private String ending() {

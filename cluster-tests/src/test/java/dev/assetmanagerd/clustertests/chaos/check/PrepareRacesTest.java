@@ -136,6 +136,34 @@ final class PrepareRacesTest {
   }
 
   @Test
+  void retryMayMissTheTargetOfItsLostAttempt() {
+    for (String code : List.of("not_found", "failed_precondition")) {
+      assertThat(broken(retried(movedAt(50).delete(0, 130, 140), "k", code))).isEmpty();
+      assertThat(broken(retried(movedAt(50).delete(0, 70, 80), "k", code))).isEmpty();
+      for (Script wrong :
+          List.of(
+              retried(movedAt(50), "k", code),
+              retried(movedAt(31).delete(0, 70, 80), "k", code),
+              retried(movedAt(50).delete(0, 70, 80), "another", code))) {
+        assertThat(broken(wrong)).containsExactly(CheckNames.OUTCOMES);
+      }
+    }
+  }
+
+  /**
+   * Adds a prepare with the key k that is lost from 45 to 100, and one that is refused after it.
+   */
+  private static Script retried(Script script, String key, String code) {
+    Input input = Input.NONE.withTtlMillis(1).withCandidates(CANDIDATES);
+    Outcome lost = new Outcome.Unknown("deadline_exceeded", "");
+    return script
+        .key("k")
+        .call(1, 45, 100, Kind.PREPARE_BY_CHANNEL, CHANNEL, input, lost)
+        .key(key)
+        .call(1, 100, 200, Kind.PREPARE_BY_CHANNEL, CHANNEL, input, Script.fail(code));
+  }
+
+  @Test
   void channelMovesExactlyToAvailableAssets() {
     assertThat(broken(move(registered(), 20, "b", Script.fail("not_found")))).isEmpty();
     assertThat(broken(move(registered(), 20, "a", Script.fail("not_found"))))
