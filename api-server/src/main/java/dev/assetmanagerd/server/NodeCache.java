@@ -125,8 +125,7 @@ final class NodeCache {
       LocalCopies copies) {
     NodeConfig.Scrub options = config.storage().scrub();
     if (options.bytesPerSecond() > 0) {
-      var unused =
-          new Scrub(
+      new Scrub(
               node,
               assets,
               config.garbage().uploadGrace(),
@@ -134,7 +133,8 @@ final class NodeCache {
               copies,
               cache,
               options.bytesPerSecond(),
-              options.interval());
+              options.interval())
+          .start();
     }
   }
 

@@ -35,10 +35,12 @@ public final class Scrub {
   private final AssetFiles files;
   private final ScrubCounters storeCounters = new ScrubCounters();
   private final StoreScrub store;
+  private final Optional<CacheScrub> ofCache;
+  private final NodeContext node;
+  private final ScrubRate rate;
+  private final Duration interval;
 
   /**
-   * Starts to scrub.
-   *
    * @param reservation normally longer than the store needs to store a blob
    * @param blobs the configured store
    * @param copies the caches of the nodes
@@ -58,7 +60,9 @@ public final class Scrub {
     this.settings = settings;
     this.registry = node.registry();
     this.files = new AssetFiles(settings.backend(), blobs, copies);
-    ScrubRate rate = ScrubRate.of(bytesPerSecond);
+    this.node = node;
+    this.interval = interval;
+    this.rate = ScrubRate.of(bytesPerSecond);
     ScrubCounters cacheCounters = new ScrubCounters();
     ScrubMetrics.bind(ScrubPlace.STORE, storeCounters, node.meters());
     ScrubMetrics.bind(ScrubPlace.CACHE, cacheCounters, node.meters());
@@ -83,11 +87,17 @@ public final class Scrub {
             storeCounters,
             node.clock(),
             interval);
-    if (cache.isPresent()) {
-      CacheScrub scrub =
-          new CacheScrub(
-              cache.get(), this::fetchAgain, rate, cacheCounters, node.clock(), interval);
-      node.closeAtStop(new ScrubRounds(scrub::run, interval)).start(new Random().nextDouble());
+    this.ofCache =
+        cache.map(
+            own ->
+                new CacheScrub(own, this::fetchAgain, rate, cacheCounters, node.clock(), interval));
+  }
+
+  /** Schedules the rounds. The first ones begin at a random time. */
+  public void start() {
+    if (ofCache.isPresent()) {
+      node.closeAtStop(new ScrubRounds(ofCache.get()::run, interval))
+          .start(new Random().nextDouble());
     }
     Duration latest = Comparators.min(interval.dividedBy(10), LONGEST_FIRST_DELAY);
     Schedule rounds =
