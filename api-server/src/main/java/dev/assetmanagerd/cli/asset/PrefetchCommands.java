@@ -15,7 +15,9 @@ import dev.assetmanagerd.set.SetContent;
 import io.grpc.Status;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -103,9 +105,23 @@ final class PrefetchCommands {
       int silences = 0;
       while (any(hosts, BUSY)
           || (any(hosts, Set.of(Host.State.STATE_UNREACHABLE)) && silences++ < SILENCES_MAX)) {
-        hosts = progress.next().getHostsList();
+        hosts = withLost(hosts, progress.next().getHostsList());
       }
       return hosts;
+    }
+
+    /** An agent that disconnects drops out of the list, which must not count as success. */
+    static List<Host> withLost(List<Host> before, List<Host> now) {
+      Map<String, Host> hosts = new TreeMap<>();
+      for (Host host : before) {
+        Host.Builder last = host.toBuilder();
+        if (BUSY.contains(host.getState())) {
+          last.setState(Host.State.STATE_UNREACHABLE).setError("it stopped reporting");
+        }
+        hosts.put(host.getNodeId(), last.build());
+      }
+      now.forEach(host -> hosts.put(host.getNodeId(), host));
+      return List.copyOf(hosts.values());
     }
 
     private static boolean any(List<Host> hosts, Set<Host.State> states) {

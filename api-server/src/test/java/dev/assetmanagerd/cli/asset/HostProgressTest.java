@@ -2,10 +2,12 @@ package dev.assetmanagerd.cli.asset;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.assetmanagerd.cli.asset.PrefetchCommands.PrefetchCommand;
 import dev.assetmanagerd.prefetch.v1.Host;
 import dev.assetmanagerd.prefetch.v1.LocateAssetResponse;
 import java.io.PrintWriter;
 import java.io.StringWriter;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class HostProgressTest {
@@ -33,6 +35,19 @@ class HostProgressTest {
     progress.show(fleet(0, Host.State.STATE_FAILED, "disk full"));
 
     assertThat(printed.toString().lines()).hasSize(HostProgress.NAMED_MAX + 1);
+  }
+
+  @Test
+  void hostThatDropsOutOfAPrefetchIsUnreachableUntilItReturns() {
+    List<Host> begun = fleet(1, Host.State.STATE_FETCHING, "").getHostsList().subList(0, 3);
+    List<Host> done = fleet(500, Host.State.STATE_FETCHING, "").getHostsList().subList(0, 3);
+
+    List<Host> lost = PrefetchCommand.withLost(begun, done.subList(2, 3));
+
+    assertThat(lost)
+        .extracting(HostProgress::state)
+        .containsExactly("present", "unreachable", "present");
+    assertThat(PrefetchCommand.withLost(lost, done)).isEqualTo(done);
   }
 
   /** Returns 500 hosts. Those that are not present have half of the bytes. */
