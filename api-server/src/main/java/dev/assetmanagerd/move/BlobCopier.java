@@ -52,9 +52,7 @@ record BlobCopier(BlobStore source, BlobStore target, long maxBytes, String node
       return wanted.isEmpty() && present.isPresent();
     }
     if (stat.get().sizeBytes() > maxBytes) {
-      throw new IOException(
-          "it has %d bytes, but the next store takes %d; raise MAX_ASSET_SIZE or MAX_CACHE_SIZE"
-              .formatted(stat.get().sizeBytes(), maxBytes));
+      throw new IOException("it " + tooLarge(stat.get().sizeBytes(), maxBytes));
     }
     try (Spool spool = Spool.open(target, nodeId, maxBytes, Runnable::run);
         ReadableByteChannel bytes = source.open(location, 0)) {
@@ -79,6 +77,12 @@ record BlobCopier(BlobStore source, BlobStore target, long maxBytes, String node
       }
       return true;
     }
+  }
+
+  static String tooLarge(long sizeBytes, long maxBytes) {
+    return ("has %d bytes, but the nodes' limit is %d; their MAX_ASSET_SIZE and MAX_CACHE_SIZE"
+            + " must hold it")
+        .formatted(sizeBytes, maxBytes);
   }
 
   private void put(SpooledFile file, String location, boolean taken) throws IOException {

@@ -126,6 +126,8 @@ final class StoreMover implements LeaderJob {
     } catch (IOException | RuntimeException e) {
       String failure =
           blob.location()
+              + " of "
+              + registry.readLocal(view -> view.store().neededBy(blob.location()))
               + " could not be copied: "
               + (e.getClass() == IOException.class ? e.getMessage() : e);
       log.warn("{}", failure);

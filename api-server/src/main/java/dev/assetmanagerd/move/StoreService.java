@@ -68,6 +68,7 @@ public final class StoreService implements StoreServiceGrpc.AsyncService {
     Store target = stores.next.get();
     String id = state.hasRunning() ? state.getMoveId() : UUID.randomUUID().toString();
     if (!state.hasRunning()) {
+      checkSizes(target);
       target.mark(id, nodeId);
       if (stores.configured.isTargetOf(id)) {
         throw ApiErrors.failedPrecondition(
@@ -86,6 +87,24 @@ public final class StoreService implements StoreServiceGrpc.AsyncService {
     mover.ifPresent(StoreMover::retryNow);
     // The members have had no time to find the marker.
     return status().toBuilder().clearObstacles().build();
+  }
+
+  /** Refuses at once what would hold the move up after hours of copying. */
+  private void checkSizes(Store target) {
+    Optional<String> refusal =
+        registry.readLocal(
+            view ->
+                view.store()
+                    .largest()
+                    .filter(blob -> blob.getValue() > target.maxBytes())
+                    .map(
+                        blob ->
+                            view.store().neededBy(blob.getKey())
+                                + " "
+                                + BlobCopier.tooLarge(blob.getValue(), target.maxBytes())));
+    if (refusal.isPresent()) {
+      throw ApiErrors.failedPrecondition(refusal.get());
+    }
   }
 
   @Override
@@ -141,14 +160,16 @@ public final class StoreService implements StoreServiceGrpc.AsyncService {
     if (rows.directUploads() > 0) {
       status.addObstacles("direct uploads are open; see `upload list`");
     }
+    rows.damaged(MAX_DAMAGED)
+        .forEach(
+            location -> status.addDamaged(location).putNeededBy(location, rows.neededBy(location)));
     StoreRows.Counts counts = rows.counts();
     return status
         .setMoveId(state.getMoveId())
         .setTarget(state.getRunning().getTargetName())
         .setBlobsCopied(counts.copied())
         .setBlobsLeft(counts.left())
-        .setBytesLeft(counts.bytesLeft())
-        .addAllDamaged(rows.damaged(MAX_DAMAGED));
+        .setBytesLeft(counts.bytesLeft());
   }
 
   /**

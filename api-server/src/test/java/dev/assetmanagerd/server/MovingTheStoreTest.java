@@ -138,14 +138,16 @@ class MovingTheStoreTest {
     String purged = upload("purged", 400);
 
     assertThatThrownBy(() -> node.run("store", "move"))
-        .hasMessageContainingAll(damaged, missing, "--skip-damaged");
+        .hasMessageContainingAll(damaged + " of asset damaged", missing, "--skip-damaged");
     assertThat(node.run("store", "abort")).contains("the cluster uses " + node.blobs());
 
     register("taken");
     Files.writeString(next.resolve("taken"), "somebody's");
     node.run("store", "move", "--no-wait");
     HostFixture.soon(
-        () -> assertThat(node.run("store", "status")).contains("another file at taken"));
+        () ->
+            assertThat(node.run("store", "status"))
+                .contains("taken of asset by-path", "another file at taken"));
     assertThatThrownBy(() -> node.run("store", "move", "--skip-damaged", "--timeout=3s"))
         .hasMessageContainingAll("--timeout has passed; the move goes on", "but was: 7");
     node.run("asset", "delete", "purged", "--now");
@@ -170,6 +172,26 @@ class MovingTheStoreTest {
     assertThatThrownBy(
             () -> node.run("asset", "register", "taken", "--name=x", "--type=disk-image"))
         .hasMessageContaining("unavailable");
+  }
+
+  @Test
+  void moveDoesNotBeginIfABlobWouldNotFitIntoTheCache() throws Exception {
+    start(
+        List.of("STORAGE_BACKEND=local", "MAX_CACHE_SIZE=2097152"),
+        List.of(
+            "STORAGE_BACKEND=nfs",
+            "NFS_PATH=" + directory.resolve("nfs"),
+            "NFS_REQUIRE_MOUNT=false"));
+    upload("fits", 2 << 20);
+    upload("large", 3 << 20);
+
+    assertThatThrownBy(() -> node.run("store", "move"))
+        .hasMessageContainingAll("asset large has 3145728 bytes", "MAX_CACHE_SIZE");
+    assertThat(node.run("store", "status")).contains("the cluster uses " + node.blobs());
+    node.run("asset", "delete", "large");
+    assertThatThrownBy(() -> node.run("store", "move")).hasMessageContaining("deleted asset large");
+    node.run("asset", "delete", "large", "--now");
+    assertThat(node.run("store", "move")).contains("next: configure");
   }
 
   @Test

@@ -41,7 +41,13 @@ public final class StoreCommands {
                     status.getBlobsCopied(),
                     status.getBlobsLeft(),
                     Table.size(status.getBytesLeft())));
-    status.getDamagedList().forEach(location -> lines.add("missing or damaged: " + location));
+    for (String location : status.getDamagedList()) {
+      lines.add(
+          "missing or damaged: "
+              + location
+              + " of "
+              + status.getNeededByOrDefault(location, "an asset"));
+    }
     status.getObstaclesList().forEach(obstacle -> lines.add("waiting: " + obstacle));
     if (status.getUploadsInFormerStore() > 0) {
       lines.add(

@@ -15,6 +15,7 @@ import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.sql.StoredMessages;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -118,6 +119,24 @@ public final class StoreRows {
             row -> new Counts(copied, row.integer(1), row.integer(2)),
             "")
         .orElseThrow();
+  }
+
+  /** The location and size of the largest blob that a move must copy. Reads all assets. */
+  public Optional<Map.Entry<String, Long>> largest() {
+    return !exist
+        ? Optional.empty()
+        : sql.first(
+            NEEDED + " ORDER BY 3 DESC, 1 LIMIT 1", row -> Map.entry(row.text(1), row.integer(3)));
+  }
+
+  /** Says who needs a blob, for messages: the first of its assets, or a backup. */
+  public String neededBy(String location) {
+    return sql.first(
+            "SELECT 'asset ' || id FROM assets WHERE location = ?1 AND status IN (2, 4) UNION ALL"
+                + " SELECT 'deleted asset ' || id FROM deleted_assets WHERE location = ?1 ORDER BY 1 LIMIT 1",
+            row -> row.text(1),
+            location)
+        .orElse("a backup");
   }
 
   /** Locations of needed blobs whose bytes neither store has. */
