@@ -9,6 +9,7 @@ import dev.assetmanagerd.leader.LeaderJob;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.MoveStore;
 import dev.assetmanagerd.registry.table.StoreRows;
+import dev.assetmanagerd.text.FileText;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.time.Duration;
@@ -129,7 +130,7 @@ final class StoreMover implements LeaderJob {
               + " of "
               + registry.readLocal(view -> view.store().neededBy(blob.location()))
               + " could not be copied: "
-              + (e.getClass() == IOException.class ? e.getMessage() : e);
+              + (e instanceof IOException io ? FileText.describe(io) : e);
       log.warn("{}", failure);
       if (!(e instanceof StatusRuntimeException)) {
         failures.put(blob.location(), failure);

@@ -53,6 +53,8 @@ public final class StoreCommands {
       lines.add(
           "unfinished uploads that still need the former store: "
               + status.getUploadsInFormerStore());
+    } else if (status.getBlobsLeft() == 0 && status.getDamagedCount() > 0) {
+      lines.add("next: upload these assets again, then run `store move`");
     } else if (status.getNextStore().equals(status.getStore())) {
       lines.add(
           "next: configure this store as the nodes' own, unset NEXT_STORE_FILE, and restart them");
