@@ -15,9 +15,12 @@ import dev.assetmanagerd.lease.v1.AcquireLeasesRequest;
 import dev.assetmanagerd.lease.v1.AcquireLeasesResponse;
 import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
 import dev.assetmanagerd.prepare.KeptLeases;
+import dev.assetmanagerd.prepare.RepeatedPrepare;
 import dev.assetmanagerd.storage.place.PlacementSource;
 import io.grpc.Context;
 import io.grpc.Metadata;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -42,10 +45,12 @@ record ClusterAssets(Cluster cluster, OfflineCatalog catalog, OfflineAnswers off
     if (Answers.earlyHeadersForGo().isPresent()) {
       scope.doing("the cluster is being asked"); // gives a Go client 30 s instead of 10
     }
+    String key =
+        RepeatedPrepare.matters(scope, references) ? scope.idempotencyKey().orElseThrow() : "";
     Nodes.Reply<ResolveAssetsResponse> reply =
         Cluster.await(
             scope.wantsLeases()
-                ? online(references)
+                ? online(references, key)
                 : offline.either(
                     scope, () -> online(references), () -> offline.resolve(references)));
     scope.done();
@@ -57,6 +62,11 @@ record ClusterAssets(Cluster cluster, OfflineCatalog catalog, OfflineAnswers off
 
   /** Asks the cluster, and remembers its answer. */
   CompletableFuture<Nodes.Reply<ResolveAssetsResponse>> online(List<String> references) {
+    return online(references, "");
+  }
+
+  private CompletableFuture<Nodes.Reply<ResolveAssetsResponse>> online(
+      List<String> references, String key) {
     long changes = catalog.changesSeen();
     var call =
         cluster.call(
@@ -65,6 +75,7 @@ record ClusterAssets(Cluster cluster, OfflineCatalog catalog, OfflineAnswers off
                 .addAllAssetIds(references)
                 .setObeysRefusals(true)
                 .setKnowsSets(true)
+                .setIdempotencyKey(key)
                 .build(),
             new Metadata());
     var learned =
@@ -72,15 +83,19 @@ record ClusterAssets(Cluster cluster, OfflineCatalog catalog, OfflineAnswers off
             reply -> {
               reply.message().getAssetsList().forEach(known -> requireChecksum(known.getAsset()));
               List<KnownAsset> members = reply.message().getMembersList();
+              catalog.learn(ids(members), members, changes);
+              List<KnownAsset> assets = reply.message().getAssetsList();
+              // A replay says nothing about where the channels point now.
               catalog.learn(
-                  members.stream().map(member -> member.getAsset().getId()).toList(),
-                  members,
-                  changes);
-              catalog.learn(references, reply.message().getAssetsList(), changes);
+                  reply.message().getReplayed() ? ids(assets) : references, assets, changes);
               return reply;
             });
     var unused = learned.whenComplete((reply, failure) -> call.cancel(false));
     return learned;
+  }
+
+  private static List<String> ids(List<KnownAsset> assets) {
+    return assets.stream().map(known -> known.getAsset().getId()).toList();
   }
 
   private static void requireChecksum(Asset asset) {
@@ -139,7 +154,18 @@ record ClusterAssets(Cluster cluster, OfflineCatalog catalog, OfflineAnswers off
       @Override
       public void keep() {
         if (scope.wantsLeases()) {
-          acquire(scope, ids, holder);
+          try {
+            acquire(scope, ids, holder);
+          } catch (StatusRuntimeException e) {
+            boolean overtaken =
+                e.getStatus().getCode() == Status.Code.INVALID_ARGUMENT
+                    && RepeatedPrepare.matters(scope, references)
+                    && !resolve(scope, references).stream()
+                        .map(now -> now.asset().getId())
+                        .toList()
+                        .equals(ids);
+            throw overtaken ? RepeatedPrepare.overtaken() : e;
+          }
         }
       }
 

@@ -30,6 +30,7 @@ import dev.assetmanagerd.host.prepare.AssetSource;
 import dev.assetmanagerd.host.prepare.PrepareRequests;
 import dev.assetmanagerd.prefetch.v1.Agent;
 import dev.assetmanagerd.prepare.RegistryAssets;
+import dev.assetmanagerd.prepare.RepeatedPrepare;
 import dev.assetmanagerd.raft.PeerSpec;
 import dev.assetmanagerd.raft.RaftNode;
 import dev.assetmanagerd.registry.RegistryView;
@@ -46,6 +47,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.Executor;
+import java.util.function.Function;
 
 /** Answers the calls that agents make for their own work. */
 public final class AgentService implements AgentServiceGrpc.AsyncService {
@@ -167,8 +169,18 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
 
   private ResolveAssetsResponse resolve(ResolveAssetsRequest request) throws IOException {
     List<String> references = PrepareRequests.references(request.getAssetIdsList());
-    ResolveAssetsResponse.Builder response = ResolveAssetsResponse.newBuilder();
-    for (AssetSource.Found found : assets.resolve(CallScope.current(), references)) {
+    String key = request.getIdempotencyKey();
+    Optional<RepeatedPrepare> repeated =
+        key.isEmpty()
+            ? Optional.empty()
+            : registry.readLinearizableAndWait(
+                registry.deadline(), view -> RepeatedPrepare.atAgent(view, key, references));
+    Function<List<String>, List<AssetSource.Found>> find =
+        ids -> assets.resolve(CallScope.current(), ids);
+    ResolveAssetsResponse.Builder response =
+        ResolveAssetsResponse.newBuilder().setReplayed(repeated.isPresent());
+    for (AssetSource.Found found :
+        repeated.isPresent() ? repeated.get().find(find) : find.apply(references)) {
       if ((SetContent.isSet(found.asset()) || SetRows.isFile(found.asset()))
           && !request.getKnowsSets()) {
         throw ApiErrors.failedPrecondition(

@@ -63,19 +63,6 @@ public final class KeptLeases {
     return Optional.of(command.build());
   }
 
-  /**
-   * Returns the assets of an earlier call with the same idempotency key, if that call took leases.
-   * Its leases are the answer to this call, too, so the files must be of the same assets, even if a
-   * channel has moved since. Blocks.
-   */
-  Optional<List<String>> assetsOfFirstCall(CallScope scope, Deadline deadline) {
-    return registry
-        .replayed(scope, deadline)
-        .map(
-            outcome ->
-                outcome.getLeasesGranted().getAssetsList().stream().map(Asset::getId).toList());
-  }
-
   /** Returns the command for these assets, if their leases fit into the header of the answer. */
   static AcquireLeases on(AcquireLeases wanted, List<Asset> assets) {
     return wanted.toBuilder().addAllAssetIds(fittingIds(assets)).build();
@@ -115,13 +102,12 @@ public final class KeptLeases {
     Command.Builder command = Command.newBuilder().setAcquireLeases(wanted);
     LeasesGranted granted =
         registry.proposeAndWait(scope, scope.keyed(command), deadline).getLeasesGranted();
-    // Two calls with one idempotency key may have read a channel before and after its move.
+
     if (!granted.getAssetsList().stream()
         .map(Asset::getId)
         .toList()
         .equals(wanted.getAssetIdsList())) {
-      throw ApiErrors.unavailable(
-          "asset_ids: a channel has moved since a call with the same idempotency key began; repeat the call");
+      throw RepeatedPrepare.overtaken();
     }
     Map<String, String> leases = new LinkedHashMap<>();
     for (int i = 0; i < wanted.getAssetIdsCount(); i++) {

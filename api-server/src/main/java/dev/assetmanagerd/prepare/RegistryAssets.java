@@ -18,7 +18,6 @@ import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.TouchAssets;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.Idle;
-import dev.assetmanagerd.registry.table.ChannelRows;
 import dev.assetmanagerd.set.SetContent;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.place.PlacementSource;
@@ -35,6 +34,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 
 /** Takes the assets to prepare from this node's registry. */
 public final class RegistryAssets implements AssetSource {
@@ -176,11 +176,14 @@ public final class RegistryAssets implements AssetSource {
   public Leases lease(CallScope scope, List<String> references, String holder, String purpose) {
     Deadline deadline = registry.deadline();
     Optional<AcquireLeases> wanted = kept.wanted(scope, holder, deadline);
-    List<String> taken =
-        wanted.isPresent() && references.stream().anyMatch(ChannelRows::isName)
-            ? kept.assetsOfFirstCall(scope, deadline).orElse(references)
-            : references;
-    WorkingLeases.Held held = working.take(scope, taken, purpose, deadline);
+    Optional<RepeatedPrepare> repeated =
+        RepeatedPrepare.matters(scope, references)
+            ? RepeatedPrepare.atNode(registry, scope, deadline)
+            : Optional.empty();
+    Function<List<String>, WorkingLeases.Held> take =
+        ids -> working.take(scope, ids, purpose, deadline);
+    WorkingLeases.Held held =
+        repeated.isPresent() ? repeated.get().find(take) : take.apply(references);
     try {
       return new Taken(
           scope,

@@ -123,7 +123,8 @@ class ChannelCommandsTest {
     cli.refuses(
         "asset prepare os/stable --target " + cli.node.vmRoot().resolve("vm") + key + "k",
         ExitCodes.NOT_FOUND,
-        "\"a\"");
+        "\"a\"",
+        "send a new key");
     assertThat(cli.prepared("os/stable", key + "new")).isEqualTo("bytes of b");
   }
 

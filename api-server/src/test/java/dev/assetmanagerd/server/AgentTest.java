@@ -126,6 +126,39 @@ class AgentTest {
   }
 
   @Test
+  void repeatedPrepareKeepsItsAssetWhenTheChannelMoves() throws Exception {
+    TestAgent agent = agent("repeating").start();
+    byte[] older = upload("older", 21);
+    byte[] newer = upload("newer", 22);
+    node.run("channel", "move", "kernel/moving", "older");
+    node.run("channel", "move", "kernel/other", "newer");
+    String[] headers = {"Assetmanager-Lease-Ttl", "1h", "Idempotency-Key", "moving"};
+    HttpResponse<String> first = agent.prepare("kernel/moving", headers);
+    Path vm = agent.lastVm();
+    String request =
+        "{\"assetIds\": [\"kernel/moving\"], \"targetPath\": \"%s\", \"preparedFor\": \"vm\"}"
+            .formatted(vm);
+    node.run("channel", "move", "kernel/moving", "newer");
+    assertThat(agent.kernel("kernel/moving")).isEqualTo(newer);
+
+    HttpResponse<String> again = agent.call("PrepareAssets", request, headers);
+
+    assertThat(again.body()).isEqualTo(first.body());
+    assertThat(again.headers().firstValue("assetmanager-leases"))
+        .isPresent()
+        .isEqualTo(first.headers().firstValue("assetmanager-leases"));
+    assertThat(
+            agent
+                .call("PrepareAssets", request.replace("kernel/moving", "kernel/other"), headers)
+                .body())
+        .contains("invalid_argument", "another request");
+    node.run("asset", "delete", "older", "--force");
+    assertThat(agent.call("PrepareAssets", request, headers).body())
+        .contains("not_found", "send a new key");
+    assertThat(vm.resolve("vmlinux")).hasBinaryContent(older);
+  }
+
+  @Test
   void vmsStartWithoutTheClusterButNeverFromWhatWasTakenBack() throws Exception {
     TestAgent agent = agent("offline").start();
     byte[] good = upload("good", 3);

@@ -58,10 +58,11 @@ final class TestAgent implements AutoCloseable {
   }
 
   HttpResponse<String> call(String method, String json, String... headers) throws Exception {
-    return api.call(
-        "asset.v1.AssetManagerService/" + method,
-        json,
-        headers.length == 0 ? Map.of() : Map.of(headers[0], headers[1]));
+    Map<String, String> byName = new HashMap<>();
+    for (int i = 0; i < headers.length; i += 2) {
+      byName.put(headers[i], headers[i + 1]);
+    }
+    return api.call("asset.v1.AssetManagerService/" + method, json, byName);
   }
 
   /** Prepares an id or a channel for a new VM. */

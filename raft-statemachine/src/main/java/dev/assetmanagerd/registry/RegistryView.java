@@ -324,6 +324,11 @@ public final class RegistryView {
         new Replies(open()).replayOrReject(key, progress.clusterTimeMillis()));
   }
 
+  /** The outcome of the command that had this idempotency key, whatever its request was. */
+  public Optional<Outcome> outcomeOfKey(String key) {
+    return new Replies(open()).outcome(key, progress.clusterTimeMillis());
+  }
+
   /**
    * The result that importing each of these assets alone would have. The registry must be at format
    * level 3 or above.

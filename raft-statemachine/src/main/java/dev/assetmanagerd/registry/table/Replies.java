@@ -45,12 +45,7 @@ public final class Replies {
           "idempotency.fingerprint",
           key.getFingerprint().size() + " bytes are not the length of a fingerprint");
     }
-    Optional<Reply> found =
-        sql.first(
-            FIND,
-            row -> new Reply(ByteString.copyFrom(row.bytes(1)), ByteString.copyFrom(row.bytes(2))),
-            key.getKey(),
-            clockMillis - KEPT_MILLIS);
+    Optional<Reply> found = find(key.getKey(), clockMillis);
     if (found.isEmpty()) {
       return null;
     }
@@ -60,9 +55,20 @@ public final class Replies {
           "idempotency.key",
           "the idempotency key \"" + key.getKey() + "\" was used for another request");
     }
-    return StoredMessages.decoded(Outcome.parser(), found.get().outcome().toByteArray()).toBuilder()
-        .setReplayed(true)
-        .build();
+    return found.get().decoded().toBuilder().setReplayed(true).build();
+  }
+
+  /** The outcome that is remembered for a key, whatever its request was. */
+  public Optional<Outcome> outcome(String key, long clockMillis) {
+    return find(key, clockMillis).map(Reply::decoded);
+  }
+
+  private Optional<Reply> find(String key, long clockMillis) {
+    return sql.first(
+        FIND,
+        row -> new Reply(ByteString.copyFrom(row.bytes(1)), ByteString.copyFrom(row.bytes(2))),
+        key,
+        clockMillis - KEPT_MILLIS);
   }
 
   /** Remembers the outcome of a command, except rejections and deletions that found nothing. */
@@ -91,5 +97,9 @@ public final class Replies {
             .allMatch(refusal -> refusal.getWhy() == DeletionMarked.Why.WHY_NOT_FOUND);
   }
 
-  private record Reply(ByteString fingerprint, ByteString outcome) {}
+  private record Reply(ByteString fingerprint, ByteString outcome) {
+    Outcome decoded() {
+      return StoredMessages.decoded(Outcome.parser(), outcome.toByteArray());
+    }
+  }
 }
