@@ -42,17 +42,22 @@ record ClusterAssets(Cluster cluster, OfflineCatalog catalog, OfflineAnswers off
 
   @Override
   public List<Found> resolve(CallScope scope, List<String> references) {
+    return resolve(scope, request(references).build());
+  }
+
+  private List<Found> resolve(CallScope scope, ResolveAssetsRequest request) {
     if (Answers.earlyHeadersForGo().isPresent()) {
       scope.doing("the cluster is being asked"); // gives a Go client 30 s instead of 10
     }
-    String key =
-        RepeatedPrepare.matters(scope, references) ? scope.idempotencyKey().orElseThrow() : "";
+
     Nodes.Reply<ResolveAssetsResponse> reply =
         Cluster.await(
             scope.wantsLeases()
-                ? online(references, key)
+                ? online(request)
                 : offline.either(
-                    scope, () -> online(references), () -> offline.resolve(references)));
+                    scope,
+                    () -> online(request),
+                    () -> offline.resolve(request.getAssetIdsList())));
     scope.done();
     noteIndex(scope, reply);
     return reply.message().getAssetsList().stream()
@@ -62,22 +67,13 @@ record ClusterAssets(Cluster cluster, OfflineCatalog catalog, OfflineAnswers off
 
   /** Asks the cluster, and remembers its answer. */
   CompletableFuture<Nodes.Reply<ResolveAssetsResponse>> online(List<String> references) {
-    return online(references, "");
+    return online(request(references).build());
   }
 
   private CompletableFuture<Nodes.Reply<ResolveAssetsResponse>> online(
-      List<String> references, String key) {
+      ResolveAssetsRequest request) {
     long changes = catalog.changesSeen();
-    var call =
-        cluster.call(
-            AgentServiceGrpc.getResolveAssetsMethod(),
-            ResolveAssetsRequest.newBuilder()
-                .addAllAssetIds(references)
-                .setObeysRefusals(true)
-                .setKnowsSets(true)
-                .setIdempotencyKey(key)
-                .build(),
-            new Metadata());
+    var call = cluster.call(AgentServiceGrpc.getResolveAssetsMethod(), request, new Metadata());
     var learned =
         call.thenApply(
             reply -> {
@@ -87,11 +83,20 @@ record ClusterAssets(Cluster cluster, OfflineCatalog catalog, OfflineAnswers off
               List<KnownAsset> assets = reply.message().getAssetsList();
               // A replay says nothing about where the channels point now.
               catalog.learn(
-                  reply.message().getReplayed() ? ids(assets) : references, assets, changes);
+                  reply.message().getReplayed() ? ids(assets) : request.getAssetIdsList(),
+                  assets,
+                  changes);
               return reply;
             });
     var unused = learned.whenComplete((reply, failure) -> call.cancel(false));
     return learned;
+  }
+
+  private static ResolveAssetsRequest.Builder request(List<String> references) {
+    return ResolveAssetsRequest.newBuilder()
+        .addAllAssetIds(references)
+        .setObeysRefusals(true)
+        .setKnowsSets(true);
   }
 
   private static List<String> ids(List<KnownAsset> assets) {
@@ -131,10 +136,12 @@ record ClusterAssets(Cluster cluster, OfflineCatalog catalog, OfflineAnswers off
 
   @Override
   public Leases lease(CallScope scope, List<String> references, String holder, String purpose) {
+    ResolveAssetsRequest.Builder request = request(references);
     if (scope.wantsLeases()) {
-      Fields.requiredText("prepared_for", holder, Fields.MAX_NAME_CHARS);
+      String checked = Fields.requiredText("prepared_for", holder, Fields.MAX_NAME_CHARS);
+      scope.idempotencyKey().ifPresent(key -> request.setIdempotencyKey(key).setHolder(checked));
     }
-    List<Found> found = resolve(scope, references);
+    List<Found> found = resolve(scope, request.build());
     List<Asset> assets = found.stream().map(Found::asset).toList();
     List<String> ids =
         scope.wantsLeases()
@@ -159,8 +166,8 @@ record ClusterAssets(Cluster cluster, OfflineCatalog catalog, OfflineAnswers off
           } catch (StatusRuntimeException e) {
             boolean overtaken =
                 e.getStatus().getCode() == Status.Code.INVALID_ARGUMENT
-                    && RepeatedPrepare.matters(scope, references)
-                    && !resolve(scope, references).stream()
+                    && scope.idempotencyKey().isPresent()
+                    && !resolve(scope, request.build()).stream()
                         .map(now -> now.asset().getId())
                         .toList()
                         .equals(ids);

@@ -47,7 +47,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.Executor;
-import java.util.function.Function;
 
 /** Answers the calls that agents make for their own work. */
 public final class AgentService implements AgentServiceGrpc.AsyncService {
@@ -170,17 +169,17 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
   private ResolveAssetsResponse resolve(ResolveAssetsRequest request) throws IOException {
     List<String> references = PrepareRequests.references(request.getAssetIdsList());
     String key = request.getIdempotencyKey();
-    Optional<RepeatedPrepare> repeated =
+    Optional<List<String>> repeated =
         key.isEmpty()
             ? Optional.empty()
             : registry.readLinearizableAndWait(
-                registry.deadline(), view -> RepeatedPrepare.atAgent(view, key, references));
-    Function<List<String>, List<AssetSource.Found>> find =
-        ids -> assets.resolve(CallScope.current(), ids);
+                registry.deadline(),
+                view -> RepeatedPrepare.atAgent(view, key, request.getHolder(), references));
+
     ResolveAssetsResponse.Builder response =
         ResolveAssetsResponse.newBuilder().setReplayed(repeated.isPresent());
     for (AssetSource.Found found :
-        repeated.isPresent() ? repeated.get().find(find) : find.apply(references)) {
+        assets.resolve(CallScope.current(), repeated.orElse(references))) {
       if ((SetContent.isSet(found.asset()) || SetRows.isFile(found.asset()))
           && !request.getKnowsSets()) {
         throw ApiErrors.failedPrecondition(

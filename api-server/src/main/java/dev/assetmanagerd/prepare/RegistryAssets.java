@@ -34,7 +34,6 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Function;
 
 /** Takes the assets to prepare from this node's registry. */
 public final class RegistryAssets implements AssetSource {
@@ -176,14 +175,11 @@ public final class RegistryAssets implements AssetSource {
   public Leases lease(CallScope scope, List<String> references, String holder, String purpose) {
     Deadline deadline = registry.deadline();
     Optional<AcquireLeases> wanted = kept.wanted(scope, holder, deadline);
-    Optional<RepeatedPrepare> repeated =
-        RepeatedPrepare.matters(scope, references)
-            ? RepeatedPrepare.atNode(registry, scope, deadline)
-            : Optional.empty();
-    Function<List<String>, WorkingLeases.Held> take =
-        ids -> working.take(scope, ids, purpose, deadline);
-    WorkingLeases.Held held =
-        repeated.isPresent() ? repeated.get().find(take) : take.apply(references);
+    List<String> taken =
+        wanted.isPresent()
+            ? RepeatedPrepare.atNode(registry, scope, references, deadline).orElse(references)
+            : references;
+    WorkingLeases.Held held = working.take(scope, taken, purpose, deadline);
     try {
       return new Taken(
           scope,

@@ -1,9 +1,11 @@
 package dev.assetmanagerd.prepare;
 
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.log.v1.LeasesGranted;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.table.ChannelRows;
@@ -11,52 +13,45 @@ import io.grpc.Deadline;
 import io.grpc.StatusRuntimeException;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.Function;
 import java.util.stream.IntStream;
 
 /**
  * A prepare whose idempotency key has taken leases before. Those leases are its answer, so its
  * files must be of the same assets, even if a channel has moved since.
  */
-public record RepeatedPrepare(List<String> assetIds) {
-  /** Whether a repeat of this call could find other assets than the first call. */
-  public static boolean matters(CallScope scope, List<String> references) {
-    return scope.wantsLeases()
-        && scope.idempotencyKey().isPresent()
-        && references.stream().anyMatch(ChannelRows::isName);
-  }
+public final class RepeatedPrepare {
+  private RepeatedPrepare() {}
 
-  /** Looks up the key of a call to this node. Blocks. */
-  static Optional<RepeatedPrepare> atNode(
-      RegistryAccess registry, CallScope scope, Deadline deadline) {
-    return registry.replayed(scope, deadline).map(RepeatedPrepare::of);
+  /** Returns the asset ids of the first call with this call's key, if there was one. Blocks. */
+  static Optional<List<String>> atNode(
+      RegistryAccess registry, CallScope scope, List<String> references, Deadline deadline) {
+    return registry
+        .replayed(scope, deadline)
+        .map(first -> registry.readLocal(view -> ids(view, first.getLeasesGranted(), references)));
   }
 
   /**
-   * Looks up the key of a call to an agent. An agent takes the leases by their assets' ids, so the
+   * Does the same for a call to an agent. An agent takes the leases by their assets' ids, so the
    * key is not tied to the channels. Their history shows whether they stood for those assets.
    */
-  public static Optional<RepeatedPrepare> atAgent(
-      RegistryView view, String key, List<String> references) {
-    Optional<RepeatedPrepare> first = view.outcomeOfKey(key).map(RepeatedPrepare::of);
-    if (first.isPresent() && !first.get().fits(view.channels(), references)) {
+  public static Optional<List<String>> atAgent(
+      RegistryView view, String key, String holder, List<String> references) {
+    Optional<LeasesGranted> first = view.outcomeOfKey(key).map(Outcome::getLeasesGranted);
+    if (first.isPresent() && !fits(view.channels(), first.get(), holder, references)) {
       throw ApiErrors.invalid(
           "header Idempotency-Key",
           key,
           "was used for another request, or for a channel that has been deleted since");
     }
-    return first;
+    return first.map(granted -> ids(view, granted, references));
   }
 
-  private static RepeatedPrepare of(Outcome first) {
-    return new RepeatedPrepare(
-        first.getLeasesGranted().getAssetsList().stream().map(Asset::getId).toList());
-  }
-
-  private boolean fits(ChannelRows channels, List<String> references) {
-    return assetIds.size() == references.size()
-        && IntStream.range(0, assetIds.size())
-            .allMatch(i -> stoodFor(channels, references.get(i), assetIds.get(i)));
+  private static boolean fits(
+      ChannelRows channels, LeasesGranted first, String holder, List<String> references) {
+    return first.getAssetsCount() == references.size()
+        && first.getLeasesList().stream().allMatch(lease -> lease.getAcquiredBy().equals(holder))
+        && IntStream.range(0, references.size())
+            .allMatch(i -> stoodFor(channels, references.get(i), first.getAssets(i).getId()));
   }
 
   private static boolean stoodFor(ChannelRows channels, String reference, String id) {
@@ -64,20 +59,23 @@ public record RepeatedPrepare(List<String> assetIds) {
         || channels.history(reference).stream().anyMatch(move -> move.getAssetId().equals(id));
   }
 
-  /** Finds the assets. If one is gone, tells the caller why an id appears that it did not send. */
-  public <T> T find(Function<List<String>, T> byIds) {
-    try {
-      return byIds.apply(assetIds);
-    } catch (StatusRuntimeException e) {
-      String message =
-          e.getStatus().getDescription()
-              + "; the first call with this idempotency key got that asset, so send a new key";
-      throw switch (e.getStatus().getCode()) {
-        case NOT_FOUND -> ApiErrors.notFound(message);
-        case FAILED_PRECONDITION -> ApiErrors.failedPrecondition(message);
-        default -> e;
-      };
+  /** Refuses a channel's former target if it is deleted, also if other bytes have its id now. */
+  private static List<String> ids(RegistryView view, LeasesGranted first, List<String> references) {
+    for (int i = 0; i < references.size(); i++) {
+      Asset then = first.getAssets(i);
+      if (ChannelRows.isName(references.get(i))
+          && view.asset(then.getId())
+              .filter(
+                  now ->
+                      now.getStatus() != AssetStatus.ASSET_STATUS_DELETING
+                          && now.getChecksum().equals(then.getChecksum()))
+              .isEmpty()) {
+        throw ApiErrors.notFound(
+            "asset_ids[%d]: the first call with this idempotency key got asset %s, which is deleted; send a new key"
+                .formatted(i, ApiErrors.quoted(then.getId())));
+      }
     }
+    return first.getAssetsList().stream().map(Asset::getId).toList();
   }
 
   /**

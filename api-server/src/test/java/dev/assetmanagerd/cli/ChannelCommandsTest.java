@@ -129,6 +129,15 @@ class ChannelCommandsTest {
   }
 
   @Test
+  void prepareWithTheKeyOfAnotherChangesNoFile() throws IOException {
+    String once = " --for vm --lease-ttl 1h --idempotency-key k";
+    Path vm = cli.node.vmRoot().resolve("vm");
+    assertThat(cli.prepared("a", once)).isEqualTo("bytes of a");
+    assertThat(cli.run("asset prepare b --target " + vm + once).err()).contains("another request");
+    assertThat(vm.resolve("rootfs.ext4")).hasContent("bytes of a");
+  }
+
+  @Test
   void eachRollbackGoesOneMoveFurtherBack() {
     moveThrough("a", "b", "c");
     cli.ok("channel rollback os/stable --reason panics --by release-job");

@@ -147,14 +147,21 @@ class AgentTest {
     assertThat(again.headers().firstValue("assetmanager-leases"))
         .isPresent()
         .isEqualTo(first.headers().firstValue("assetmanager-leases"));
-    assertThat(
-            agent
-                .call("PrepareAssets", request.replace("kernel/moving", "kernel/other"), headers)
-                .body())
-        .contains("invalid_argument", "another request");
+    Path otherVm = vm.resolveSibling("other");
+    for (String other :
+        List.of(
+            request.replace("kernel/moving", "kernel/other"),
+            request.replace("kernel/moving", "newer"),
+            request.replace(vm.toString(), otherVm.toString()).replace("\"vm\"", "\"other\""))) {
+      assertThat(agent.call("PrepareAssets", other, headers).body())
+          .contains("invalid_argument", "another request");
+    }
+    assertThat(otherVm).doesNotExist();
     node.run("asset", "delete", "older", "--force");
     assertThat(agent.call("PrepareAssets", request, headers).body())
         .contains("not_found", "send a new key");
+    upload("older", 23);
+    assertThat(agent.call("PrepareAssets", request, headers).body()).contains("send a new key");
     assertThat(vm.resolve("vmlinux")).hasBinaryContent(older);
   }
 
