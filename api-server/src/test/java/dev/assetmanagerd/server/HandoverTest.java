@@ -76,6 +76,8 @@ class HandoverTest {
     node.run("asset", "upload", home + "/launcher", "--type", "kernel", "--id", "k");
     await().atMost(TIMEOUT).until(() -> systemd.messages().contains("READY=1"));
 
+    startVm(); // fetches the kernel before a further JVM takes the cores
+
     // This shows only when the old process has closed its own ports.
     Process failing =
         reload(Map.of("UNKEY_ASSETMANAGERD_AGENT_PEER_ADDRESS", "127.0.0.1:" + node.port));

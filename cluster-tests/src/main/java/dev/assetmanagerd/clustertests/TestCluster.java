@@ -88,6 +88,14 @@ public final class TestCluster implements AutoCloseable {
       cluster.awaitReady();
       cluster.awaitLeader();
       cluster.firstStart = Duration.ofNanos(System.nanoTime() - begin);
+      // A new cluster is ready a moment before it has raised its format level.
+      await("the highest format level")
+          .atMost(START_MAX)
+          .pollInterval(POLL)
+          .until(
+              () ->
+                  cluster.statuses(false).stream()
+                      .allMatch(node -> node.getFormatLevel() == node.getFormatLevelMax()));
       return cluster;
     } catch (Exception | Error e) {
       String evidence = cluster.evidence();

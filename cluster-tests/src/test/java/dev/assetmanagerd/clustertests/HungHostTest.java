@@ -32,9 +32,6 @@ final class HungHostTest {
     Node leader = cluster.leader();
     Node hung = cluster.follower();
     List<Node> at = List.of(leader);
-    await()
-        .atMost(PATIENCE)
-        .until(() -> cluster.statuses(false).stream().allMatch(node -> node.getFormatLevel() >= 4));
     String move =
         " " + SampleAssets.create(leader, "hung", 1).get(0) + " --warm --no-wait --hosts ";
 

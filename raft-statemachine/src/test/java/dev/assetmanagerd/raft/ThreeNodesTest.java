@@ -251,6 +251,7 @@ class ThreeNodesTest {
       String old = cluster.awaitLeader();
       RaftNode node = cluster.node(old);
       cluster.propose(old, TestCommands.register("before"));
+      cluster.awaitEqualHashes(); // Ratis does not count the vote of a node with an empty log
       var letGo = new CountDownLatch(1);
       CompletableFuture<Void> unnoticing = holdRole(node, letGo);
       cluster.isolate(old);

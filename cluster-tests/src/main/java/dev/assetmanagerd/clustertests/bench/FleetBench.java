@@ -8,7 +8,6 @@ import dev.assetmanagerd.s3server.S3Server;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Path;
 import java.time.Duration;
-import org.awaitility.Awaitility;
 
 /**
  * Measures what many agents cost three nodes. The launcher starts the nodes and the real agents.
@@ -50,9 +49,6 @@ final class FleetBench {
     try (TestCluster cluster =
             TestCluster.start(nodes, Path.of(System.getProperty("bench.launcher.new")));
         Agents agents = new Agents(cluster, directory.resolve("agents"), quick ? 30 : 500)) {
-      Awaitility.await("the format level is raised")
-          .atMost(PATIENCE)
-          .until(() -> cluster.statuses(false).get(0).getFormatLevel() >= 5);
       agents.start();
       new WarmMoves(cluster, agents, report).run();
       if (name.equals("fleet")) {

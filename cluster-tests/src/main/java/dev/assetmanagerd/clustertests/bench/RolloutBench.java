@@ -173,9 +173,6 @@ final class RolloutBench {
                 .withLastingLeaders())) {
       Node leader = cluster.leader();
       List<String> ids = SampleAssets.create(leader, "bench", Collections.max(IN_FLIGHT));
-      Awaitility.await("the format level is raised")
-          .atMost(PATIENCE)
-          .until(() -> cluster.statuses(false).get(0).getFormatLevel() >= 4);
       List<String> channels = ids.stream().map(id -> channelTo(leader, id)).toList();
       try (GrpcLoads loads = new GrpcLoads(List.of(leader.apiAddress()))) {
         Load byId = loads.leases(ids);
