@@ -7,13 +7,11 @@ import dev.assetmanagerd.s3server.RealServer;
 import dev.assetmanagerd.s3server.S3Server;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Path;
-import java.time.Duration;
 
 /**
  * Measures what many agents cost three nodes. The launcher starts the nodes and the real agents.
  */
 final class FleetBench {
-  private static final Duration PATIENCE = Duration.ofMinutes(2);
   private static final int PR_FUTEX_HASH = 78;
   private static final long SET_SLOTS = 1;
 
