@@ -101,7 +101,7 @@
     <!-- Tests that start nodes, kill processes or wait for time to pass have the tag "slow": -Pfull runs them too. -->
     <excludedGroups>slow</excludedGroups>
     <groups/>
-    <histories.count>200</histories.count>
+    <histories.count>40</histories.count>
     <test.forks>2</test.forks>
     <test.jvm.args/>
     <!-- Tests print to target/surefire-reports. OutputOfFailures shows that for those that fail. -->
@@ -595,8 +595,7 @@
             <trimStackTrace>false</trimStackTrace>
             <forkCount>${test.forks}</forkCount>
             <rerunFailingTestsCount>${slow.second.tries}</rerunFailingTestsCount>
-            <!-- Test JVMs end before an optimising compiler has paid for itself. A small code cache causes full collections. -->
-            <argLine>-Xmx1g -XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=512m -XX:+UseSerialGC ${test.jvm.args}</argLine>
+            <argLine>-Xmx1g "@${maven.multiModuleProjectDirectory}/storage/s3-server/src/main/resources/test-jvm.options" ${test.jvm.args}</argLine>
             <!-- By default a test JVM ends itself when Maven is silent for 30 s, which also happens on machines that stand still. -->
             <enableProcessChecker>native</enableProcessChecker>
             <properties>

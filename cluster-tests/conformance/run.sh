@@ -41,7 +41,8 @@ fi
 run_suite() {
   "$bin/connectconformance" --mode server --conf "$here/config.yaml" \
     --max-servers "${CONFORMANCE_SERVERS:-2}" --parallel "${CONFORMANCE_PARALLEL:-16}" "$@" -- \
-    "$java" "-Dlogback.configurationFile=$here/logback.xml" -Xlog:disable -Xlog:all=off -Xmx256m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC \
+    "$java" "-Dlogback.configurationFile=$here/logback.xml" -Xlog:disable -Xlog:all=off -Xmx256m \
+    "@$root/storage/s3-server/src/main/resources/test-jvm.options" -XX:TieredStopAtLevel=1 \
     -cp "$tests:${jars[0]}:$root/api-server/target/lib/*" \
     dev.assetmanagerd.conformance.ConformanceServer
 }

@@ -425,9 +425,22 @@ class AutomaticBuildTest {
   @Test
   @Tag("slow")
   void tooManyUnfinishedBuildsAreRefused() {
-    for (int i = 0; i < dev.assetmanagerd.build.Builds.MAX_UNFINISHED; i++) {
-      query(wanted().putLabelSelector("docker_image", "image:" + i));
+    for (int i = 1; i < Builds.MAX_UNFINISHED; i++) {
+      RequestBuild.Builder other =
+          RequestBuild.newBuilder()
+              .setKey("%064x".formatted(i))
+              .setImage("other:" + i)
+              .putSelector("docker_image", "other:" + i)
+              .setTimeoutMillis(60_000);
+      var unused =
+          service
+              .registry
+              .propose(
+                  Command.newBuilder().setRequestBuild(other).build(),
+                  Deadline.after(5, TimeUnit.SECONDS))
+              .join();
     }
+    query(wanted().putLabelSelector("docker_image", "image:7"));
 
     StatusRuntimeException failure =
         catchThrowableOfType(StatusRuntimeException.class, () -> query(wanted()));

@@ -9,6 +9,7 @@ import com.sun.jna.NativeLong;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.FilePermissions;
 import dev.assetmanagerd.cli.help.CompletionCommand;
+import dev.assetmanagerd.s3server.TestJvm;
 import dev.assetmanagerd.server.Main;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -386,8 +387,9 @@ class OutputTest {
   private CliRun shell(String script) throws Exception {
     // Logback warns on standard output if it finds several logback-test.xml.
     String program =
-        "am() { \"$JAVA\" -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Dlogback.configurationFile=logback.xml $OPTIONS %s \"$@\"; }; "
-            .formatted(Main.class.getName());
+        "am() { \"$JAVA\" %s -Dlogback.configurationFile=logback.xml $OPTIONS %s \"$@\"; }; "
+            .formatted(
+                String.join(" ", TestJvm.options("-XX:TieredStopAtLevel=1")), Main.class.getName());
     Path out = directory.resolve("shell.out");
     Path err = directory.resolve("shell.err");
     ProcessBuilder builder =

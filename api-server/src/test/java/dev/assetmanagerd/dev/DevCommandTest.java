@@ -2,6 +2,7 @@ package dev.assetmanagerd.dev;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.assetmanagerd.s3server.TestJvm;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -16,6 +17,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -124,26 +126,25 @@ class DevCommandTest {
   private Process start(String... options) throws IOException {
     ProcessBuilder command =
         new ProcessBuilder(
-                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                "-Xmx128m",
-                "-XX:TieredStopAtLevel=1",
-                "-Dassetmanagerd.node.jvm=-Xmx256m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC",
-                "-cp",
-                System.getProperty("java.class.path"),
-                "dev.assetmanagerd.server.Main",
-                "dev",
-                "--dir",
-                directory.resolve("cluster").toString(),
-                "--port",
-                Integer.toString(apiPort),
-                "--metrics-port",
-                Integer.toString(metricsPort))
+                TestJvm.command(
+                    "-Xmx128m",
+                    "-Dassetmanagerd.node.jvm=" + String.join(" ", TestJvm.options("-Xmx256m")),
+                    "-cp",
+                    System.getProperty("java.class.path"),
+                    "dev.assetmanagerd.server.Main",
+                    "dev",
+                    "--dir",
+                    directory.resolve("cluster").toString(),
+                    "--port",
+                    Integer.toString(apiPort),
+                    "--metrics-port",
+                    Integer.toString(metricsPort)))
             .redirectErrorStream(true)
             .redirectOutput(directory.resolve("output").toFile());
     // With web assets, each node needs a cache of its own.
     command.environment().put("UNKEY_ASSETMANAGERD_HTTP_SOURCE_HOSTS", "images.example");
     command.environment().put("UNKEY_ASSETMANAGERD_OFFLINE_STARTS", "5m");
-    command.command().addAll(List.of(options));
+    command.command(Stream.concat(command.command().stream(), Stream.of(options)).toList());
     Process dev = command.start();
     started.add(dev);
     return dev;

@@ -3,6 +3,7 @@ package dev.assetmanagerd.fuzz;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.pull.PullFuzzers;
+import dev.assetmanagerd.s3server.TestJvm;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -69,7 +70,7 @@ class FuzzingTest {
     List<String> command = new ArrayList<>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
     if (SECONDS < 30) { // the optimising compiler would take longer than the run
-      command.addAll(List.of("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"));
+      command.addAll(TestJvm.options("-XX:TieredStopAtLevel=1"));
     }
     command.addAll(List.of("-Xmx512m", "-XX:-UsePerfData", "-cp"));
     command.add(classPath());

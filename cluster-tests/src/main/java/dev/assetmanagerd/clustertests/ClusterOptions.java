@@ -2,6 +2,7 @@ package dev.assetmanagerd.clustertests;
 
 import dev.assetmanagerd.clustertests.network.Loopback;
 import dev.assetmanagerd.clustertests.network.Network;
+import dev.assetmanagerd.s3server.TestJvm;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -37,18 +38,6 @@ public record ClusterOptions(
   /** Stands for the id of the node in the value of a setting. */
   public static final String NODE = "{node}";
 
-  /**
-   * Suits many short-lived JVMs on few cores: no optimising compiler, one collector thread. The
-   * code cache would shrink with that compiler, and its cleaning would stop new nodes for a full
-   * collection.
-   */
-  private static final List<String> SMALL_JVM =
-      List.of(
-          "-Xmx512m",
-          "-XX:+UseSerialGC",
-          "-XX:TieredStopAtLevel=1",
-          "-XX:ReservedCodeCacheSize=512m");
-
   public ClusterOptions {
     if (nodes < 1) {
       throw new IllegalArgumentException("nodes must be 1 or more: " + nodes);
@@ -73,7 +62,7 @@ public record ClusterOptions(
         nodes,
         directory,
         Map.of(),
-        SMALL_JVM,
+        TestJvm.options("-Xmx512m"),
         false,
         Optional.empty(),
         new Loopback(),

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.clustertests;
 
+import dev.assetmanagerd.s3server.TestJvm;
 import java.io.File;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -73,8 +74,7 @@ public final class ProductProgram {
   public static List<String> command(List<String> arguments) {
     List<String> jvm = new ArrayList<>(jvmArguments());
     jvm.addAll(ClassArchive.jvmArguments(List.of()));
-    jvm.addAll(
-        List.of("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:ReservedCodeCacheSize=512m"));
+    jvm.addAll(TestJvm.options());
     List<String> command = new ArrayList<>(List.of(java()));
     command.addAll(jvm);
     command.add("-Dassetmanagerd.node.jvm=" + String.join(" ", jvm)); // for the nodes of "dev"

@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
+import dev.assetmanagerd.s3server.TestJvm;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -44,6 +45,8 @@ final class ContainerImageTest {
           System.getenv("PATH") + ":/usr/sbin:/sbin",
           "JAVA_HOME",
           System.getProperty("java.home"),
+          "ASSETMANAGERD_JAVA_OPTS",
+          String.join(" ", TestJvm.options()),
           "project",
           PROJECT.toString(),
           "debian",

@@ -14,6 +14,7 @@ import dev.assetmanagerd.api.v1.RegisterAssetRequest;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.clustertests.client.RandomContent;
 import dev.assetmanagerd.clustertests.client.SampleAssets;
+import dev.assetmanagerd.s3server.TestJvm;
 import dev.assetmanagerd.transfer.v1.DownloadAssetRequest;
 import dev.assetmanagerd.transfer.v1.TransferServiceGrpc;
 import dev.assetmanagerd.watch.v1.WatchAssetsRequest;
@@ -79,12 +80,8 @@ final class SlowReadersTest {
             1,
             options ->
                 options.withJvm(
-                    List.of(
-                        "-Xmx512m",
-                        "-XX:MaxDirectMemorySize=64m",
-                        "-XX:ActiveProcessorCount=2",
-                        "-XX:+UseSerialGC",
-                        "-XX:TieredStopAtLevel=1")));
+                    TestJvm.options(
+                        "-Xmx512m", "-XX:MaxDirectMemorySize=64m", "-XX:ActiveProcessorCount=2")));
     node = cluster.leader();
     var unused = CacheProbe.upload(node, "image", new RandomContent(1, IMAGE_BYTES));
     RegisterAssetRequest.Builder asset =

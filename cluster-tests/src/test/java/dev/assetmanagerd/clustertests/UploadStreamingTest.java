@@ -8,9 +8,9 @@ import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.clustertests.client.RandomContent;
 import dev.assetmanagerd.clustertests.client.SampleAssets;
 import dev.assetmanagerd.clustertests.client.Uploads;
+import dev.assetmanagerd.s3server.TestJvm;
 import java.net.http.HttpClient;
 import java.time.Duration;
-import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
@@ -37,11 +37,7 @@ final class UploadStreamingTest {
   @Test
   void twoLargeUploadsAtOnceOverHttp1AndHttp2LeaveTheNodeSmall() throws Exception {
     TestCluster cluster =
-        clusters.start(
-            1,
-            options ->
-                options.withJvm(
-                    List.of("-Xmx160m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")));
+        clusters.start(1, options -> options.withJvm(TestJvm.options("-Xmx160m")));
     Node node = cluster.leader();
     SampleAssets.uploadSmall(node, "warm-up");
     ProcessMemory memory = new ProcessMemory(node.pid());

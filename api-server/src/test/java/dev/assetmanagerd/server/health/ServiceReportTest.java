@@ -4,13 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.process.ServiceManager;
 import dev.assetmanagerd.process.ServiceManagerSocket;
+import dev.assetmanagerd.s3server.TestJvm;
 import dev.assetmanagerd.server.Main;
 import dev.assetmanagerd.server.TestNode;
 import dev.assetmanagerd.server.health.ServiceReport.Pulse;
 import java.io.File;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import org.awaitility.Awaitility;
@@ -117,8 +117,7 @@ class ServiceReportTest {
   private Process serve() throws Exception {
     ProcessBuilder process =
         new ProcessBuilder(
-                List.of(
-                    Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                TestJvm.command(
                     "-Xmx256m",
                     "-cp",
                     System.getProperty("java.class.path"),

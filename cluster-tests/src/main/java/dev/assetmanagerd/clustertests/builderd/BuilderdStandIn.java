@@ -10,6 +10,7 @@ import dev.assetmanagerd.clustertests.builderd.v1.GetCountsResponse;
 import dev.assetmanagerd.clustertests.builderd.v1.StandInControlGrpc;
 import dev.assetmanagerd.clustertests.builderd.v1.StandInControlGrpc.StandInControlBlockingStub;
 import dev.assetmanagerd.s3server.FreePorts;
+import dev.assetmanagerd.s3server.TestJvm;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.NettyChannelBuilder;
 import java.nio.file.Path;
@@ -47,11 +48,8 @@ public final class BuilderdStandIn implements AutoCloseable {
     FreePorts ports = new FreePorts();
     int port = ports.next();
     List<String> command =
-        List.of(
-            ProductProgram.java(),
+        TestJvm.command(
             "-Xmx256m",
-            "-XX:+UseSerialGC",
-            "-XX:TieredStopAtLevel=1",
             "-cp",
             ProductProgram.classPath(),
             StandInMain.class.getName(),

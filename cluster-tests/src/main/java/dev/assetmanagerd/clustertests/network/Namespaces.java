@@ -1,5 +1,6 @@
 package dev.assetmanagerd.clustertests.network;
 
+import com.google.common.base.Suppliers;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -10,6 +11,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
@@ -28,6 +30,7 @@ public final class Namespaces implements Network {
   private static final int METRICS_PORT = 9464;
   private static final int SELF = 254;
   private static final int HOSTS_MAX = 100;
+  private static final Supplier<Optional<String>> REFUSED = Suppliers.memoize(Namespaces::refused);
 
   /**
    * Drops packets by the bridge's ports. Cut connections get no error, only silence, as after a
@@ -70,7 +73,7 @@ public final class Namespaces implements Network {
         .filter(tool -> !onPath(tool))
         .findFirst()
         .map(tool -> "no " + tool)
-        .or(Namespaces::refused);
+        .or(REFUSED);
   }
 
   /** Tries to create a network, because even root may lack this right in a container. */

@@ -36,17 +36,9 @@ public final class S3Server implements AutoCloseable {
     this.endpoint = endpoint;
   }
 
-  /** Starts a separate server, with settings for a quick start. */
+  /** Starts a separate server. */
   public static S3Server start() throws IOException {
-    List<String> jvmArguments =
-        List.of(
-            "-Xmx384m",
-            "-XX:TieredStopAtLevel=1",
-            "-XX:+UseSerialGC",
-            "-XX:ReservedCodeCacheSize=256m",
-            "-XX:MetaspaceSize=128m",
-            "-XX:+UnlockDiagnosticVMOptions",
-            "-XX:-BytecodeVerificationRemote");
+
     Path directory = Files.createTempDirectory("s3-server");
     List<String> args =
         List.of(
@@ -60,11 +52,7 @@ public final class S3Server implements AutoCloseable {
             "--com.adobe.testing.s3mock.store.root=" + directory.resolve("data"));
     ServerProcess process =
         ServerProcess.start(
-            directory,
-            jvmArguments,
-            "s3mock.classpath",
-            "com.adobe.testing.s3mock.S3MockApplication",
-            args);
+            directory, "s3mock.classpath", "com.adobe.testing.s3mock.S3MockApplication", args);
     String port = process.awaitLine(STARTED, START_LIMIT);
     return new S3Server(process, URI.create("http://127.0.0.1:" + port));
   }

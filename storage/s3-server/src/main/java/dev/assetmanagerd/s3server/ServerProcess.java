@@ -40,16 +40,9 @@ final class ServerProcess implements AutoCloseable {
    * @param classPathResource resource with the server's class path, which the build creates
    */
   static ServerProcess start(
-      Path directory,
-      List<String> jvmArguments,
-      String classPathResource,
-      String mainClass,
-      List<String> args)
+      Path directory, String classPathResource, String mainClass, List<String> args)
       throws IOException {
-    List<String> command = new ArrayList<>();
-    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    command.addAll(jvmArguments);
-    command.add("-XX:-UsePerfData");
+    List<String> command = new ArrayList<>(TestJvm.command("-Xmx384m", "-XX:-UsePerfData"));
     command.add("-Djava.io.tmpdir=" + directory);
     command.addAll(List.of("-cp", ownClasses() + ":" + resource(classPathResource)));
     command.addAll(List.of(ChildMain.class.getName(), mainClass));

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.s3server.TestJvm;
 import dev.assetmanagerd.storage.file.PageCache;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -203,13 +204,13 @@ class SharedDirectoryBlobStoreTest extends BlobStoreContract {
     for (int i = 0; i < 3; i++) {
       processes.add(
           new ProcessBuilder(
-                  Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                  "-cp",
-                  System.getProperty("java.class.path"),
-                  PutRepeatedly.class.getName(),
-                  root().toString(),
-                  "p" + i,
-                  source.toString())
+                  TestJvm.command(
+                      "-cp",
+                      System.getProperty("java.class.path"),
+                      PutRepeatedly.class.getName(),
+                      root().toString(),
+                      "p" + i,
+                      source.toString()))
               .redirectErrorStream(true)
               .redirectOutput(temp.resolve("out" + i).toFile())
               .start());

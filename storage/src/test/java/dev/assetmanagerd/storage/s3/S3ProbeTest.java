@@ -36,6 +36,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Servers with fewer features than S3. The proxy simulates them. */
+@Tag("slow")
 @Timeout(60)
 class S3ProbeTest {
   private static final int IN_PARTS = (int) (S3TestOptions.PART_BYTES + 1000);
@@ -150,7 +151,6 @@ class S3ProbeTest {
     }
   }
 
-  @Tag("slow")
   @Test
   void blobUploadedInOtherPartsByAnotherNodeIsKept() throws Exception {
     byte[] content = content(IN_PARTS, 1);

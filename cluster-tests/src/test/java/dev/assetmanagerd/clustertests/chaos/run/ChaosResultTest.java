@@ -60,7 +60,13 @@ final class ChaosResultTest {
   private static ChaosResult result(Verdict... verdicts) {
     ChaosOptions options =
         new ChaosOptions(
-            Scenario.mix(), 3, Duration.ofSeconds(1), 1, 1, Path.of("none"), Optional.empty());
+            Scenario.named("pause"),
+            3,
+            Duration.ofSeconds(1),
+            1,
+            1,
+            Path.of("none"),
+            Optional.empty());
     return new ChaosResult(options, History.of(List.of()), List.of(verdicts));
   }
 }
