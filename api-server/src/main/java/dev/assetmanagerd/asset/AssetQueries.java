@@ -142,8 +142,7 @@ public final class AssetQueries {
               + " exists, and is not what the query asks for");
     }
     Optional<Build> running = before.filter(build -> !Builds.hasEnded(build));
-    if (running.isEmpty()
-        && view.builds().unfinished(Builds.MAX_UNFINISHED).size() >= Builds.MAX_UNFINISHED) {
+    if (running.isEmpty() && view.builds().countUnfinished() >= Builds.MAX_UNFINISHED) {
       throw ApiErrors.resourceExhausted(
           "build_options.enable_auto_build: "
               + Builds.MAX_UNFINISHED

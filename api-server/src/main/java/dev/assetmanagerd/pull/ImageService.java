@@ -100,7 +100,7 @@ public record ImageService(
     if (!request.getOverlay().isEmpty() && !request.getOverlay().equals(ImageBuild.NO_OVERLAY)) {
       var unused = AssetReads.found(view, "overlay", request.getOverlay());
     }
-    if (view.builds().unfinished(Builds.MAX_UNFINISHED).size() >= Builds.MAX_UNFINISHED) {
+    if (view.builds().countUnfinished() >= Builds.MAX_UNFINISHED) {
       throw ApiErrors.resourceExhausted(
           "source: "
               + Builds.MAX_UNFINISHED

@@ -423,7 +423,6 @@ class AutomaticBuildTest {
   }
 
   @Test
-  @Tag("slow")
   void tooManyUnfinishedBuildsAreRefused() {
     for (int i = 1; i < Builds.MAX_UNFINISHED; i++) {
       RequestBuild.Builder other =

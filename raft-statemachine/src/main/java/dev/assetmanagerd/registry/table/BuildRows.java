@@ -108,6 +108,10 @@ public final class BuildRows {
     return sql.list(UNFINISHED, BuildRows::fromRow, limit).stream().map(this::withLabels).toList();
   }
 
+  public long countUnfinished() {
+    return sql.integer("SELECT count(*) FROM builds INDEXED BY builds_unfinished WHERE state < 4");
+  }
+
   public void insert(Build build, AssetType type) {
     sql.updateOne(
         INSERT,
