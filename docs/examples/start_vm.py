@@ -3,6 +3,7 @@
 
 usage: start_vm.py AGENT_URL CHANNEL DIRECTORY COMMAND...
 
+CHANNEL points to a set.
 COMMAND stands for your monitor. It runs in DIRECTORY, and leaves the files memory, state and disk of a paused VM.
 """
 

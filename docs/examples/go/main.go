@@ -2,6 +2,7 @@
 //
 //	startvm AGENT_URL CHANNEL DIRECTORY COMMAND...
 //
+// CHANNEL points to a set.
 // COMMAND stands for your monitor. It runs in DIRECTORY, and leaves the files memory, state and disk of a paused VM.
 package main
 

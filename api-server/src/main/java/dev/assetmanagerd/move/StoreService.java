@@ -12,6 +12,7 @@ import dev.assetmanagerd.log.v1.MoveStore;
 import dev.assetmanagerd.log.v1.StoreState;
 import dev.assetmanagerd.node.v1.NodeStatus;
 import dev.assetmanagerd.registry.table.StoreRows;
+import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.store.v1.AbortMoveRequest;
 import dev.assetmanagerd.store.v1.BeginMoveRequest;
 import dev.assetmanagerd.store.v1.GetStoreRequest;
@@ -57,7 +58,7 @@ public final class StoreService implements StoreServiceGrpc.AsyncService {
 
   private StoreStatus begin(BeginMoveRequest request) throws IOException {
     StoreState state = state();
-    if (!stores.current().equals(stores.configured)) {
+    if (!current().equals(stores.configured)) {
       return status();
     }
     List<String> unfit = unfitMembers("");
@@ -145,7 +146,16 @@ public final class StoreService implements StoreServiceGrpc.AsyncService {
       mover.ifPresent(job -> status.addAllObstacles(job.someFailures()));
     }
     stores.next.map(Store::name).ifPresent(status::setNextStore);
-    return status.setStore(stores.current().name()).build();
+    return status.setStore(current().name()).build();
+  }
+
+  /** Other calls do not name the store to their callers. An operator needs the reason. */
+  private Store current() throws IOException {
+    try {
+      return stores.current();
+    } catch (BlobStoreUnavailableException e) {
+      throw ApiErrors.unavailable(nodeId + ": " + e.getMessage());
+    }
   }
 
   private static StoreStatus.Builder recorded(StoreRows rows) {

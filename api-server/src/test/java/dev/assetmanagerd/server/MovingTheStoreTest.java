@@ -136,6 +136,9 @@ class MovingTheStoreTest {
     String missing = upload("missing", 300);
     Files.delete(node.blobs().resolve(missing));
     String purged = upload("purged", 400);
+    String deleted = upload("deleted", 500);
+    node.run("asset", "delete", "deleted");
+    Files.delete(node.blobs().resolve(deleted));
 
     assertThatThrownBy(() -> node.run("store", "move"))
         .hasMessageContainingAll(damaged + " of asset damaged", missing, "--skip-damaged");
@@ -157,6 +160,9 @@ class MovingTheStoreTest {
     node.run("store", "move", "--skip-damaged");
 
     assertThat(node.run("asset", "get", "damaged", "-o", "json")).contains("ASSET_STATUS_ERROR");
+    assertThat(node.run("asset", "undelete", "deleted", "-o", "json"))
+        .contains("ASSET_STATUS_ERROR");
+    upload("deleted", 500);
     assertThat(mode(next.resolve(secret))).isEqualTo(FileModes.SECRET);
     HostFixture.soon(() -> assertThat(next.resolve(purged)).doesNotExist());
     assertThat(node.blobs().resolve(purged)).exists();
@@ -172,6 +178,8 @@ class MovingTheStoreTest {
     assertThatThrownBy(
             () -> node.run("asset", "register", "taken", "--name=x", "--type=disk-image"))
         .hasMessageContaining("unavailable");
+    assertThatThrownBy(() -> node.run("store", "status"))
+        .hasMessageContainingAll("has moved to " + next, "configure that store");
   }
 
   @Test

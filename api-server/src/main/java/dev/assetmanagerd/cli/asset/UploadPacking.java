@@ -133,7 +133,9 @@ final class UploadPacking implements Closeable {
     }
     if (!baseId.isEmpty()
         && (reason == ErrorReason.BASE_UNREADABLE || reason == ErrorReason.CHECKSUM_MISMATCH)) {
-      warn("the bytes of " + baseId + " cannot be used (" + failure.getMessage() + ")");
+      String why =
+          reason == ErrorReason.CHECKSUM_MISMATCH ? "they seem damaged" : failure.getMessage();
+      warn("the stored bytes of " + baseId + " cannot be used (" + why + ")");
       baseId = "";
       return true;
     }

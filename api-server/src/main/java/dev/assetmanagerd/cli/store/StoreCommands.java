@@ -54,7 +54,8 @@ public final class StoreCommands {
           "unfinished uploads that still need the former store: "
               + status.getUploadsInFormerStore());
     } else if (status.getBlobsLeft() == 0 && status.getDamagedCount() > 0) {
-      lines.add("next: upload these assets again, then run `store move`");
+      lines.add(
+          "next: upload their bytes again and run `store move`, or give them up with `store move --skip-damaged`");
     } else if (status.getNextStore().equals(status.getStore())) {
       lines.add(
           "next: configure this store as the nodes' own, unset NEXT_STORE_FILE, and restart them");

@@ -1,5 +1,7 @@
 package dev.assetmanagerd.registry.command;
 
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.log.v1.DeletedRecord;
 import dev.assetmanagerd.log.v1.MoveStore;
 import dev.assetmanagerd.log.v1.NoteBlobs;
@@ -14,6 +16,7 @@ import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.sql.StoredMessages;
 import dev.assetmanagerd.registry.table.StoreRows;
 import java.util.List;
+import java.util.function.Consumer;
 
 /**
  * Moves the registry to another store. No blob can be missed: an asset that is registered before
@@ -97,6 +100,12 @@ final class StoreHandler {
             "SELECT id FROM store_copies JOIN assets USING (location, checksum) WHERE damaged ORDER BY id",
             row -> row.text(1));
     var unused = blobs.note(NoteBlobs.newBuilder().addAllMissingAssetIds(lost).build());
+    for (long number :
+        sql.list(
+            "SELECT number FROM store_copies JOIN deleted_assets USING (location, checksum) WHERE damaged",
+            row -> row.integer(1))) {
+      changeDeleted(number, asset -> asset.setStatus(AssetStatus.ASSET_STATUS_ERROR));
+    }
     sql.update("DELETE FROM former_uploads");
     sql.update("INSERT INTO former_uploads SELECT id FROM uploads WHERE asset_id = ''");
   }
@@ -123,18 +132,21 @@ final class StoreHandler {
     sql.update("DELETE FROM kept_blobs" + others, target);
     for (long number :
         sql.list("SELECT number FROM deleted_assets" + others, row -> row.integer(1), target)) {
-      byte[] stored =
-          sql.first(
-                  "SELECT record FROM deleted_assets WHERE number = ?", row -> row.bytes(1), number)
-              .orElseThrow();
-      DeletedRecord.Builder record =
-          StoredMessages.decoded(DeletedRecord.parser(), stored).toBuilder();
-      record.getAssetBuilder().setBackendValue(target);
-      sql.updateOne(
-          "UPDATE deleted_assets SET backend = ?, record = ? WHERE number = ?",
-          target,
-          StoredMessages.encoded(record.build()),
-          number);
+      changeDeleted(number, asset -> asset.setBackendValue(target));
     }
+  }
+
+  private void changeDeleted(long number, Consumer<Asset.Builder> change) {
+    byte[] stored =
+        sql.first("SELECT record FROM deleted_assets WHERE number = ?", row -> row.bytes(1), number)
+            .orElseThrow();
+    DeletedRecord.Builder record =
+        StoredMessages.decoded(DeletedRecord.parser(), stored).toBuilder();
+    change.accept(record.getAssetBuilder());
+    sql.updateOne(
+        "UPDATE deleted_assets SET backend = ?, record = ? WHERE number = ?",
+        record.getAsset().getBackendValue(),
+        StoredMessages.encoded(record.build()),
+        number);
   }
 }
