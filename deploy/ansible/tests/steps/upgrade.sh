@@ -63,6 +63,8 @@ step_upgrade() {
   local before version
   before=$(processes metald)
   version=$(dpkg-deb --field "${newer:-$package}" Version)
+  # A restarted agent needs seconds of CPU within metald's timeout. Its unit's CPUWeight= does not count against other test hosts.
+  for host in 1 5; do "$here/hosts" weigh "$host" 10; done
   begin_vms
   begin_load
   play upgrade "${upgrade[@]}"
@@ -77,6 +79,7 @@ step_upgrade() {
   done
   more_vms
   end_load
+  for host in 1 5; do "$here/hosts" weigh "$host" 1; done
   [[ $(processes metald) == "$before" ]] || fail "metald was stopped"
   for host in 1 2 3 4; do
     [[ $(on "$host" assetmanagerd version) == "assetmanagerd $version" ]] || [[ -z $newer ]] || fail "n$host does not have $version"
