@@ -29,6 +29,7 @@ final class ClassArchive {
   private static final String ROUNDS =
       AHEAD_OF_TIME ? System.getProperty("rehearsal.rounds", "12") : "12";
 
+  private static final boolean FOR_TESTS = System.getProperty("rehearsal.rounds") == null;
   private static final String SHARE = "-Xshare:";
 
   private ClassArchive() {}
@@ -50,7 +51,7 @@ final class ClassArchive {
     List<String> arguments =
         new ArrayList<>(
             List.of(USE + Made.FILE, AHEAD_OF_TIME ? "-Xlog:aot*=off" : "-Xlog:cds=off"));
-    if (AHEAD_OF_TIME && System.getProperty("rehearsal.rounds") == null) {
+    if (AHEAD_OF_TIME && FOR_TESTS) {
       // Most processes of tests end before they call what the rehearsal would have compiled.
       arguments.addAll(List.of("-XX:+UnlockDiagnosticVMOptions", "-XX:-AOTReplayTraining"));
     }
@@ -92,6 +93,7 @@ final class ClassArchive {
         java(
             work,
             "-XX:+UseSerialGC",
+            "-XX:TieredStopAtLevel=" + (FOR_TESTS ? 1 : 4),
             "-XX:AOTMode=record",
             "-XX:AOTConfiguration=" + list,
             REHEARSAL,

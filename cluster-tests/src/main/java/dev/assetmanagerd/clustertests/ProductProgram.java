@@ -1,7 +1,10 @@
 package dev.assetmanagerd.clustertests;
 
+import com.google.common.io.MoreFiles;
 import dev.assetmanagerd.s3server.TestJvm;
 import java.io.File;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -45,9 +48,28 @@ public final class ProductProgram {
     return target.resolve("classes") + File.pathSeparator + target.resolve("lib/*");
   }
 
-  /** Returns the jars of the class path. */
+  /**
+   * Returns the program's jars as its module has them, or else those of the class path. Tests and
+   * the chaos suite have different class paths, but share a {@link ClassArchive} this way.
+   */
   static List<Path> jars() {
-    return entries(Files::isRegularFile).toList();
+    List<Path> all = entries(Files::isRegularFile).toList();
+    for (Path jar : all) {
+      if (jar.getFileName().toString().startsWith("assetmanagerd-api-server-")
+          && Files.isDirectory(jar.resolveSibling("lib"))) {
+        Path lib = jar.resolveSibling("lib");
+        return Stream.concat(Stream.of(jar), sorted(lib)).toList();
+      }
+    }
+    return all;
+  }
+
+  private static Stream<Path> sorted(Path directory) {
+    try {
+      return MoreFiles.listFiles(directory).stream().sorted();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
   /** Returns whether the program's classes are in jars, not in directories. */

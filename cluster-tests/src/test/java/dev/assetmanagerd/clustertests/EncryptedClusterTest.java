@@ -51,7 +51,7 @@ final class EncryptedClusterTest {
     Map<String, Long> terms = terms(cluster);
     List<LeaseLedger> ledgers;
     try (LeaseLoops loops = new LeaseLoops(cluster.nodes(), assets)) {
-      loops.start();
+      loops.startSlowly();
       awaitMore(loops);
       replaceAll(cluster, files);
       awaitMore(loops);

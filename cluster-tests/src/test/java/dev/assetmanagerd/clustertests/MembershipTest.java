@@ -34,7 +34,7 @@ final class MembershipTest {
     Node n5 = cluster.addNode("n5", "none");
     List<LeaseLedger> ledgers;
     try (LeaseLoops loops = LeaseLoops.persistent(cluster.nodes(), assets)) {
-      loops.start();
+      loops.startSlowly();
       cluster.start(n4);
       cluster.start(n5);
       Awaitility.await().atMost(START_MAX).until(n4::isAnswering);

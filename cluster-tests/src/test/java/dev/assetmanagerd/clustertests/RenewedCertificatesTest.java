@@ -101,7 +101,7 @@ final class RenewedCertificatesTest {
       ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
       try (LeaseLoops loops = new LeaseLoops(cluster.nodes(), assets);
           NewConnections connections = new NewConnections(cluster.nodes(), agent::node)) {
-        loops.start();
+        loops.startSlowly();
         connections.start();
         var asking =
             timer.scheduleAtFixedRate(

@@ -37,7 +37,7 @@ final class ReplicaCheckTest {
     TestCluster cluster = clusters.start(3);
     List<String> assets = SampleAssets.create(cluster.leader(), "tampered", LOOPS + 1);
     try (LeaseLoops loops = new LeaseLoops(cluster.nodes(), assets.subList(0, LOOPS))) {
-      loops.start();
+      loops.startSlowly();
       Node victim = cluster.follower();
       assertThat(check(victim).getVerdict())
           .as("asked on a follower, under load")

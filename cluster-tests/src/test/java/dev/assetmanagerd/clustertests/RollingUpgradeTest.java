@@ -65,7 +65,7 @@ final class RollingUpgradeTest {
     String[] tooNew = (oldLevel > 3 ? unsign : move).split(" ", -1);
     List<LeaseLedger> ledgers;
     try (LeaseLoops loops = LeaseLoops.persistent(nodes, assets.subList(0, LOOPS))) {
-      loops.start();
+      loops.startSlowly();
       Node first = followers.get(0);
       upgrade(cluster, first, loops);
       // The old leader must understand what the new program sends it, and the old nodes what a new

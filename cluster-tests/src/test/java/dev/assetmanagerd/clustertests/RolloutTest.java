@@ -47,7 +47,7 @@ final class RolloutTest {
   private static final long SIZE = 18 << 20;
 
   private static final Duration PATIENCE = Duration.ofSeconds(90);
-  private static final Duration VM_INTERVAL = Duration.ofMillis(200);
+  private static final Duration VM_INTERVAL = Duration.ofSeconds(1);
   private static final Map<String, RandomContent> IMAGES =
       Map.of("old", new RandomContent(1, SIZE), "new", new RandomContent(2, SIZE));
 

@@ -23,9 +23,11 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.stream.IntStream;
@@ -51,7 +53,7 @@ final class StoreMoveTest {
   private final List<String> kept = new CopyOnWriteArrayList<>();
   private final List<String> deleted = new CopyOnWriteArrayList<>();
   private final AtomicInteger starts = new AtomicInteger();
-  private volatile boolean busy = true;
+  private final CountDownLatch stop = new CountDownLatch(1);
   private TestCluster cluster;
 
   @Test
@@ -93,13 +95,14 @@ final class StoreMoveTest {
           List.of(
               threads.submit(
                   () -> {
-                    for (int i = SEEDED; busy; i++) {
+                    for (int i = SEEDED; isBusy(); i++) {
                       uploadOrDelete(i);
                     }
+                    return null;
                   }),
               threads.submit(
                   () -> {
-                    while (busy) {
+                    while (isBusy()) {
                       startVm(agent);
                     }
                     return null;
@@ -111,12 +114,12 @@ final class StoreMoveTest {
       awaitMore(load);
       Files.move(cluster.blobDirectory(), cluster.blobDirectory().resolveSibling("gone"));
       awaitMore(load);
-      busy = false;
+      stop.countDown();
       for (Future<?> work : load) {
         work.get();
       }
     } finally {
-      busy = false;
+      stop.countDown();
       threads.shutdownNow();
     }
 
@@ -133,6 +136,11 @@ final class StoreMoveTest {
           .isEqualTo(content(id));
     }
     cluster.assertReplicasEqual();
+  }
+
+  /** Pauses between two calls, so that the load leaves CPU for the move. */
+  private boolean isBusy() throws InterruptedException {
+    return !stop.await(200, TimeUnit.MILLISECONDS);
   }
 
   private void awaitMore(List<Future<?>> load) {
@@ -235,6 +243,9 @@ final class StoreMoveTest {
   }
 
   private static ConditionFactory soon() {
-    return await().pollInterval(Duration.ofMillis(30)).atMost(Duration.ofMinutes(3));
+    return await()
+        .pollDelay(Duration.ZERO)
+        .pollInterval(Duration.ofMillis(200))
+        .atMost(Duration.ofMinutes(3));
   }
 }

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * One client that acquires and releases leases again and again, and keeps some of them. Runs on one
  * thread.
  */
-final class LeaseLoop implements Runnable {
+final class LeaseLoop {
   static final Duration CALL_MAX = Duration.ofSeconds(10);
 
   private static final int KEEP_EVERY = 16;
@@ -50,9 +50,8 @@ final class LeaseLoop implements Runnable {
     return ledger;
   }
 
-  @Override
-  public void run() {
-    for (int round = 1; !stopped(0); round++) {
+  void run(Duration interval) {
+    for (int round = 1; !stopped(interval.toMillis()); round++) {
       String lease = persistent ? acquirePersistently() : acquireOnce();
       if (lease == null) {
         continue;

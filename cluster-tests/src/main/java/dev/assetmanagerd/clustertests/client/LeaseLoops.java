@@ -12,8 +12,8 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Many clients that acquire and release leases without a pause, each on its own asset, and record
- * the promises that they get.
+ * Many clients that acquire and release leases, each on its own asset, and record the promises that
+ * they get.
  *
  * <p>Half of them use gRPC, the others Connect JSON. They start at different nodes, and change to
  * the next one when a call fails. Unknown outcomes are recorded as such: an acquire whose
@@ -23,6 +23,7 @@ import java.util.concurrent.TimeUnit;
  */
 public final class LeaseLoops implements AutoCloseable {
   private static final Duration END_MAX = Duration.ofSeconds(60);
+  private static final Duration SLOW_INTERVAL = Duration.ofMillis(250);
 
   private final ExecutorService threads;
   private final CountDownLatch stop = new CountDownLatch(1);
@@ -57,11 +58,20 @@ public final class LeaseLoops implements AutoCloseable {
     threads = Executors.newFixedThreadPool(assetIds.size());
   }
 
-  /** Starts all loops. */
+  /** Starts all loops, without a pause between their calls. */
   public void start() {
+    start(Duration.ZERO);
+  }
+
+  private void start(Duration interval) {
     for (LeaseLoop loop : loops) {
-      running.add(threads.submit(loop));
+      running.add(threads.submit(() -> loop.run(interval)));
     }
+  }
+
+  /** Starts all loops with a few calls a second, which leaves the cores to nodes that start. */
+  public void startSlowly() {
+    start(SLOW_INTERVAL);
   }
 
   /**
