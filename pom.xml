@@ -137,8 +137,6 @@
     <test.jvm.args/>
     <!-- Tests print to target/surefire-reports. OutputOfFailures shows that for those that fail. -->
     <maven.test.redirectTestOutputToFile>true</maven.test.redirectTestOutputToFile>
-    <!-- How often a slow test that fails is tried again. A test that passes only then is reported as a flake. -->
-    <slow.second.tries>0</slow.second.tries>
   </properties>
 
   <dependencyManagement>
@@ -580,41 +578,8 @@
           <configuration>
             <showWarnings>true</showWarnings>
             <parameters>true</parameters>
-            <compilerArgs>
-              <arg>-Xlint:all,-processing,-classfile,-serial</arg>
-              <arg>-Werror</arg>
-              <arg>-XDcompilePolicy=simple</arg>
-              <arg>--should-stop=ifError=FLOW</arg>
-              <arg>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/target/generated.*/.* ${errorprone.unused} -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true</arg>
-            </compilerArgs>
-            <annotationProcessorPaths>
-              <path>
-                <groupId>com.google.errorprone</groupId>
-                <artifactId>error_prone_core</artifactId>
-                <version>${errorprone.version}</version>
-              </path>
-              <path>
-                <groupId>com.uber.nullaway</groupId>
-                <artifactId>nullaway</artifactId>
-                <version>${nullaway.version}</version>
-              </path>
-            </annotationProcessorPaths>
+            <proc>none</proc>
           </configuration>
-          <executions>
-            <execution>
-              <!-- Tests pass null on purpose, and fail by themselves where it is wrong. -->
-              <id>default-testCompile</id>
-              <configuration>
-                <compilerArgs combine.self="override">
-                  <arg>-Xlint:all,-processing,-classfile,-serial</arg>
-                  <arg>-Werror</arg>
-                  <arg>-XDcompilePolicy=simple</arg>
-                  <arg>--should-stop=ifError=FLOW</arg>
-                  <arg>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/target/generated.*/.* ${errorprone.unused} -Xep:NullAway:OFF</arg>
-                </compilerArgs>
-              </configuration>
-            </execution>
-          </executions>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
@@ -625,7 +590,6 @@
             <excludedGroups>${excludedGroups}</excludedGroups>
             <trimStackTrace>false</trimStackTrace>
             <forkCount>${test.forks}</forkCount>
-            <rerunFailingTestsCount>${slow.second.tries}</rerunFailingTestsCount>
             <argLine>-Xmx1g "@${maven.multiModuleProjectDirectory}/storage/s3-server/src/main/resources/test-jvm.options" ${test.jvm.args}</argLine>
             <!-- By default a test JVM ends itself when Maven is silent for 30 s, which also happens on machines that stand still. -->
             <enableProcessChecker>native</enableProcessChecker>
@@ -709,12 +673,52 @@
       </properties>
     </profile>
     <profile>
-      <!-- The formatter version is bound to the JDK it runs on; one JDK decides. -->
-      <id>format</id>
-      <activation>
-        <jdk>[17,22)</jdk>
-      </activation>
+      <!-- The formatter's check, compiler warnings, Error Prone and NullAway. The formatter runs on JDKs 17 to 21. -->
+      <id>lint</id>
       <build>
+        <pluginManagement>
+          <plugins>
+            <plugin>
+              <artifactId>maven-compiler-plugin</artifactId>
+              <configuration>
+                <compilerArgs>
+                  <arg>-Xlint:all,-processing,-classfile,-serial</arg>
+                  <arg>-Werror</arg>
+                  <arg>-XDcompilePolicy=simple</arg>
+                  <arg>--should-stop=ifError=FLOW</arg>
+                  <arg>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/target/generated.*/.* ${errorprone.unused} -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true</arg>
+                </compilerArgs>
+                <annotationProcessorPaths>
+                  <path>
+                    <groupId>com.google.errorprone</groupId>
+                    <artifactId>error_prone_core</artifactId>
+                    <version>${errorprone.version}</version>
+                  </path>
+                  <path>
+                    <groupId>com.uber.nullaway</groupId>
+                    <artifactId>nullaway</artifactId>
+                    <version>${nullaway.version}</version>
+                  </path>
+                </annotationProcessorPaths>
+              </configuration>
+              <executions>
+                <execution>
+                  <!-- Tests pass null on purpose, and fail by themselves where it is wrong. -->
+                  <id>default-testCompile</id>
+                  <configuration>
+                    <compilerArgs combine.self="override">
+                      <arg>-Xlint:all,-processing,-classfile,-serial</arg>
+                      <arg>-Werror</arg>
+                      <arg>-XDcompilePolicy=simple</arg>
+                      <arg>--should-stop=ifError=FLOW</arg>
+                      <arg>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/target/generated.*/.* ${errorprone.unused} -Xep:NullAway:OFF</arg>
+                    </compilerArgs>
+                  </configuration>
+                </execution>
+              </executions>
+            </plugin>
+          </plugins>
+        </pluginManagement>
         <plugins>
           <plugin>
             <groupId>com.diffplug.spotless</groupId>

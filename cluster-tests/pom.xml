@@ -180,7 +180,7 @@
                 <configuration>
                   <target>
                     <echo>Not run: slow tests (they start nodes, kill processes or wait), packages, licences.</echo>
-                    <echo>To run everything: mvn verify -Pfull</echo>
+                    <echo>To run them: mvn verify -Pfull. Linters and chaos: .ci/run</echo>
                   </target>
                 </configuration>
               </execution>

@@ -112,6 +112,11 @@
           <scope>test</scope>
         </dependency>
         <dependency>
+          <groupId>io.netty</groupId>
+          <artifactId>netty-pkitesting</artifactId>
+          <scope>test</scope>
+        </dependency>
+        <dependency>
           <!-- Runs the tests of NFS where there is no Maven. -->
           <groupId>org.junit.platform</groupId>
           <artifactId>junit-platform-launcher</artifactId>

@@ -8,18 +8,18 @@
 # If the nodes run on this host, CLIENTS_PREPARE_DIRECTORY can name a directory in their PREPARE_ROOTS.
 # Without it, preparing is not tested.
 #
-# Needs Node.js 20 or newer with npm. Without them, it prints a message and skips the clients.
+# Needs Node.js 20 or newer with npm.
 set -euo pipefail
 cd "$(dirname "$0")"
 
 if ! command -v node >/dev/null || ! command -v npm >/dev/null; then
-  echo "clients: left out, because Node.js and npm are not installed"
-  exit 0
+  echo "clients: Node.js and npm are not installed" >&2
+  exit 1
 fi
 major=$(node -p 'process.versions.node.split(".")[0]')
 if [ "$major" -lt 20 ]; then
-  echo "clients: left out, because Node.js is $(node --version), and the clients need 20 or newer"
-  exit 0
+  echo "clients: Node.js is $(node --version), and the clients need 20 or newer" >&2
+  exit 1
 fi
 [ $# -gt 0 ] || { echo "usage: $0 URL..." >&2; exit 2; }
 

@@ -4,7 +4,7 @@
 #
 #   cluster-tests/conformance/run.sh [options of connectconformance, e.g. --run 'gRPC/**']
 #
-# Needs Go to build the suite. Without Go, it prints a message and skips the suite.
+# Needs Go to build the suite.
 set -euo pipefail
 
 suite=connectrpc.com/conformance/cmd/connectconformance
@@ -15,8 +15,8 @@ root=$(cd "$here/../.." && pwd)
 java=${JAVA_HOME:+$JAVA_HOME/bin/}java
 
 if ! command -v go >/dev/null; then
-  echo "conformance: left out, because Go is not installed (the suite is a Go program)"
-  exit 0
+  echo "conformance: Go is not installed (the suite is a Go program)" >&2
+  exit 1
 fi
 
 bin=${XDG_CACHE_HOME:-$HOME/.cache}/assetmanagerd-tests/connectconformance-$version

@@ -11,7 +11,7 @@
 
   <artifactId>assetmanagerd-s3-server</artifactId>
   <name>assetmanagerd :: storage :: S3 server for tests</name>
-  <description>Runs a real S3 server, in a process and on a class path of its own, and has free ports for servers of tests; never part of the product</description>
+  <description>What the tests of several modules share: S3 servers, ports, relays, certificates. Never part of the product</description>
 
   <dependencyManagement>
     <dependencies>
@@ -38,6 +38,31 @@
     <dependency>
       <groupId>org.junit.jupiter</groupId>
       <artifactId>junit-jupiter-api</artifactId> <!-- ScratchFileSystem skips a test that lacks root -->
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.netty</groupId>
+      <artifactId>netty-pkitesting</artifactId>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.spiffe</groupId>
+      <artifactId>java-spiffe-core</artifactId>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.grpc</groupId>
+      <artifactId>grpc-netty</artifactId>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.grpc</groupId>
+      <artifactId>grpc-stub</artifactId>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
+      <groupId>com.google.protobuf</groupId>
+      <artifactId>protobuf-java</artifactId>
       <scope>provided</scope>
     </dependency>
     <dependency>

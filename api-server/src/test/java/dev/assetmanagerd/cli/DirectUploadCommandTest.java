@@ -36,10 +36,10 @@ class DirectUploadCommandTest {
   void fileThatIsRewrittenBecomesNoAsset(S3Checksums checksums) throws IOException {
     try (ObjectStoreFixture node = new ObjectStoreFixture(directory, checksums)) {
       CliRun run =
-          RewritingRelay.upload(
+          ChangingFile.upload(
               node.service.port(),
               directory.resolve("image"),
-              RewritingRelay.Change.REWRITTEN,
+              ChangingFile.Change.REWRITTEN,
               1,
               " --direct");
 

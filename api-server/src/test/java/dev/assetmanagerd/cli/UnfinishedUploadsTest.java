@@ -153,13 +153,13 @@ class UnfinishedUploadsTest {
   }
 
   @ParameterizedTest
-  @EnumSource(RewritingRelay.Change.class)
-  void fileThatChangesWhileItIsSentBecomesNoAsset(RewritingRelay.Change change) throws Exception {
+  @EnumSource(ChangingFile.Change.class)
+  void fileThatChangesWhileItIsSentBecomesNoAsset(ChangingFile.Change change) throws Exception {
     for (String way : List.of("", " --resumable")) {
       try (RolloutNode large =
           new RolloutNode(
               Files.createTempDirectory(directory, ""), Map.of("MAX_ASSET_SIZE", "64MiB"))) {
-        CliRun run = RewritingRelay.upload(large.node.port(), image, change, 1 << 16, way);
+        CliRun run = ChangingFile.upload(large.node.port(), image, change, 1 << 16, way);
 
         assertThat(large.ok("asset list -o name")).isEmpty();
         assertThat(run.err())

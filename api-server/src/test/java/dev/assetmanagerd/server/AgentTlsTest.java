@@ -7,6 +7,8 @@ import static org.awaitility.Awaitility.await;
 import com.google.common.collect.ObjectArrays;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.s3server.Relay;
+import dev.assetmanagerd.s3server.WorkloadApiServer;
 import dev.assetmanagerd.tls.TestAuthority;
 import java.net.URI;
 import java.nio.file.Files;
@@ -127,7 +129,7 @@ class AgentTlsTest {
     byte[] bytes = new byte[8 << 20];
     new Random(1).nextBytes(bytes);
     String file = Files.write(directory.resolve("kernel"), bytes).toString();
-    try (TestRelay toNode = new TestRelay(2, node.port)) {
+    try (Relay toNode = Relay.recording(2, node.port)) {
       environment.put(
           "UNKEY_ASSETMANAGERD_CLUSTER_PEERS",
           "n1=127.0.0.1:" + node.raftPort + "/" + toNode.address());
@@ -194,10 +196,8 @@ class AgentTlsTest {
     }
   }
 
-  private dev.assetmanagerd.tls.TestAgent workloadApi(String folder, String name) throws Exception {
-    var api =
-        new dev.assetmanagerd.tls.TestAgent(
-            Files.createDirectory(directory.resolve(folder)), authority);
+  private WorkloadApiServer workloadApi(String folder, String name) throws Exception {
+    var api = new WorkloadApiServer(Files.createDirectory(directory.resolve(folder)), authority);
     api.issue("spiffe://example" + name, Duration.ofHours(1));
     return api.start();
   }

@@ -8,6 +8,7 @@ import static org.awaitility.Awaitility.await;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnknownFieldSet;
+import dev.assetmanagerd.s3server.Relay;
 import dev.assetmanagerd.storage.place.ReadyCopies;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -205,11 +206,11 @@ class HostReadinessTest extends HostFixture {
   void silentPeersDoNotHoldUpAFetchAndTheBytesCountForTheNode() throws Exception {
     byte[] bytes = upload("shared", 5 * MIB);
     TestAgent agent = agent("lonely");
-    try (TestRelay one = new TestRelay(3, node.port);
-        TestRelay two = new TestRelay(4, node.port);
-        TestRelay three = new TestRelay(5, node.port)) {
-      List<TestRelay> peers = List.of(one, two, three);
-      for (TestRelay peer : peers) {
+    try (Relay one = Relay.recording(3, node.port);
+        Relay two = Relay.recording(4, node.port);
+        Relay three = Relay.recording(5, node.port)) {
+      List<Relay> peers = List.of(one, two, three);
+      for (Relay peer : peers) {
         peer.pause();
         announce("p" + peers.indexOf(peer), peer, bytes);
       }
@@ -230,7 +231,7 @@ class HostReadinessTest extends HostFixture {
   void prefetchWaitsForABusyPeerAndSparesTheNode() throws Exception {
     byte[] bytes = upload("rolled-out", MIB);
     TestAgent agent = agent("patient");
-    try (TestRelay peer = new TestRelay(6, node.port)) {
+    try (Relay peer = Relay.recording(6, node.port)) {
       peer.pause();
       announce("busy", peer, bytes);
 
@@ -244,7 +245,7 @@ class HostReadinessTest extends HostFixture {
   }
 
   /** Tells the node that a peer has these bytes. */
-  private void announce(String id, TestRelay peer, byte[] bytes) throws Exception {
+  private void announce(String id, Relay peer, byte[] bytes) throws Exception {
     ok(
         node.call(
             "assetmanagerd.agent.v1.AgentService/Report",

@@ -15,7 +15,7 @@ import dev.assetmanagerd.api.v1.UploadAssetRequest;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.packing.Packer;
 import dev.assetmanagerd.packing.v1.PackedChunk;
-import dev.assetmanagerd.s3server.CountingRelay;
+import dev.assetmanagerd.s3server.Relay;
 import dev.assetmanagerd.storage.index.BlockIndex;
 import io.grpc.Channel;
 import io.grpc.ManagedChannel;
@@ -57,7 +57,7 @@ class MissingBytesTest {
   private Path directory;
   private TestNode node;
   private NodeServer server;
-  private CountingRelay wire;
+  private Relay wire;
 
   @BeforeAll
   void startNode(@TempDir Path temporary) throws Exception {
@@ -65,7 +65,7 @@ class MissingBytesTest {
     node = new TestNode(directory.resolve("node"));
     server = NodeServer.start(node.config());
     server.firstReady().get(60, TimeUnit.SECONDS);
-    wire = new CountingRelay(node.port);
+    wire = Relay.to(node.port);
   }
 
   @AfterAll

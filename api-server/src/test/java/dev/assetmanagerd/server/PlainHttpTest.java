@@ -10,6 +10,7 @@ import com.google.common.hash.Hashing;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.s3server.Relay;
 import dev.assetmanagerd.setup.Closing;
 import dev.assetmanagerd.tls.TestAuthority;
 import java.io.IOException;
@@ -59,7 +60,7 @@ class PlainHttpTest {
   private Path directory;
   private TestNode node;
   private TestAgent agent;
-  private TestRelay toNode;
+  private Relay toNode;
   private KeyPair signer;
 
   @BeforeAll
@@ -78,7 +79,7 @@ class PlainHttpTest {
                       .addSanUriName(URI.create("spiffe://example" + name))));
     }
     node = new TestNode(directory.resolve("node"));
-    toNode = new TestRelay(2, node.port);
+    toNode = Relay.recording(2, node.port);
     parts.add(toNode);
     signer = KeyPairGenerator.getInstance("Ed25519").generateKeyPair();
     startNode();

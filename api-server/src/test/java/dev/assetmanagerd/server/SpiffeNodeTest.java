@@ -7,10 +7,10 @@ import com.google.common.base.Splitter;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.node.v1.GetNodeStatusRequest;
 import dev.assetmanagerd.node.v1.NodeServiceGrpc;
+import dev.assetmanagerd.s3server.WorkloadApiServer;
 import dev.assetmanagerd.setup.StartException;
 import dev.assetmanagerd.tls.ChannelSecurity;
 import dev.assetmanagerd.tls.ClientTls;
-import dev.assetmanagerd.tls.TestAgent;
 import dev.assetmanagerd.tls.TestAuthority;
 import dev.assetmanagerd.tls.TlsIdentity;
 import io.grpc.ManagedChannel;
@@ -51,13 +51,13 @@ class SpiffeNodeTest {
   @TempDir Path directory;
 
   private TestAuthority authority;
-  private TestAgent agent;
+  private WorkloadApiServer agent;
   private TestNode node;
 
   @BeforeEach
   void prepare() throws Exception {
     authority = new TestAuthority("example");
-    agent = new TestAgent(directory, authority);
+    agent = new WorkloadApiServer(directory, authority);
     node = new TestNode(directory);
   }
 
@@ -230,13 +230,14 @@ class SpiffeNodeTest {
   }
 
   private ChannelSecurity as(String id) throws Exception {
-    return ClientTls.ofTrustDomain(authority.identity(TestAgent.svid(authority, id, HOUR)));
+    return ClientTls.ofTrustDomain(authority.identity(WorkloadApiServer.svid(authority, id, HOUR)));
   }
 
   private TlsIdentity stranger() throws Exception {
     TestAuthority other = new TestAuthority("example");
-    TlsIdentity identity = other.identity(TestAgent.svid(other, NODE, HOUR));
-    return new TlsIdentity(identity.key(), identity.chain(), java.util.List.of(authority.itself()));
+    TlsIdentity identity = other.identity(WorkloadApiServer.svid(other, NODE, HOUR));
+    return new TlsIdentity(
+        identity.key(), identity.chain(), java.util.List.of(authority.certificate()));
   }
 
   private NodeConfig config(Map<String, String> more) throws Exception {

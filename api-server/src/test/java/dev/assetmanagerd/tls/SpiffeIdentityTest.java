@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
+import dev.assetmanagerd.s3server.WorkloadApiServer;
 import io.spiffe.workloadapi.grpc.Workload.X509SVID;
 import java.net.URI;
 import java.nio.file.Path;
@@ -28,12 +29,12 @@ class SpiffeIdentityTest {
   @TempDir Path directory;
 
   private TestAuthority authority;
-  private TestAgent agent;
+  private WorkloadApiServer agent;
 
   @BeforeEach
   void prepare() throws Exception {
     authority = new TestAuthority("example");
-    agent = new TestAgent(directory, authority);
+    agent = new WorkloadApiServer(directory, authority);
   }
 
   @AfterEach
@@ -48,7 +49,7 @@ class SpiffeIdentityTest {
     try (SpiffeIdentity identity = open(PATIENCE)) {
       late.join();
       assertThat(PeerNames.uris(identity.current().certificate())).containsExactly(ID);
-      assertThat(identity.current().authorities()).containsExactly(authority.itself());
+      assertThat(identity.current().authorities()).containsExactly(authority.certificate());
       assertThat(identity.current()).asString().startsWith(ID + ", serial number");
       List<TlsIdentity> seen = Collections.synchronizedList(new ArrayList<>());
       identity.follow(seen::add);
@@ -122,7 +123,8 @@ class SpiffeIdentityTest {
 
   @Test
   void certificateOfAnAuthorityIdentifiesNoPeer() throws Exception {
-    PeerRules rules = PeerRules.byTrustDomain(TestAgent.svid(authority, ID, HOUR).getCertificate());
+    PeerRules rules =
+        PeerRules.byTrustDomain(WorkloadApiServer.svid(authority, ID, HOUR).getCertificate());
     X509Certificate signing =
         authority
             .issue(

@@ -1,17 +1,16 @@
 package dev.assetmanagerd.tls;
 
+import dev.assetmanagerd.s3server.Authority;
 import io.netty.pkitesting.CertificateBuilder;
 import io.netty.pkitesting.X509Bundle;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
-import java.time.Instant;
-import java.time.temporal.ChronoUnit;
+import java.util.List;
 import java.util.function.UnaryOperator;
 
-/** A certificate authority for tests. */
-public final class TestAuthority {
+/** An authority whose certificates become the product's identities and files. */
+public final class TestAuthority extends Authority {
   /** The names in the certificate of a node {@code n1.nodes} on this host. */
   public static final UnaryOperator<CertificateBuilder> NODE =
       certificate ->
@@ -21,37 +20,8 @@ public final class TestAuthority {
               .addSanDnsName("localhost")
               .addSanIpAddress("127.0.0.1");
 
-  private final X509Bundle bundle;
-
-  /** Creates an authority with a new key, even if the name was used before. */
-  public TestAuthority(String name) throws Exception {
-    bundle =
-        certificate()
-            .subject("CN=" + name)
-            .setIsCertificateAuthority(true)
-            .ecp256()
-            .buildSelfSigned();
-  }
-
-  /** Issues a certificate with a new key. By default, it is valid from yesterday until tomorrow. */
-  public X509Bundle issue(UnaryOperator<CertificateBuilder> change) throws Exception {
-    return change.apply(certificate().ecp256()).buildIssuedBy(bundle);
-  }
-
-  private static CertificateBuilder certificate() {
-    return new CertificateBuilder()
-        .notBefore(Instant.now().minus(1, ChronoUnit.DAYS))
-        .notAfter(Instant.now().plus(1, ChronoUnit.DAYS));
-  }
-
-  /** The authority's own certificate. */
-  public java.security.cert.X509Certificate itself() {
-    return bundle.getCertificate();
-  }
-
-  /** The authority's own certificate, PEM. */
-  public String pem() {
-    return bundle.getCertificatePEM();
+  public TestAuthority(String name) {
+    super(name);
   }
 
   /** An identity with this certificate that trusts only this authority. */
@@ -59,7 +29,7 @@ public final class TestAuthority {
     return new TlsIdentity(
         certificate.getKeyPair().getPrivate(),
         certificate.getCertificatePathList(),
-        java.util.List.of(bundle.getCertificate()));
+        List.of(certificate()));
   }
 
   /**
@@ -79,15 +49,5 @@ public final class TestAuthority {
         new TlsFiles.Source("CERT", directory.resolve("cert.pem")),
         new TlsFiles.Source("KEY", directory.resolve("key.pem")),
         new TlsFiles.Source("CA", directory.resolve("ca.pem")));
-  }
-
-  /** Replaces a file atomically. Only its owner can read the new one. */
-  public static void replace(Path file, String content) throws IOException {
-    Path next = file.resolveSibling(file.getFileName() + ".next");
-    Files.deleteIfExists(next);
-    Files.createFile(
-        next, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
-    Files.writeString(next, content);
-    Files.move(next, file, java.nio.file.StandardCopyOption.ATOMIC_MOVE);
   }
 }

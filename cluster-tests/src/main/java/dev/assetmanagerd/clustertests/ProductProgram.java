@@ -94,8 +94,13 @@ public final class ProductProgram {
 
   /** Returns the command line that runs the program with these arguments. */
   public static List<String> command(List<String> arguments) {
+    return command(ClassArchive.jvmArguments(List.of()), arguments);
+  }
+
+  /** Does the same with these arguments of the JVM instead of a class archive. */
+  public static List<String> command(List<String> jvmArguments, List<String> arguments) {
     List<String> jvm = new ArrayList<>(jvmArguments());
-    jvm.addAll(ClassArchive.jvmArguments(List.of()));
+    jvm.addAll(jvmArguments);
     jvm.addAll(TestJvm.options());
     List<String> command = new ArrayList<>(List.of(java()));
     command.addAll(jvm);

@@ -211,6 +211,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(2)
+  @Tag("images")
   void imageFromScratchSeesExactlyItsUserAndItsTexts() throws Exception {
     JsonObject found =
         probe(
@@ -231,6 +232,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(3)
+  @Tag("images")
   void programOnAReadOnlyDiskGetsItsGroupsTheKernelsParametersAndItsStopSignal() throws Exception {
     JsonObject found =
         probe(
@@ -249,6 +251,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(4)
+  @Tag("images")
   void queryBuildsARootFileSystemThatBootsAndEachVmHasItsOwn() throws Exception {
     run(
         """
@@ -272,6 +275,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(5)
+  @Tag("images")
   void pullWhoseLeaderIsKilledEndsInOneAssetWithTheTreeOfUmoci() throws Exception {
     try (ChildProcess pull =
         start(
@@ -389,6 +393,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(7)
+  @Tag("images")
   void kernelWithoutOverlayfsIsNamedOnTheConsole() throws Exception {
     assertThat(
             run(

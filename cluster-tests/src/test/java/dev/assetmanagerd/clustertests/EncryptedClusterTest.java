@@ -8,6 +8,7 @@ import dev.assetmanagerd.clustertests.client.LeaseLedger;
 import dev.assetmanagerd.clustertests.client.LeaseLoops;
 import dev.assetmanagerd.clustertests.client.SampleAssets;
 import dev.assetmanagerd.node.v1.NodeStatus;
+import dev.assetmanagerd.s3server.Authority;
 import io.netty.pkitesting.X509Bundle;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -36,8 +37,8 @@ final class EncryptedClusterTest {
   @RegisterExtension final Clusters clusters = new Clusters();
   @TempDir Path directory;
 
-  private final TestAuthority old = new TestAuthority("old");
-  private final TestAuthority next = new TestAuthority("next");
+  private final Authority old = new Authority("old");
+  private final Authority next = new Authority("next");
   private final TlsClient client = TlsClient.with(old.client("client"), old);
 
   @Test
@@ -85,7 +86,7 @@ final class EncryptedClusterTest {
     awaitAll(cluster, TlsClient.with(old.node("probe"), next), false);
   }
 
-  private void replaceCertificates(TestCluster cluster, TlsFiles files, TestAuthority authority) {
+  private void replaceCertificates(TestCluster cluster, TlsFiles files, Authority authority) {
     Map<Node, X509Bundle> issued = new TreeMap<>((a, b) -> a.id().compareTo(b.id()));
     for (Node node : cluster.nodes()) {
       issued.put(node, authority.node(node.id()));
@@ -131,12 +132,12 @@ final class EncryptedClusterTest {
   }
 
   private void assertStrangersAreRefused(TestCluster cluster) {
-    TestAuthority sameName = new TestAuthority("old");
+    Authority sameName = new Authority("old");
     Instant now = Instant.now();
     X509Bundle selfSigned =
-        TestAuthority.built(
+        Authority.built(
             () ->
-                TestAuthority.valid()
+                Authority.valid()
                     .subject("CN=n1")
                     .setIsCertificateAuthority(true)
                     .addSanDnsName("n1.nodes.test")
@@ -184,13 +185,13 @@ final class EncryptedClusterTest {
     }
     cluster.stop(follower);
     files.trust(follower.id(), old);
-    files.issue(follower.id(), TestAuthority.built(() -> expiredOf(old)));
+    files.issue(follower.id(), Authority.built(() -> expiredOf(old)));
     Ran refused = cluster.run(follower, "serve");
     assertThat(refused.exitCode()).isEqualTo(1);
     assertThat(refused.output()).contains("UNKEY_ASSETMANAGERD_TLS_CERT_FILE").contains("expired");
   }
 
-  private static X509Bundle expiredOf(TestAuthority authority) {
+  private static X509Bundle expiredOf(Authority authority) {
     return authority.issue(
         certificate -> certificate.subject("CN=late").notAfter(Instant.now().minusSeconds(60)));
   }

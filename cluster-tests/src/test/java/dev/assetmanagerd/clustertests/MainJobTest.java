@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.assetmanagerd.api.v1.AcquireAssetRequest;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.DeleteAssetRequest;
 import dev.assetmanagerd.api.v1.GarbageCollectRequest;
@@ -15,9 +16,14 @@ import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.RegisterAssetRequest;
 import dev.assetmanagerd.api.v1.ReleaseAssetRequest;
 import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.clustertests.chaos.agent.AgentProcess;
 import dev.assetmanagerd.clustertests.client.RandomContent;
 import dev.assetmanagerd.clustertests.client.Sha256Sum;
 import dev.assetmanagerd.clustertests.observe.StoreAudit;
+import dev.assetmanagerd.prefetch.v1.ListHostsRequest;
+import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
+import io.grpc.ManagedChannel;
+import io.grpc.netty.NettyChannelBuilder;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -25,7 +31,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** The main job on three real nodes. All other cluster tests have the tag {@code slow}. */
+/**
+ * The main job on three real nodes and an agent. All other cluster tests have the tag {@code slow}.
+ */
 @Timeout(300)
 final class MainJobTest {
   private static final Duration COLLECTED_MAX = Duration.ofSeconds(60);
@@ -48,11 +56,27 @@ final class MainJobTest {
     assertThat(find(other, "of", "image")).containsExactly(copy);
 
     String lease = acquire(other, "image");
-    Path prepared = prepare(one, cluster.jailerDirectory().resolve("vm-1"), "image");
+    Path prepared = prepare(stub(one), cluster.jailerDirectory().resolve("vm-1"), "image");
     assertThat(Sha256Sum.of(prepared)).isEqualTo(content.sha256());
     assertThat(delete(leader, "image")).as("deleted although it is leased").isFalse();
 
-    cluster.kill(leader);
+    Path vm = cluster.jailerDirectory().resolve("vm-2");
+    try (AgentProcess agent =
+        AgentProcess.unsupervised(cluster, cluster.jailerDirectory().resolveSibling("agent"))) {
+      agent.awaitListening();
+      ManagedChannel channel =
+          NettyChannelBuilder.forTarget(agent.uri().getAuthority()).usePlaintext().build();
+      try {
+        var host = AssetManagerServiceGrpc.newBlockingStub(channel);
+        assertThat(host.listAssets(ListAssetsRequest.getDefaultInstance()).getAssetsList())
+            .hasSize(2);
+        await("the agent knows the cluster").atMost(COLLECTED_MAX).until(() -> hasAgent(leader));
+        cluster.kill(leader);
+        assertThat(Sha256Sum.of(prepare(host, vm, "image"))).isEqualTo(content.sha256());
+      } finally {
+        channel.shutdownNow();
+      }
+    }
     cluster.awaitLeader();
     assertThat(leasesOn(one, "image")).as("the lease survives").isEqualTo(1);
     assertThat(delete(other, "image")).as("deleted although it is leased").isFalse();
@@ -107,10 +131,17 @@ final class MainJobTest {
         stub(node).releaseAsset(ReleaseAssetRequest.newBuilder().setLeaseId(lease).build());
   }
 
-  private static Path prepare(Node node, Path directory, String id) {
+  private static boolean hasAgent(Node node) {
+    return PrefetchServiceGrpc.newBlockingStub(node.channel())
+            .listHosts(ListHostsRequest.newBuilder().setHosts("agent").build())
+            .getAgentsCount()
+        > 0;
+  }
+
+  private static Path prepare(
+      AssetManagerServiceGrpc.AssetManagerServiceBlockingStub host, Path directory, String id) {
     return Path.of(
-        stub(node)
-            .prepareAssets(
+        host.prepareAssets(
                 PrepareAssetsRequest.newBuilder()
                     .addAssetIds(id)
                     .setTargetPath(directory.toString())

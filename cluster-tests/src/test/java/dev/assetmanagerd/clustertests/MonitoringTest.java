@@ -6,6 +6,7 @@ import dev.assetmanagerd.channel.v1.ChannelServiceGrpc;
 import dev.assetmanagerd.channel.v1.MoveChannelRequest;
 import dev.assetmanagerd.clustertests.client.RandomContent;
 import dev.assetmanagerd.clustertests.client.SampleAssets;
+import dev.assetmanagerd.s3server.Authority;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -64,7 +65,7 @@ final class MonitoringTest {
     used.keySet().removeIf(metric -> metric.startsWith("assetmanager_agent_"));
 
     // Certificates, a cache and snapshots are needed for some metrics.
-    TestAuthority authority = new TestAuthority("one");
+    Authority authority = new Authority("one");
     TlsClient client = TlsClient.with(authority.client("client"), authority);
     TestCluster cluster =
         clusters.start(

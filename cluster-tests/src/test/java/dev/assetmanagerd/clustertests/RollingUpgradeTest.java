@@ -11,11 +11,13 @@ import dev.assetmanagerd.clustertests.client.LeaseLedger;
 import dev.assetmanagerd.clustertests.client.LeaseLoops;
 import dev.assetmanagerd.clustertests.client.SampleAssets;
 import dev.assetmanagerd.node.v1.NodeStatus;
+import dev.assetmanagerd.registry.FormatLevels;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -23,9 +25,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/**
- * A cluster of the release with format level 3 or 4 is upgraded node by node while clients call.
- */
+/** A cluster of an earlier release is upgraded node by node while clients call. */
 @Tag("slow")
 @Timeout(420)
 final class RollingUpgradeTest {
@@ -62,7 +62,10 @@ final class RollingUpgradeTest {
     if (oldLevel > 3) {
       Cli.ok(nodes, sign);
     }
-    String[] tooNew = (oldLevel > 3 ? unsign : move).split(" ", -1);
+    String createSet = "set create disk=" + assets.get(LOOPS);
+    Optional<String[]> tooNew =
+        Optional.ofNullable(Map.of(3, move, 4, unsign, 5, createSet).get(oldLevel))
+            .map(line -> line.split(" ", -1));
     List<LeaseLedger> ledgers;
     try (LeaseLoops loops = LeaseLoops.persistent(nodes, assets.subList(0, LOOPS))) {
       loops.startSlowly();
@@ -70,15 +73,20 @@ final class RollingUpgradeTest {
       upgrade(cluster, first, loops);
       // The old leader must understand what the new program sends it, and the old nodes what a new
       // leader logs.
-      assertRefused(Cli.run(List.of(first), tooNew), "older program");
+      tooNew.ifPresent(
+          line ->
+              assertRefused(
+                  Cli.run(List.of(first), line), oldLevel < 5 ? "older program" : "level"));
       assertThat(Cli.ok(List.of(first), "asset delete " + assets.get(LOOPS + 1)))
           .matches(
               said ->
                   said.contains("can be undeleted") == (oldLevel > 3) && said.contains("deleted"));
       Cli.ok(nodes, "cluster transfer --to " + first.id());
-      assertRefused(
-          Cli.run(List.of(first), "cluster", "upgrade"), "supports levels up to " + oldLevel);
-      assertRefused(Cli.run(List.of(first), tooNew), "cluster upgrade");
+      if (oldLevel < FormatLevels.HIGHEST) {
+        assertRefused(
+            Cli.run(List.of(first), "cluster", "upgrade"), "supports levels up to " + oldLevel);
+      }
+      tooNew.ifPresent(line -> assertRefused(Cli.run(List.of(first), line), "cluster upgrade"));
       upgrade(cluster, followers.get(1), loops);
       assertThat(Cli.ok(List.of(first), "cluster check")).contains("equal");
       upgrade(cluster, leader, loops);
@@ -94,6 +102,7 @@ final class RollingUpgradeTest {
     Cli.ok(nodes, move);
     Cli.ok(nodes, sign);
     Cli.ok(nodes, unsign);
+    Cli.ok(nodes, createSet);
     Cli.ok(nodes, "asset acquire os/stable --by vm");
     Cli.ok(nodes, "asset delete " + assets.get(LOOPS + 2));
     Cli.ok(nodes, "asset undelete " + assets.get(LOOPS + 2));

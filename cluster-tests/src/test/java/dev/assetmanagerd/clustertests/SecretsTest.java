@@ -9,6 +9,7 @@ import dev.assetmanagerd.api.v1.GetAssetRequest;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.clustertests.client.RandomContent;
 import dev.assetmanagerd.clustertests.client.Uploads;
+import dev.assetmanagerd.s3server.Authority;
 import dev.assetmanagerd.s3server.S3Server;
 import dev.assetmanagerd.transfer.v1.OpenUploadRequest;
 import dev.assetmanagerd.transfer.v1.TransferServiceGrpc;
@@ -52,7 +53,7 @@ final class SecretsTest {
   @TempDir Path directory;
   @AutoClose final TraceReceiver collector = new TraceReceiver();
 
-  private final TestAuthority authority = new TestAuthority("authority");
+  private final Authority authority = new Authority("authority");
   private final TlsClient client = TlsClient.with(authority.client("client"), authority);
 
   @Test

@@ -2,6 +2,7 @@ package dev.assetmanagerd.clustertests;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.assetmanagerd.s3server.Authority;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -22,8 +23,8 @@ final class Sysdump {
    * @param directory directory for the archive and the operator's certificate
    * @return contents of the archive's files, by name
    */
-  static Map<String, String> of(
-      TestCluster cluster, Node node, TestAuthority authority, Path directory) throws IOException {
+  static Map<String, String> of(TestCluster cluster, Node node, Authority authority, Path directory)
+      throws IOException {
     TlsFiles files =
         new TlsFiles(directory, authority, TlsClient.with(authority.client("client"), authority));
     files.issue("operator", authority.client("client"));

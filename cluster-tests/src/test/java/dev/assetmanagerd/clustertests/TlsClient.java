@@ -1,5 +1,6 @@
 package dev.assetmanagerd.clustertests;
 
+import dev.assetmanagerd.s3server.Authority;
 import io.grpc.netty.GrpcSslContexts;
 import io.grpc.util.AdvancedTlsX509KeyManager;
 import io.grpc.util.AdvancedTlsX509TrustManager;
@@ -50,12 +51,12 @@ final class TlsClient {
   }
 
   /** Creates a client that trusts these authorities. */
-  static TlsClient with(X509Bundle certificate, TestAuthority... authorities) {
+  static TlsClient with(X509Bundle certificate, Authority... authorities) {
     return with(certificate, BY_HOST, authorities);
   }
 
   /** Creates a client that also accepts certificates without the server's host name. */
-  static TlsClient ofAnyHost(X509Bundle certificate, TestAuthority... authorities) {
+  static TlsClient ofAnyHost(X509Bundle certificate, Authority... authorities) {
     return with(
         certificate,
         AdvancedTlsX509TrustManager.Verification.CERTIFICATE_ONLY_VERIFICATION,
@@ -65,14 +66,14 @@ final class TlsClient {
   private static TlsClient with(
       X509Bundle certificate,
       AdvancedTlsX509TrustManager.Verification verification,
-      TestAuthority... authorities) {
+      Authority... authorities) {
     TlsClient client = new TlsClient(true, verification);
     client.trust(authorities);
     client.show(certificate);
     return client;
   }
 
-  static TlsClient withoutCertificate(TestAuthority... authorities) {
+  static TlsClient withoutCertificate(Authority... authorities) {
     TlsClient client = new TlsClient(false, BY_HOST);
     client.trust(authorities);
     return client;
@@ -83,12 +84,10 @@ final class TlsClient {
         certificate.getCertificatePath(), certificate.getKeyPair().getPrivate());
   }
 
-  void trust(TestAuthority... authorities) {
+  void trust(Authority... authorities) {
     try {
       trusted.updateTrustCredentials(
-          Arrays.stream(authorities)
-              .map(TestAuthority::certificate)
-              .toArray(X509Certificate[]::new));
+          Arrays.stream(authorities).map(Authority::certificate).toArray(X509Certificate[]::new));
     } catch (IOException | GeneralSecurityException e) {
       throw new IllegalStateException(e);
     }

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.clustertests;
 
+import dev.assetmanagerd.s3server.Authority;
 import io.grpc.netty.NettyChannelBuilder;
 import io.netty.handler.ssl.SslContext;
 import io.netty.pkitesting.X509Bundle;
@@ -8,8 +9,6 @@ import java.io.UncheckedIOException;
 import java.net.http.HttpClient;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Arrays;
 import java.util.Map;
 import java.util.stream.Collectors;
@@ -21,14 +20,14 @@ final class TlsFiles implements Encryption {
   private final Path directory;
   private final TlsClient client;
   private final SslContext grpc;
-  private final TestAuthority first;
+  private final Authority first;
 
   /**
    * @param directory parent of the nodes' directories
    * @param first issuer of the nodes' first certificates
    * @param client identity of the test's clients
    */
-  TlsFiles(Path directory, TestAuthority first, TlsClient client) {
+  TlsFiles(Path directory, Authority first, TlsClient client) {
     this.directory = directory;
     this.first = first;
     this.client = client;
@@ -42,22 +41,17 @@ final class TlsFiles implements Encryption {
   }
 
   /** Replaces the trusted authorities. */
-  void trust(String nodeId, TestAuthority... authorities) {
+  void trust(String nodeId, Authority... authorities) {
     write(
         nodeId,
         "ca.pem",
-        Arrays.stream(authorities).map(TestAuthority::pem).collect(Collectors.joining()));
+        Arrays.stream(authorities).map(Authority::pem).collect(Collectors.joining()));
   }
 
   /** Replaces one file atomically. */
   void write(String nodeId, String name, String content) {
     try {
-      Path file = Files.createDirectories(directory.resolve(nodeId)).resolve(name);
-      Path next = file.resolveSibling(name + ".next");
-      Files.createFile(
-          next, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
-      Files.writeString(next, content);
-      Files.move(next, file, StandardCopyOption.ATOMIC_MOVE);
+      Authority.replace(Files.createDirectories(directory.resolve(nodeId)).resolve(name), content);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

@@ -42,7 +42,8 @@ class CopiesAheadTest {
   @BeforeEach
   void start() throws Exception {
     FileStore disk = Files.getFileStore(directory);
-    Assumptions.assumeFalse(disk.type().equals("xfs") || disk.type().equals("btrfs"));
+    Assumptions.assumeFalse(
+        disk.type().equals("xfs") || disk.type().equals("btrfs"), "does not apply with reflinks");
     service =
         ServiceFixture.with(
             directory,

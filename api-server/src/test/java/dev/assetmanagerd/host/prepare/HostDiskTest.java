@@ -203,7 +203,9 @@ class HostDiskTest {
   }
 
   private void assumeNoReflinks() throws IOException {
-    Assumptions.assumeFalse(Set.of("xfs", "btrfs").contains(Files.getFileStore(temp).type()));
+    Assumptions.assumeFalse(
+        Set.of("xfs", "btrfs").contains(Files.getFileStore(temp).type()),
+        "does not apply with reflinks");
   }
 
   private Path mount(ScratchFileSystem disk) {

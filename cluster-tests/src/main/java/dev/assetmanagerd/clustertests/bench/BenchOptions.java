@@ -1,6 +1,5 @@
 package dev.assetmanagerd.clustertests.bench;
 
-import dev.assetmanagerd.clustertests.olddaemon.OldDaemonData;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -15,10 +14,7 @@ import java.util.List;
  * @param measured measured time of each turn
  * @param kills how often the failover benchmark kills the leader
  * @param uploadBytes size of one upload
- * @param assets numbers of assets at which listing is measured, the small one first
- * @param garbageBenchAssets number of assets in the garbage collection benchmark
- * @param joinBenchLeases number of leases when a node joins
- * @param oldDaemon sizes of the imported database
+ * @param assets number of assets at which memory is measured
  * @param jvmArguments arguments of each node's JVM
  */
 record BenchOptions(
@@ -29,10 +25,7 @@ record BenchOptions(
     Duration measured,
     int kills,
     long uploadBytes,
-    List<Integer> assets,
-    int garbageBenchAssets,
-    int joinBenchLeases,
-    OldDaemonData oldDaemon,
+    int assets,
     List<String> jvmArguments) {
   /** The options behind the documented figures. */
   static BenchOptions full(Path directory, List<String> jvmArguments) {
@@ -44,10 +37,7 @@ record BenchOptions(
         Duration.ofSeconds(3),
         10,
         2L << 30,
-        List.of(10_000, 1_000_000),
         100_000,
-        1_000_000,
-        OldDaemonData.DOCUMENTED,
         jvmArguments);
   }
 
@@ -61,10 +51,7 @@ record BenchOptions(
         Duration.ofSeconds(1),
         2,
         128L << 20,
-        List.of(1_000, 10_000),
         5_000,
-        20_000,
-        new OldDaemonData(5_000, 25_000, 2_500),
         jvmArguments);
   }
 }

@@ -43,18 +43,6 @@ final class ClosedLoop {
     return new ClosedLoop(load, inFlight).run(settle, measured);
   }
 
-  /**
-   * Runs a load and measures it until a task ends.
-   *
-   * @param settle time at the start that is not measured
-   * @param end completes, normally or not, when the task ends
-   * @param atMost time limit of the task
-   */
-  static Measurement runUntil(
-      Load load, int inFlight, Duration settle, CompletableFuture<?> end, Duration atMost) {
-    return new ClosedLoop(load, inFlight).run(settle, () -> await(end, atMost));
-  }
-
   private Measurement run(Duration settle, Duration measured) {
     return run(settle, () -> pause(measured));
   }

@@ -53,7 +53,7 @@ final class ColdBench {
     String asset = SampleAssets.create(cluster.leader(), "cold", 1).get(0);
     String put =
         "{\"key\":\"Y29sZA==\",\"value\":\"%s\"}"
-            .formatted(Base64.getEncoder().encodeToString(new byte[CallBench.ETCD_VALUE_BYTES]));
+            .formatted(Base64.getEncoder().encodeToString(new byte[EtcdCluster.VALUE_BYTES]));
     List<List<String>> rows = new ArrayList<>();
     try (LightHttp node = new LightHttp(cluster.leader().apiAddress());
         LightHttp member = new LightHttp(etcd.leader())) {
@@ -100,7 +100,7 @@ final class ColdBench {
           "writes",
           cluster,
           leader.leases(assets),
-          theirs.etcdPuts(CALLERS, CallBench.ETCD_VALUE_BYTES),
+          theirs.etcdPuts(CALLERS, EtcdCluster.VALUE_BYTES),
           rows);
     }
     if (!onlyWrites) {

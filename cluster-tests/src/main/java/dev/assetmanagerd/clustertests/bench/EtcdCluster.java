@@ -24,6 +24,9 @@ import java.util.stream.Stream;
 
 /** Three etcd servers on loopback with etcd's defaults, which include fsync, for comparison. */
 final class EtcdCluster implements AutoCloseable {
+  /** The approximate size of one lease in the log. */
+  static final int VALUE_BYTES = 110;
+
   private static final int MEMBERS = 3;
 
   private final FreePorts ports;

@@ -6,6 +6,7 @@ import dev.assetmanagerd.clustertests.TestCluster;
 import dev.assetmanagerd.s3server.RealServer;
 import dev.assetmanagerd.s3server.S3Server;
 import java.lang.management.ManagementFactory;
+import java.net.URI;
 import java.nio.file.Path;
 
 /**
@@ -43,7 +44,7 @@ final class FleetBench {
         .invokeInt(new Object[] {PR_FUTEX_HASH, SET_SLOTS, 1L << 15, 0L, 0L});
     S3Server store = RealServer.MINIO.shared();
     ClusterOptions nodes =
-        RolloutBench.onS3(ClusterOptions.of(3, directory), store.newBucket(), store.endpoint());
+        onS3(ClusterOptions.of(3, directory), store.newBucket(), store.endpoint());
     try (TestCluster cluster =
             TestCluster.start(nodes, Path.of(System.getProperty("bench.launcher.new")));
         Agents agents = new Agents(cluster, directory.resolve("agents"), quick ? 30 : 500)) {
@@ -53,5 +54,16 @@ final class FleetBench {
         new FleetWrites(cluster, agents, report).run(options.warmUp(), quick);
       }
     }
+  }
+
+  static ClusterOptions onS3(ClusterOptions nodes, String bucket, URI endpoint) {
+    return nodes
+        .withLastingLeaders()
+        .with("STORAGE_BACKEND", "s3")
+        .with("S3_BUCKET", bucket)
+        .with("S3_ENDPOINT", endpoint.toString())
+        .with("S3_ACCESS_KEY_ID", S3Server.KEY)
+        .with("S3_SECRET_ACCESS_KEY", S3Server.SECRET)
+        .with("SCRUB_RATE", "0");
   }
 }

@@ -1,6 +1,9 @@
 package dev.assetmanagerd.clustertests.bench;
 
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
+import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.api.v1.RegisterAssetRequest;
+import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.clustertests.ClusterOptions;
 import dev.assetmanagerd.clustertests.Node;
 import dev.assetmanagerd.clustertests.ProcessMemory;
@@ -97,7 +100,7 @@ final class FootprintBench {
   }
 
   private void memory() throws Exception {
-    int assets = options.garbageBenchAssets();
+    int assets = options.assets();
     report.heading("Memory");
     report.line(
         "Three nodes with %d assets; then %d calls of Acquire and Release in flight for %d s.",
@@ -144,7 +147,19 @@ final class FootprintBench {
               AssetManagerServiceGrpc.getRegisterAssetMethod(),
               0,
               assets,
-              i -> GarbageBench.asset("asset-" + i, location));
+              i -> asset("asset-" + i, location));
     }
+  }
+
+  private static RegisterAssetRequest asset(String id, String location) {
+    return RegisterAssetRequest.newBuilder()
+        .setId(id)
+        .setName(id)
+        .setType(AssetType.ASSET_TYPE_ROOTFS)
+        .setBackend(StorageBackend.STORAGE_BACKEND_LOCAL)
+        .setLocation(location)
+        .setCreatedBy("bench")
+        .putLabels("image", "image-" + Math.floorMod(id.hashCode(), 100))
+        .build();
   }
 }

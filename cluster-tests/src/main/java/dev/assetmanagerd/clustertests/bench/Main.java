@@ -12,27 +12,12 @@ public final class Main {
       List.of(
           "start",
           "cold",
-          "calls",
-          "gc",
-          "keepalive",
-          "upload",
           "transfer",
-          "list",
-          "search",
           "failover",
-          "pauses",
-          "overload",
-          "observe",
-          "membership",
-          "join",
-          "backup",
-          "s3",
           "prepare",
-          "rollout",
           "fleet",
           "agent",
           "sets",
-          "import",
           "footprint");
 
   /** Parts of "cold" and "fleet". */
@@ -77,27 +62,12 @@ public final class Main {
       case "start" -> new StartBench(options, report, quick).run();
       case "cold" -> new ColdBench(options, report).run(false);
       case "writes" -> new ColdBench(options, report).run(true);
-      case "calls" -> new CallBench(options, report).run();
-      case "gc" -> new GarbageBench(options, report).run();
-      case "keepalive" -> new KeepaliveBench(options, report).run();
-      case "upload" -> new UploadBench(options, report).run();
-      case "list" -> new ListBench(options, report).run();
-      case "search" -> new SearchBench(options, report).run();
-      case "s3" -> new S3Bench(options, report).run();
       case "prepare" -> new PrepareBench(options, report).run();
       case "transfer" -> new TransferBench(options, report, quick).run();
-      case "rollout" -> new RolloutBench(options, report).run();
       case "agent" -> new AgentBench(options, report, quick).run();
       case "fleet", "swarm" -> new FleetBench(options, report, quick).run(name);
       case "sets" -> new SetBench(report, options.directory().resolve("sets")).run();
-      case "import" -> new ImportBench(options, report).run();
-      case "membership" -> new MembershipBench(options, report).run();
-      case "join" -> new JoinBench(options, report).run();
-      case "backup" -> new BackupBench(options, report).run();
-      case "observe" -> new ObserveBench(options, report).run();
-      case "overload" -> new OverloadBench(options, report).run();
       case "footprint" -> new FootprintBench(options, report).run();
-      case "pauses" -> new PauseBench(options, report).run();
       case "failover" -> new FailoverBench(options, report).run();
       default -> throw new IllegalArgumentException(name);
     }

@@ -35,12 +35,12 @@ final class StartBench {
   private static final int VMS_PER_TURN = 15;
   private static final int READY_COPIES = 5;
   private static final String OURS = "this tree";
-  private static final String OLD = "e8447b49";
+  private static final String OLD = "7c82a1b0";
   private static final String KEY = "{\"key\":\"dm0=\"";
   private static final String PUT =
       KEY
           + ",\"value\":\"%s\"}"
-              .formatted(Base64.getEncoder().encodeToString(new byte[CallBench.ETCD_VALUE_BYTES]));
+              .formatted(Base64.getEncoder().encodeToString(new byte[EtcdCluster.VALUE_BYTES]));
 
   private final Report report;
   private final Path directory;

@@ -2,8 +2,8 @@ package dev.assetmanagerd.clustertests.bench;
 
 import dev.assetmanagerd.clustertests.ClusterOptions;
 import dev.assetmanagerd.clustertests.TestCluster;
-import dev.assetmanagerd.s3server.CountingRelay;
 import dev.assetmanagerd.s3server.RealServer;
+import dev.assetmanagerd.s3server.Relay;
 import dev.assetmanagerd.s3server.S3Server;
 import java.io.IOException;
 import java.net.URI;
@@ -56,13 +56,13 @@ final class TransferBench {
 
   private void wire(Path sparse) throws Exception {
     S3Server minio = RealServer.MINIO.shared();
-    try (CountingRelay store = new CountingRelay(minio.endpoint().getPort());
+    try (Relay store = Relay.to(minio.endpoint().getPort());
         TestCluster cluster =
             TestCluster.start(
-                RolloutBench.onS3(
+                FleetBench.onS3(
                     nodes("s3"), minio.newBucket(), URI.create("http://" + store.address())),
                 Path.of(OURS));
-        CountingRelay node = new CountingRelay(cluster.nodes().get(2).apiPort())) {
+        Relay node = Relay.to(cluster.nodes().get(2).apiPort())) {
       List<Path> versions = images.versions(120 * MIB / scale);
       var unused = travel(node, store, versions.get(0), "first", "");
       report.table(
@@ -80,8 +80,7 @@ final class TransferBench {
     }
   }
 
-  private List<String> travel(
-      CountingRelay node, CountingRelay store, Path image, String id, String base)
+  private List<String> travel(Relay node, Relay store, Path image, String id, String base)
       throws Exception {
     String at = " --endpoint " + node.address();
     Path copy = directory.resolve("copy");

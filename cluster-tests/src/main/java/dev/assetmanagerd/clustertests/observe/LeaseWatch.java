@@ -108,13 +108,6 @@ public final class LeaseWatch extends Observer {
     stamps.accept(unixSeconds);
   }
 
-  /**
-   * Returns by how much the wall clocks of the leaders that granted the leases differed, at least.
-   */
-  public synchronized Duration stampsApart() {
-    return Duration.ofSeconds(stamps.getMax() - stamps.getMin());
-  }
-
   private synchronized @Nullable Long missedBy(Watched lease) {
     return lease.missedBy;
   }

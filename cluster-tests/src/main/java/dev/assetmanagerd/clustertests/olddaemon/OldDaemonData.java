@@ -22,8 +22,6 @@ import java.util.Locale;
  * @param leases number of leases, spread over the assets; every other one expires in a day or more
  */
 public record OldDaemonData(int assets, int labels, int leases) {
-  /** The documented size of a large installation. */
-  public static final OldDaemonData DOCUMENTED = new OldDaemonData(100_000, 500_000, 50_000);
 
   /** The old daemon's LOCAL_STORAGE_PATH, with which the locations in its database start. */
   public static final String STORAGE_PATH = "/opt/vm-assets";

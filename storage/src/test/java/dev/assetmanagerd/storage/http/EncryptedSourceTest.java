@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.sun.net.httpserver.HttpServer;
 import com.sun.net.httpserver.HttpsConfigurator;
 import com.sun.net.httpserver.HttpsServer;
+import dev.assetmanagerd.s3server.Authority;
 import dev.assetmanagerd.storage.blob.InvalidLocationException;
 import dev.assetmanagerd.storage.http.HttpSourceException.Kind;
 import java.io.ByteArrayOutputStream;
@@ -13,7 +14,6 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.channels.Channels;
 import java.nio.channels.ReadableByteChannel;
-import java.nio.file.Path;
 import java.security.KeyStore;
 import java.util.List;
 import java.util.Optional;
@@ -28,7 +28,6 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.io.TempDir;
 
 /** TLS connections to a real server with this test's own certificate. */
 @Timeout(60)
@@ -45,8 +44,8 @@ class EncryptedSourceTest {
   }
 
   @BeforeAll
-  static void start(@TempDir Path directory) throws Exception {
-    trusting = contextWithCertificate(directory, "images.test");
+  static void start() throws Exception {
+    trusting = contextWithCertificate("images.test");
     server = HttpsServer.create(loopback(), 0);
     server.setHttpsConfigurator(new HttpsConfigurator(trusting));
     server.setExecutor(THREADS);
@@ -72,31 +71,15 @@ class EncryptedSourceTest {
   }
 
   /** Returns a context that has a new certificate for a host, and trusts no other. */
-  private static SSLContext contextWithCertificate(Path directory, String host) throws Exception {
+  private static SSLContext contextWithCertificate(String host) throws Exception {
     String password = "changeit";
-    Path file = directory.resolve("server.p12");
-    Process keytool =
-        new ProcessBuilder(
-                Path.of(System.getProperty("java.home"), "bin", "keytool").toString(),
-                "-genkeypair",
-                "-keyalg",
-                "EC",
-                "-alias",
-                "server",
-                "-dname",
-                "CN=" + host,
-                "-ext",
-                "san=dns:" + host,
-                "-keystore",
-                file.toString(),
-                "-storetype",
-                "PKCS12",
-                "-storepass",
-                password)
-            .inheritIO()
-            .start();
-    assertThat(keytool.waitFor()).as("keytool").isZero();
-    KeyStore store = KeyStore.getInstance(file.toFile(), password.toCharArray());
+    KeyStore store =
+        Authority.valid()
+            .subject("CN=" + host)
+            .addSanDnsName(host)
+            .setIsCertificateAuthority(true)
+            .buildSelfSigned()
+            .toKeyStore(password.toCharArray());
     KeyManagerFactory keys = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
     keys.init(store, password.toCharArray());
     TrustManagerFactory trust =

@@ -107,7 +107,7 @@ class PlacementAccessTest {
 
   @Test
   void refusedOwnerIsReportedAndLeavesNothing() {
-    assumeFalse(Inode.ownUid() == 0, "root may give files away");
+    assumeFalse(Inode.ownUid() == 0, "does not apply to root, who may give files away");
 
     assertThatExceptionOfType(PlacementException.class)
         .isThrownBy(() -> placement.place(target, List.of(item("disk", COPY)), OF_GUEST))

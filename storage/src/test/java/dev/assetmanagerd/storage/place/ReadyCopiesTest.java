@@ -353,7 +353,9 @@ class ReadyCopiesTest {
     try (ScratchFileSystem disk = ScratchFileSystem.tmpfs(temp, "size=400m,nr_inodes=6")) {
       use(disk.directory());
       try (ReadyCopies open = copies) {
-        assumeTrue(ContentStamp.isPossibleIn(jails), "needs extended attributes on tmpfs");
+        assumeTrue(
+            ContentStamp.isPossibleIn(jails),
+            "does not apply before Linux 6.6: tmpfs lacks extended attributes");
         assertTimeoutPreemptively(
             Duration.ofSeconds(20),
             () -> assertThatIOException().isThrownBy(() -> open.keep(4, vm("any"), image)));

@@ -88,7 +88,7 @@ class RootProbeTest {
 
   @Test
   void refusedOwnerIsReported() throws IOException {
-    assumeFalse(Inode.ownUid() == 0, "root may give files away");
+    assumeFalse(Inode.ownUid() == 0, "does not apply to root, who may give files away");
     assertUnusable(
         Files.createDirectory(temp.resolve("jails")),
         Reason.OWNER_REFUSED,

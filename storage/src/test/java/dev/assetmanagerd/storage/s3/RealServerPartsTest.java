@@ -28,6 +28,6 @@ class RealServerPartsTest extends S3BlobPartsTest {
 
   @Override
   protected void assumeListing() {
-    assumeTrue(kind != RealServer.SEAWEEDFS);
+    assumeTrue(kind != RealServer.SEAWEEDFS, "does not apply to this server");
   }
 }

@@ -63,12 +63,12 @@ class RealServerStoreTest extends BlobStoreContract {
 
   @Override
   protected void assumeSettingAside() {
-    assumeTrue(store().canSetAside(1, false));
+    assumeTrue(store().canSetAside(1, false), "does not apply to this server");
   }
 
   @Override
   protected void assumeAtomicWrites() {
-    assumeTrue(kind != RealServer.RCLONE);
+    assumeTrue(kind != RealServer.RCLONE, "does not apply to this server");
   }
 
   /** versitygw renews its Date header once a second. */
@@ -101,7 +101,9 @@ class RealServerStoreTest extends BlobStoreContract {
 
   @Test
   void wrongRegionIsNamed() {
-    assumeTrue(kind != RealServer.SEAWEEDFS && kind != RealServer.RCLONE, "it takes any region");
+    assumeTrue(
+        kind != RealServer.SEAWEEDFS && kind != RealServer.RCLONE,
+        "does not apply: it takes any region");
     var key = new S3Credentials.Key(S3Server.KEY, S3Server.SECRET);
 
     assertThatThrownBy(

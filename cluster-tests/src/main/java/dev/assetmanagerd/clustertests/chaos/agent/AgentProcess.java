@@ -36,6 +36,17 @@ public final class AgentProcess implements AutoCloseable {
   /** The agent is told of one node, and has to learn the others. */
   public AgentProcess(TestCluster cluster, Path directory, Map<String, String> options)
       throws IOException {
+    this(cluster, directory, options, true);
+  }
+
+  /** Starts an agent that needs neither Python nor a class archive. It cannot be restarted. */
+  public static AgentProcess unsupervised(TestCluster cluster, Path directory) throws IOException {
+    return new AgentProcess(cluster, directory, Map.of(), false);
+  }
+
+  private AgentProcess(
+      TestCluster cluster, Path directory, Map<String, String> options, boolean supervised)
+      throws IOException {
     Node seed = cluster.nodes().get(0);
     Map<String, String> environment = new TreeMap<>();
     Map.of(
@@ -61,9 +72,15 @@ public final class AgentProcess implements AutoCloseable {
             Integer.toString(ports.next()))
         .forEach((name, value) -> environment.put(PREFIX + name, value));
     options.forEach((name, value) -> environment.put(PREFIX + name, value));
-    String script = Resources.toString(Resources.getResource("hold-socket.py"), UTF_8);
-    List<String> command = new ArrayList<>(List.of("python3", "-c", script, "" + port));
-    command.addAll(ProductProgram.command(List.of("agent")));
+    List<String> command = new ArrayList<>();
+    if (supervised) {
+      String script = Resources.toString(Resources.getResource("hold-socket.py"), UTF_8);
+      command.addAll(List.of("python3", "-c", script, "" + port));
+      command.addAll(ProductProgram.command(List.of("agent")));
+    } else {
+      environment.put(PREFIX + "PORT", Integer.toString(port));
+      command.addAll(ProductProgram.command(List.of(), List.of("agent")));
+    }
     log = directory.resolveSibling(directory.getFileName() + ".log");
     supervisor = ChildProcess.start("agent", command, environment, log);
   }

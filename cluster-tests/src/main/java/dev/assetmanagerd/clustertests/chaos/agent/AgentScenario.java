@@ -35,7 +35,7 @@ public enum AgentScenario {
 
   /** Returns the scenarios that an id or the name of a group stands for. */
   public static List<AgentScenario> named(String name) {
-    boolean all = Set.of("agent", "ci", "all").contains(name);
+    boolean all = Set.of("agent", "all").contains(name);
     return Arrays.stream(values()).filter(one -> all || one.id().equals(name)).toList();
   }
 }

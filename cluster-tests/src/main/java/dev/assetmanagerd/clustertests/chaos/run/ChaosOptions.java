@@ -10,7 +10,8 @@ import java.util.Optional;
  * The options of one run.
  *
  * @param nodes number of nodes at the start
- * @param length how long harm is done
+ * @param length the least time for which harm is done
+ * @param faults the least number of faults
  * @param callsPerSecond call rate of all clients together; lower on slow machines
  * @param seed seed of all choices
  * @param directory directory for the run's files
@@ -20,6 +21,7 @@ record ChaosOptions(
     Scenario scenario,
     int nodes,
     Duration length,
+    int faults,
     double callsPerSecond,
     long seed,
     Path directory,
@@ -35,8 +37,9 @@ record ChaosOptions(
         callsPerSecond == WorkloadOptions.USUAL_RATE
             ? ""
             : " --calls-per-second %.0f".formatted(callsPerSecond);
-    return "cluster-tests/chaos %s --nodes %d --seconds %d --seed %d"
-            .formatted(scenario.id(), nodes, length.toSeconds(), seed)
+    String end = faults > 0 ? "--faults " + faults : "--seconds " + length.toSeconds();
+    return "cluster-tests/chaos %s --nodes %d %s --seed %d"
+            .formatted(scenario.id(), nodes, end, seed)
         + rate
         + bug.map(planted -> " --bug " + planted.id()).orElse("");
   }

@@ -78,17 +78,19 @@ final class Harm {
     ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
     long begin = nanoClock.getAsLong();
     long length = options.length().toNanos();
-    long most = LONGER_MAX * Math.max(length, LEAST.toNanos());
+    long most =
+        LONGER_MAX * Math.max(length, LEAST.toNanos() * Math.max(1, options.faults() / LONGER_MAX));
     int rounds = 0;
     try {
       var unused =
           timer.scheduleAtFixedRate(
               () -> {
+                Amounts done = history.amounts().since(before);
                 if (isOver(
                     nanoClock.getAsLong() - begin,
                     length,
                     most,
-                    EnoughCheck.isEnough(history.amounts().since(before)))) {
+                    done.faults() >= options.faults() && EnoughCheck.isEnough(done))) {
                   over.countDown();
                 }
               },

@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
@@ -32,19 +33,6 @@ import picocli.CommandLine.Parameters;
     mixinStandardHelpOptions = true,
     description = "Does harm to clusters under load and checks what they promise.")
 public final class Main implements Callable<Integer> {
-  /**
-   * One minute of each of these faults is enough to trust a change. They share clusters, because
-   * starting and checking one takes longer than a fault. Those that end no process stay among
-   * themselves, because their check for staging files is stricter. The longest runs come first.
-   */
-  private static final List<String> CI =
-      List.of(
-          "ten-failovers",
-          "partition-leader+one-way-leader+flapping+loss",
-          "pause+transfer-storm+clock-steps",
-          "wiped+change-members",
-          "kill-all+fsync-fails",
-          "power-loss");
 
   /** No run that looks for a planted bug starts after this time. */
   private static final Duration FIND_MAX = Duration.ofMinutes(4);
@@ -64,6 +52,11 @@ public final class Main implements Callable<Integer> {
 
   @Option(names = "--minutes", description = "The same in minutes.")
   private long minutes;
+
+  @Option(
+      names = "--faults",
+      description = "Ends each run after so many faults, instead of by time.")
+  private int faults;
 
   @Option(
       names = "--seed",
@@ -103,13 +96,8 @@ public final class Main implements Callable<Integer> {
               + " machines that others keep busy.")
   private boolean secondTry;
 
-  @Option(
-      names = "--begin-within",
-      paramLabel = "MINUTES",
-      description = "Leaves out, and lists, the runs that could only begin later.")
-  private long beginWithinMinutes = Long.MAX_VALUE;
-
-  private final long start = System.nanoTime();
+  /** First tries that were too slow. The report lists them, too. */
+  private final List<RunsReport.Run> firstTries = new CopyOnWriteArrayList<>();
 
   private Main() {}
 
@@ -125,6 +113,14 @@ public final class Main implements Callable<Integer> {
       Nemeses.all().forEach(n -> System.out.printf("%-20s %s%n", n.id(), n.does()));
       AgentScenario.named("agent").forEach(n -> System.out.printf("%-20s %s%n", n.id(), n.does()));
       return 0;
+    }
+    if (names.contains("ci")) {
+      long seed = chosenSeed.orElse(anySeed);
+      names =
+          names.stream()
+              .flatMap(name -> name.equals("ci") ? Rotation.of(seed).stream() : Stream.of(name))
+              .toList();
+      System.out.printf("seed %d: %s%n", seed, String.join(" ", names));
     }
     return names.contains("bugs") ? report(List.of(), bugs()) : all();
   }
@@ -156,7 +152,8 @@ public final class Main implements Callable<Integer> {
       System.out.printf(
           "AGAIN     %s; %s%s",
           name, ended.run().remark(), Recap.of(ended.run(), ended.verdicts()));
-      return ended(name, runs.run(scenario));
+      firstTries.add(ended.run());
+      return ended(name + ", second try", runs.run(scenario));
     }
     return ended;
   }
@@ -201,6 +198,8 @@ public final class Main implements Callable<Integer> {
     if (secondTry && result.isMerelySlow()) {
       System.out.printf(
           "AGAIN     %s; %s, see %s%n", name, result.notKept(), result.options().directory());
+      firstTries.add(run(result.word(), name, result, result.notKept().toString()));
+      name += ", second try";
       result = told(options(scenario, runSeed, planted));
     }
     String remark =
@@ -228,9 +227,7 @@ public final class Main implements Callable<Integer> {
     if (missing.isPresent()) {
       return without(!requireAll, "LEFT OUT", name, missing.get());
     }
-    if (Duration.ofNanos(System.nanoTime() - start).toMinutes() >= beginWithinMinutes) {
-      return without(true, "LEFT OUT", name, "no time was left");
-    }
+
     return caught(name, run);
   }
 
@@ -260,7 +257,8 @@ public final class Main implements Callable<Integer> {
       for (Future<Ended> end : ends) {
         all.add(end.get());
       }
-      RunsReport report = new RunsReport(all.stream().map(Ended::run).toList());
+      RunsReport report =
+          new RunsReport(Stream.concat(firstTries.stream(), all.stream().map(Ended::run)).toList());
       report.write(target());
       System.out.println();
       System.out.print(report.markdown());
@@ -324,7 +322,6 @@ public final class Main implements Callable<Integer> {
         .flatMap(
             name ->
                 switch (name) {
-                  case "ci" -> CI.stream().map(Scenario::named);
                   case "all" -> Nemeses.all().stream().map(Scenario::of);
                   default ->
                       AgentScenario.named(name).isEmpty()
@@ -338,7 +335,14 @@ public final class Main implements Callable<Integer> {
     Duration length = minutes > 0 ? Duration.ofMinutes(minutes) : Duration.ofSeconds(seconds);
     String name = scenario.id() + "-" + nodes + "-" + runSeed + "-" + System.currentTimeMillis();
     return new ChaosOptions(
-        scenario, nodes, length, callsPerSecond, runSeed, target().resolve(name), planted);
+        scenario,
+        nodes,
+        faults > 0 ? Duration.ZERO : length,
+        faults,
+        callsPerSecond,
+        runSeed,
+        target().resolve(name),
+        planted);
   }
 
   private static Path target() {

@@ -52,28 +52,10 @@ public record WorkloadOptions(
         Optional.empty());
   }
 
-  /** Returns a copy with this number of clients. */
-  public WorkloadOptions withClients(int newClients) {
-    return new WorkloadOptions(
-        newClients, assets, callsPerSecond, seed, callMax, patience, jails, blobs);
-  }
-
-  /** Returns a copy with this number of assets. */
-  public WorkloadOptions withAssets(int newAssets) {
-    return new WorkloadOptions(
-        clients, newAssets, callsPerSecond, seed, callMax, patience, jails, blobs);
-  }
-
   /** Returns a copy with this call rate. */
   public WorkloadOptions withCallsPerSecond(double newCallsPerSecond) {
     return new WorkloadOptions(
         clients, assets, newCallsPerSecond, seed, callMax, patience, jails, blobs);
-  }
-
-  /** Returns a copy with these time limits. */
-  public WorkloadOptions withBounds(Duration newCallMax, Duration newPatience) {
-    return new WorkloadOptions(
-        clients, assets, callsPerSecond, seed, newCallMax, newPatience, jails, blobs);
   }
 
   /** Returns a copy that prepares assets into this directory. */

@@ -63,6 +63,7 @@ final class ChaosResultTest {
             Scenario.named("pause"),
             3,
             Duration.ofSeconds(1),
+            0,
             1,
             1,
             Path.of("none"),

@@ -52,6 +52,7 @@ class ChaosRunTest {
             Scenario.named(bug.scenario()),
             3,
             Duration.ofSeconds(10),
+            0,
             WorkloadOptions.USUAL_RATE,
             seed,
             directory.resolve("seed-" + seed),

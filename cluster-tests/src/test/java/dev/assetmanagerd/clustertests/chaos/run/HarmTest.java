@@ -31,6 +31,7 @@ final class HarmTest {
             Scenario.named("pause"),
             3,
             Duration.ofSeconds(1),
+            0,
             WorkloadOptions.USUAL_RATE,
             1,
             Path.of("none"),

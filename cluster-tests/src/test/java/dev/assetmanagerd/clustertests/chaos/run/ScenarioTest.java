@@ -2,9 +2,13 @@ package dev.assetmanagerd.clustertests.chaos.run;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.assetmanagerd.clustertests.chaos.agent.AgentScenario;
 import dev.assetmanagerd.clustertests.chaos.nemesis.Need;
 import dev.assetmanagerd.clustertests.chaos.nemesis.Nemeses;
 import dev.assetmanagerd.clustertests.chaos.nemesis.Nemesis;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 final class ScenarioTest {
@@ -28,5 +32,19 @@ final class ScenarioTest {
         .extracting(phase -> phase.get(0).id())
         .containsExactly("loss", "clock-steps");
     assertThat(joined.needs()).containsExactlyInAnyOrder(Need.LINKS, Need.CLOCKS);
+  }
+
+  @Test
+  void ciAlwaysHasKillsPartitionsAndAnOutageAndReachesEveryOtherFault() {
+    Set<String> reached = new HashSet<>();
+    for (long seed = 0; seed < 50; seed++) {
+      List<String> ids = List.of(String.join("+", Rotation.of(seed)).split("\\+"));
+      assertThat(ids)
+          .contains("kill-all", "partition-leader", "agent-offline")
+          .doesNotHaveDuplicates();
+      reached.addAll(ids);
+    }
+    assertThat(Nemeses.all()).allMatch(nemesis -> reached.contains(nemesis.id()));
+    assertThat(AgentScenario.values()).allMatch(scenario -> reached.contains(scenario.id()));
   }
 }

@@ -1,26 +1,31 @@
-package dev.assetmanagerd.clustertests;
+package dev.assetmanagerd.s3server;
 
 import io.netty.pkitesting.CertificateBuilder;
 import io.netty.pkitesting.X509Bundle;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.function.UnaryOperator;
 
 /** A certificate authority for one test. Thread-safe. */
-final class TestAuthority {
+public class Authority {
   private static final Duration DAY = Duration.ofDays(1);
 
   private final X509Bundle bundle;
 
-  TestAuthority(String name) {
+  public Authority(String name) {
     bundle =
         built(
             () -> valid().subject("CN=" + name).setIsCertificateAuthority(true).buildSelfSigned());
   }
 
   /** Issues a certificate for a node on loopback. */
-  X509Bundle node(String id) {
+  public X509Bundle node(String id) {
     return issue(
         certificate ->
             certificate
@@ -30,37 +35,47 @@ final class TestAuthority {
   }
 
   /** Issues a certificate for a client that is not a node. */
-  X509Bundle client(String name) {
+  public X509Bundle client(String name) {
     return issue(certificate -> certificate.subject("CN=" + name).addSanDnsName(name));
   }
 
-  X509Bundle issue(UnaryOperator<CertificateBuilder> change) {
+  public X509Bundle issue(UnaryOperator<CertificateBuilder> change) {
     return built(() -> change.apply(valid()).buildIssuedBy(bundle));
   }
 
-  X509Certificate certificate() {
+  public X509Certificate certificate() {
     return bundle.getCertificate();
   }
 
-  String pem() {
+  public String pem() {
     return bundle.getCertificatePEM();
   }
 
   /** Returns the template of a certificate that is valid from yesterday until tomorrow. */
-  static CertificateBuilder valid() {
+  public static CertificateBuilder valid() {
     Instant now = Instant.now();
     return new CertificateBuilder().ecp256().notBefore(now.minus(DAY)).notAfter(now.plus(DAY));
   }
 
-  interface Built {
+  public interface Built {
     X509Bundle build() throws Exception;
   }
 
-  static X509Bundle built(Built builder) {
+  public static X509Bundle built(Built builder) {
     try {
       return builder.build();
     } catch (Exception e) {
       throw new IllegalStateException("no certificate", e);
     }
+  }
+
+  /** Replaces a file atomically. Only its owner can read the new one. */
+  public static void replace(Path file, String content) throws IOException {
+    Path next = file.resolveSibling(file.getFileName() + ".next");
+    Files.deleteIfExists(next);
+    Files.createFile(
+        next, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
+    Files.writeString(next, content);
+    Files.move(next, file, StandardCopyOption.ATOMIC_MOVE);
   }
 }

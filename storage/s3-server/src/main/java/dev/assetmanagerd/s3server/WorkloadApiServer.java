@@ -1,4 +1,4 @@
-package dev.assetmanagerd.tls;
+package dev.assetmanagerd.s3server;
 
 import com.google.protobuf.ByteString;
 import io.grpc.Metadata;
@@ -37,12 +37,12 @@ import org.jspecify.annotations.Nullable;
  * A SPIFFE agent that tests control, with the Workload API on a Unix socket. It can be stopped and
  * started again. Thread-safe.
  */
-public final class TestAgent implements AutoCloseable {
+public final class WorkloadApiServer implements AutoCloseable {
   private static final Metadata.Key<String> HEADER =
       Metadata.Key.of("workload.spiffe.io", Metadata.ASCII_STRING_MARSHALLER);
 
   private final Path socket;
-  private final TestAuthority authority;
+  private final Authority authority;
   private final EventLoopGroup thread =
       new MultiThreadIoEventLoopGroup(1, NioIoHandler.newFactory());
   private final List<StreamObserver<X509SVIDResponse>> watchers = new ArrayList<>();
@@ -53,7 +53,7 @@ public final class TestAgent implements AutoCloseable {
    * @param directory directory of the socket; needs a short path
    * @param authority issues the certificates
    */
-  public TestAgent(Path directory, TestAuthority authority) {
+  public WorkloadApiServer(Path directory, Authority authority) {
     this.socket = directory.resolve("agent.sock");
     this.authority = authority;
   }
@@ -64,7 +64,7 @@ public final class TestAgent implements AutoCloseable {
   }
 
   /** Opens the socket. */
-  public synchronized TestAgent start() throws IOException {
+  public synchronized WorkloadApiServer start() throws IOException {
     Files.deleteIfExists(socket);
     server =
         NettyServerBuilder.forAddress(UnixDomainSocketAddress.of(socket))
@@ -101,7 +101,7 @@ public final class TestAgent implements AutoCloseable {
   }
 
   /** Issues an identity and sends it to all clients. */
-  public X509Certificate issue(String id, Duration life) throws Exception {
+  public X509Certificate issue(String id, Duration life) throws CertificateEncodingException {
     X509Bundle svid = svid(authority, id, life);
     send(
         X509SVID
@@ -109,14 +109,13 @@ public final class TestAgent implements AutoCloseable {
             .setSpiffeId(id)
             .setX509Svid(ByteString.copyFrom(svid.getCertificate().getEncoded()))
             .setX509SvidKey(ByteString.copyFrom(svid.getKeyPair().getPrivate().getEncoded()))
-            .setBundle(ByteString.copyFrom(authority.itself().getEncoded()))
+            .setBundle(ByteString.copyFrom(authority.certificate().getEncoded()))
             .build());
     return svid.getCertificate();
   }
 
   /** Issues an SVID that is valid since 10 s ago. */
-  public static X509Bundle svid(TestAuthority authority, String id, Duration life)
-      throws Exception {
+  public static X509Bundle svid(Authority authority, String id, Duration life) {
     Instant now = Instant.now();
     return authority.issue(
         certificate ->

@@ -1,21 +1,16 @@
 package dev.assetmanagerd.cli;
 
-import com.google.common.io.ByteStreams;
+import dev.assetmanagerd.s3server.Relay;
 import java.io.IOException;
 import java.io.RandomAccessFile;
-import java.net.InetAddress;
-import java.net.ServerSocket;
-import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.util.Random;
-import java.util.concurrent.Callable;
-import java.util.concurrent.FutureTask;
 
 /** Passes an upload on to a node, and changes the uploaded file on the way. */
-final class RewritingRelay {
+final class ChangingFile {
   /** More than the buffers between the command and the relay hold. */
   private static final int SIZE = 12 << 20;
 
@@ -43,7 +38,7 @@ final class RewritingRelay {
     }
   }
 
-  private RewritingRelay() {}
+  private ChangingFile() {}
 
   /** Fills the file and uploads it. Changes it once the command has sent so many bytes. */
   static CliRun upload(int nodePort, Path file, Change change, int afterBytes, String options)
@@ -51,26 +46,10 @@ final class RewritingRelay {
     byte[] noise = new byte[SIZE]; // does not shrink on the way, and is new to the node
     NOISE.nextBytes(noise);
     Files.write(file, noise);
-    InetAddress loopback = InetAddress.getLoopbackAddress();
-    try (ServerSocket relay = new ServerSocket(0, 1, loopback);
-        Socket node = new Socket(loopback, nodePort)) {
-      inBackground(
-          () -> {
-            try (Socket command = relay.accept()) {
-              inBackground(() -> node.getInputStream().transferTo(command.getOutputStream()));
-              ByteStreams.limit(command.getInputStream(), afterBytes)
-                  .transferTo(node.getOutputStream());
-              change.applyTo(file);
-              return command.getInputStream().transferTo(node.getOutputStream());
-            }
-          });
-      String line = "asset upload %s --type rootfs --endpoint 127.0.0.1:%d%s";
-      return CliRun.of(line.formatted(file, relay.getLocalPort(), options).split(" ", -1));
+    try (Relay relay = Relay.to(nodePort)) {
+      relay.after(afterBytes, () -> change.applyTo(file));
+      String line = "asset upload %s --type rootfs --endpoint %s%s";
+      return CliRun.of(line.formatted(file, relay.address(), options).split(" ", -1));
     }
-  }
-
-  /** The task ends when the sockets are closed. */
-  private static void inBackground(Callable<Long> task) {
-    new Thread(new FutureTask<>(task)).start();
   }
 }

@@ -1,0 +1,124 @@
+# shellcheck shell=bash disable=SC2154 # run sets seed and work, and tools.sh sets tools
+# The stages of .ci/run. Each can run alone.
+
+last_release=7c82a1b0
+older_releases=(867e25fe e8447b49 e804278)
+
+# Builds everything with the packages, once in a run. New jars would need new class archives.
+build() {
+  [[ -e $work/built ]] || mvn -B -ntp -q package -Pfull -DskipTests
+  touch "$work/built"
+}
+
+# Runs tests of any tag. Options that select them follow the module.
+tests_of() { # MODULE OPTION...
+  mvn -B -ntp package -am -DexcludedGroups= -Dsurefire.failIfNoSpecifiedTests=false -pl "$@"
+}
+
+copy_sources() { # DIRECTORY
+  mkdir -p "$1"
+  git ls-files -z --cached --others --exclude-standard | tar -c --null --ignore-failed-read -T - | tar -x -C "$1"
+}
+
+stage_quick() { mvn -B -ntp verify; }
+
+stage_lint() {
+  renice -n 19 -p $BASHPID >/dev/null
+  deploy/prometheus/check
+  deploy/grafana/check
+  deploy/ansible/check
+  shellcheck -x .ci/* proto/generate-go cluster-tests/clients/run-examples.sh cluster-tests/pull/{fetch-debian,make-programs} \
+    api-server/src/main/resources/dev/assetmanagerd/rootfs/init.sh docs/examples/{upload-debian-kernel,qemu-vm}
+  flake8 --max-line-length 120 docs/examples deploy/ansible/roles
+  gofmt -d cluster-tests/pull/probe docs/examples/go | diff /dev/null -
+  CGO_ENABLED=0 go vet cluster-tests/pull/probe/main.go
+  cluster-tests/console/check
+  # Maven would not compile again what other stages have built.
+  copy_sources "$work/lint"
+  cd "$work/lint" && mvn -B -ntp -T1 -Plint test-compile
+}
+
+stage_slow() {
+  use_s3 minio
+  use_guests
+  use_release $last_release
+  use_newer_jdk
+  mvn -B -ntp verify -Pfull -Dgroups='slow | histories' -DexcludedGroups='images | scale'
+  touch "$work/built"
+}
+
+stage_package() {
+  build
+  deploy/package/check
+}
+
+chaos() {
+  build
+  use_newer_jdk
+  cluster-tests/chaos --require-all --at-once 2 "$@"
+}
+
+stage_chaos() { chaos ci --faults 2 --seed "$seed" --second-try; }
+
+stage_faults() { chaos all --faults 2 --seed "$seed" --second-try; }
+
+stage_bugs() { chaos bugs; }
+
+stage_conformance() {
+  build
+  use_newer_jdk
+  cluster-tests/conformance/run.sh
+}
+
+stage_clients() {
+  build
+  cluster-tests/clients/run-against-dev.sh
+}
+
+stage_s3() {
+  use_s3 garage versitygw seaweedfs rclone
+  tests_of api-server -Dtest='Real*Server*Test,RepairInObjectStoreTest'
+}
+
+stage_images() {
+  use_guests
+  use_newer_jdk
+  tests_of cluster-tests -Dtest=ContainerImageTest
+}
+
+stage_releases() {
+  local commit
+  for commit in "${older_releases[@]}"; do
+    use_release "$commit"
+    tests_of cluster-tests -Dtest=RollingUpgradeTest
+  done
+}
+
+# Some tests check what only other users than root are refused.
+stage_unprivileged() {
+  build
+  copy_sources "$work/home/source"
+  cp -r ~/.m2 "$work/home/"
+  chown -R nobody "$work/home"
+  chmod o+x "$work"
+  setpriv --reuid=nobody --regid=nogroup --clear-groups \
+    env -C "$work/home/source" -u ASSETMANAGERD_TEST_STRICT -u ASSETMANAGERD_TEST_TIMES HOME="$work/home" \
+    MAVEN_OPTS="${MAVEN_OPTS:-} -Duser.home=$work/home" mvn -B -ntp verify
+}
+
+stage_scale() { tests_of raft-statemachine -Dgroups=scale -Dscale=true; }
+
+stage_nfs() {
+  build
+  cluster-tests/nfs/run
+}
+
+stage_ansible() {
+  apt_install systemd-container openssh-client
+  build
+  # The version of a package comes from git.
+  git clone -q . "$work/release"
+  git -C "$work/release" checkout -q $last_release
+  (cd "$work/release" && mvn -B -ntp -q package -Pfull -DskipTests -pl deploy/package -am)
+  deploy/ansible/tests/run {"$work/release",.}/deploy/package/target/assetmanagerd_*_all.deb
+}

@@ -1,0 +1,63 @@
+# shellcheck shell=bash
+# Installs what the stages need. Each function keeps what an earlier run has installed.
+
+tools=${CI_TOOLS:-${XDG_CACHE_HOME:-$HOME/.cache}/assetmanagerd-tests}
+export PATH=$tools/bin:$PATH DEBIAN_FRONTEND=noninteractive
+
+apt_install() { apt-get install -y -qq --no-install-recommends -o Dpkg::Options::=--force-unsafe-io "$@" >/dev/null; }
+
+# Loop-mounted XFS stands for full and frozen disks and for reflinks. libfaketime gives each node its own wall clock,
+# network namespaces with nftables give it a host, and strace makes its disk fail.
+stage_tools() {
+  local tool
+  [[ $UID == 0 ]] || { echo "CI needs root; mvn verify does not"; exit 1; }
+  for tool in apt-get mvn go node npm npx micromamba; do
+    command -v $tool >/dev/null || { echo "CI needs $tool on the PATH"; exit 1; }
+  done
+  mkdir -p "$tools/bin"
+  apt-get update -qq
+  apt_install e2fsprogs xfsprogs mount curl procps faketime iproute2 nftables strace jq python3 openssl systemd \
+    prometheus chromium chromium-driver ansible-core ansible-lint docker-registry skopeo umoci busybox-static \
+    qemu-system-x86 qemu-utils mmdebstrap kmod cpio lz4 xz-utils zstd tinyproxy-bin shellcheck flake8 \
+    protobuf-compiler libprotobuf-dev
+}
+
+# Runs a command that fills $tools/NAME, unless it has succeeded before.
+once() { # NAME COMMAND...
+  [[ ! -e $tools/$1/.done ]] || return 0
+  rm -rf "${tools:?}/$1"
+  mkdir -p "$tools/$1"
+  "${@:2}"
+  touch "$tools/$1/.done"
+}
+
+use_s3() { # SERVER...
+  local name="s3 $*"
+  name=${name// /-}
+  once "$name" storage/s3-server/install "$tools/$name" "$@"
+  export ASSETMANAGERD_TEST_S3="$*" PATH=$tools/$name/bin:$PATH
+}
+
+# Debian's kernel, and an image with nginx.
+use_guests() {
+  once oras micromamba create -q -y -p "$tools/oras/conda" -c conda-forge oras
+  ln -sf ../oras/conda/bin/oras "$tools/bin/"
+  once debian cluster-tests/pull/fetch-debian "$tools/debian"
+  once kernel dpkg-deb -x "$tools"/debian/linux-image-*.deb "$tools/kernel"
+  ASSETMANAGERD_TEST_KERNEL=$(echo "$tools"/kernel/boot/vmlinuz-*)
+  export ASSETMANAGERD_TEST_KERNEL ASSETMANAGERD_TEST_DEBIAN=$tools/debian
+}
+
+use_release() { # COMMIT
+  once "$1" cluster-tests/fixtures/build-release "$1" "$tools/$1"
+  export ASSETMANAGERD_TEST_OLD_TREE=$tools/$1
+}
+
+# The program is compiled for Java 17, and has to run on newer JDKs, too.
+use_newer_jdk() {
+  JAVA_HOME=$(compgen -G '/usr/lib/jvm/*-25-*' | head -n 1) || {
+    once jdk micromamba create -q -y -p "$tools/jdk/conda" -c conda-forge openjdk=25
+    JAVA_HOME=$tools/jdk/conda/lib/jvm
+  }
+  export JAVA_HOME
+}
