@@ -78,7 +78,7 @@ public final class AgentProcess implements AutoCloseable {
       command.addAll(List.of("python3", "-c", script, "" + port));
       command.addAll(ProductProgram.command(List.of("agent")));
     } else {
-      environment.put(PREFIX + "PORT", Integer.toString(port));
+      environment.put(PREFIX + "AGENT_PORT", Integer.toString(port));
       command.addAll(ProductProgram.command(List.of(), List.of("agent")));
     }
     log = directory.resolveSibling(directory.getFileName() + ".log");
