@@ -133,7 +133,7 @@
     <excludedGroups>slow</excludedGroups>
     <groups/>
     <histories.count>40</histories.count>
-    <test.forks>2</test.forks>
+    <test.forks>3</test.forks>
     <test.jvm.args/>
     <!-- Tests print to target/surefire-reports. OutputOfFailures shows that for those that fail. -->
     <maven.test.redirectTestOutputToFile>true</maven.test.redirectTestOutputToFile>
@@ -669,7 +669,7 @@
       <properties>
         <excludedGroups/>
         <histories.count>1000</histories.count>
-        <test.forks>3</test.forks> <!-- slow tests wait more than they compute -->
+        <test.forks>4</test.forks> <!-- slow tests wait more than they compute -->
       </properties>
     </profile>
     <profile>

@@ -43,7 +43,7 @@ stage_slow() {
   use_guests
   use_release $last_release
   use_newer_jdk
-  mvn -B -ntp verify -Pfull -Dgroups='slow | histories' -DexcludedGroups='images | scale'
+  mvn -B -ntp verify -Pfull -Dgroups='slow | histories' -DexcludedGroups='images | console | fuzz | bugs | scale'
   touch "$work/built"
 }
 
@@ -62,7 +62,14 @@ stage_chaos() { chaos ci --faults 2 --seed "$seed" --second-try; }
 
 stage_faults() { chaos all --faults 2 --seed "$seed" --second-try; }
 
-stage_bugs() { chaos bugs; }
+stage_bugs() {
+  tests_of cluster-tests -Dgroups=bugs
+  chaos bugs
+}
+
+stage_console() { tests_of cluster-tests -Dgroups=console; }
+
+stage_fuzz() { tests_of api-server -Dgroups=fuzz; }
 
 stage_conformance() {
   build

@@ -498,6 +498,16 @@ groups:
           description: It did so within the last 15 minutes. VMs may have started from an image that was rolled back or deleted.
           runbook_url: docs/runbooks/AgentAnswersOffline.md
 
+      - alert: AgentSnapshotPending
+        expr: assetmanager_agent_snapshots_pending_age_seconds > 600
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: Only the host of {{ $labels.instance }} has a snapshot
+          description: It has waited for its upload for over 10 minutes, and would be lost with the host's disk.
+          runbook_url: docs/runbooks/AgentSnapshotPending.md
+
       - alert: AgentStateFileFailing
         expr: assetmanager_agent_state_file_failed == 1
         for: 5m

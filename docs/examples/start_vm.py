@@ -69,7 +69,7 @@ def run(agent, channel, directory, *command):
     session = call(agent + LEASES + "OpenSession", {"host": "example", "ttlSeconds": 30})["session"]["id"]
     threading.Thread(target=keep_alive, args=(agent, session), daemon=True).start()
     try:
-        prepared = call(
+        call(
             agent + ASSETS + "PrepareAssets",
             {"assetIds": [channel], "targetPath": directory, "preparedFor": vm},
             {"Assetmanager-Session": session},
@@ -79,11 +79,12 @@ def run(agent, channel, directory, *command):
             agent + SETS + "PublishSnapshot",
             {
                 "directory": directory,
-                "parent": prepared["channelAssets"][channel],
+                "vm": {"name": vm},  # keeps the snapshot until DeleteVm
                 "files": [{"name": "memory", "shared": True}, {"name": "state"}, {"name": "disk"}],
-                "lease": {"acquiredBy": "paused-" + vm},
             },
         )
+        for warning in snapshot.get("warnings", []):
+            print(warning, file=sys.stderr)
         call(agent + SETS + "AwaitSnapshot", {"id": snapshot["id"]})
         print(snapshot["id"])
     finally:

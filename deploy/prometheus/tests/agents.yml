@@ -152,6 +152,26 @@ tests:
         alertname: AgentAnswersOffline
         exp_alerts: []
 
+  - name: AgentSnapshotPending  # h2 always has some, and uploads them
+    interval: 1m
+    input_series:
+      - series: 'assetmanager_agent_snapshots_pending_age_seconds{cluster="a", job="assetmanagerd-agent", instance="h1"}'
+        values: '0+60x20'
+      - series: 'assetmanager_agent_snapshots_pending_age_seconds{cluster="a", job="assetmanagerd-agent", instance="h2"}'
+        values: '30x20'
+    alert_rule_test:
+      - eval_time: 9m
+        alertname: AgentSnapshotPending
+        exp_alerts: []
+      - eval_time: 14m
+        alertname: AgentSnapshotPending
+        exp_alerts:
+          - exp_labels: {cluster: a, job: assetmanagerd-agent, instance: h1, severity: warning}
+            exp_annotations:
+              summary: Only the host of h1 has a snapshot
+              description: It has waited for its upload for over 10 minutes, and would be lost with the host's disk.
+              runbook_url: docs/runbooks/AgentSnapshotPending.md
+
   - name: AgentStateFileFailing  # h2 replaces a damaged file
     interval: 1m
     input_series:

@@ -79,8 +79,7 @@ func run(url, channel, directory string, command []string) (err error) {
 
 	prepare := connect.NewRequest(&assetv1.PrepareAssetsRequest{AssetIds: []string{channel}, TargetPath: directory, PreparedFor: vm})
 	prepare.Header().Set("Assetmanager-Session", opened.Session.Id)
-	prepared, err := call(assets.PrepareAssets, prepare)
-	if err != nil {
+	if _, err := call(assets.PrepareAssets, prepare); err != nil {
 		return err
 	}
 
@@ -92,12 +91,14 @@ func run(url, channel, directory string, command []string) (err error) {
 
 	snapshot, err := call(sets.PublishSnapshot, connect.NewRequest(&setv1.PublishSnapshotRequest{
 		Directory: directory,
-		Parent:    prepared.ChannelAssets[channel],
+		Vm:        &setv1.Vm{Name: vm}, // keeps the snapshot until DeleteVm
 		Files:     []*setv1.SnapshotFile{{Name: "memory", Shared: true}, {Name: "state"}, {Name: "disk"}},
-		Lease:     &setv1.SnapshotLease{AcquiredBy: "paused-" + vm},
 	}))
 	if err != nil {
 		return err
+	}
+	for _, warning := range snapshot.Warnings {
+		fmt.Fprintln(os.Stderr, warning)
 	}
 	if _, err := call(sets.AwaitSnapshot, connect.NewRequest(&setv1.AwaitSnapshotRequest{Id: snapshot.Id})); err != nil {
 		return err

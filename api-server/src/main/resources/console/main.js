@@ -8,6 +8,7 @@ import { assets } from "./pages/assets.js";
 import { audit } from "./pages/audit.js";
 import { backups } from "./pages/backups.js";
 import { builds } from "./pages/builds.js";
+import { sets } from "./pages/sets.js";
 import { channel, channels } from "./pages/channels.js";
 import { cluster } from "./pages/cluster.js";
 import { garbage } from "./pages/garbage.js";
@@ -56,6 +57,7 @@ function show() {
       channels,
       hosts,
       leases,
+      sets,
       builds,
       storage,
       cluster,

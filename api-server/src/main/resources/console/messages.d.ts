@@ -211,6 +211,10 @@ interface Responses {
   "prefetch/LocateAsset": { asset: Asset; hosts?: Host[] };
   "prefetch/PrefetchAsset": object;
   "quota/ListQuotas": { quotas?: Quota[] };
+  "set/ListSets": {
+    sets?: { asset: Asset; vm?: string; parent?: string; state: string; fullBytes?: string; storedBytes?: string }[];
+    nextPageToken?: string;
+  };
   "set/GetSet": { manifest: { variants: { requires?: Labels; files: SetFile[] }[] }; members?: Asset[] };
   "search/FindAssets": { assets?: Asset[]; total: Int; moreThanTotal?: boolean };
   "signature/GetSignatures": { signatures?: string[]; rule?: string; refusal?: string };

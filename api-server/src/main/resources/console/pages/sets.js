@@ -1,7 +1,34 @@
-// What the page of an asset shows about sets.
+// The list of sets, and what the page of an asset shows about sets.
 import { call, ifFound } from "../api.js";
-import { assetLink, card, command, h, labels, quoted, state, table } from "../dom.js";
-import { number, size } from "../format.js";
+import { assetLink, card, command, h, labels, nextPage, note, quoted, state, table, title } from "../dom.js";
+import { number, size, time } from "../format.js";
+import { live } from "../live.js";
+
+/** @param {Record<string, string>} query */
+export const sets = (query) => [
+  title("Sets"),
+  card(
+    "Sets and snapshots",
+    live(["ASSET", "CLOCK"], async () => {
+      const page = await call("set/ListSets", { pageSize: 100, pageToken: query.page });
+      const stored = (page.sets ?? []).reduce((sum, set) => sum + number(set.storedBytes), 0);
+      return [
+        table("sets", page.sets, {
+          Id: (set) => assetLink(set.asset.id),
+          VM: (set) => set.vm ?? "",
+          Parent: (set) => set.parent ?? "",
+          Created: (set) => time(set.asset.createdAt),
+          State: (set) => state(set.state, set.state === "error" ? "bad" : set.state === "expired" ? "warn" : "good"),
+          "Full size": (set) => size(set.fullBytes),
+          Stored: (set) => size(set.storedBytes),
+        }),
+        stored > 0 && note(`These store ${size(stored)}. Bytes that several sets share count for one of them.`),
+        nextPage("sets", query, page.nextPageToken),
+      ];
+    }),
+    command("set list"),
+  ),
+];
 
 /** @param {Asset} asset */
 export const isSet = (asset) => asset.type === "ASSET_TYPE_SET";

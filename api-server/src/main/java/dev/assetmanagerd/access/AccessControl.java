@@ -15,6 +15,7 @@ import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
 
@@ -81,6 +82,11 @@ public final class AccessControl implements ServerInterceptor {
       if (Collections.disjoint(rule.roles(), checked.roles())) {
         return refuse(call, headers, caller.name(), lacking(method, rule, checked));
       }
+    }
+    if (known.isEmpty()
+        && named.filter(one -> one.roles().equals(Set.of(Role.READER))).isPresent()) {
+      // Without TLS, nothing proves whom an agent names. Its word is enough to withhold secrets.
+      caller = new Caller(caller.name(), Set.of(Role.READER));
     }
     Context context = caller.attachTo(Context.current());
     if (known.isEmpty() || passedOn || !rule.changes()) {

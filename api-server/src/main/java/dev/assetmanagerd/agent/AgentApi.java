@@ -11,6 +11,7 @@ import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
 import dev.assetmanagerd.api.v1.QueryAssetsRequest;
 import dev.assetmanagerd.api.v1.QueryAssetsResponse;
 import dev.assetmanagerd.api.v1.ReleaseAssetRequest;
+import dev.assetmanagerd.api.v1.ReleaseAssetResponse;
 import dev.assetmanagerd.asset.AssetRequests;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
@@ -24,8 +25,8 @@ import dev.assetmanagerd.lease.v1.AcquireLeasesRequest;
 import dev.assetmanagerd.lease.v1.ReleaseHolderRequest;
 import dev.assetmanagerd.registry.model.AssetQuery;
 import dev.assetmanagerd.set.v1.AwaitSnapshotRequest;
-import dev.assetmanagerd.set.v1.PublishSnapshotRequest;
-import dev.assetmanagerd.set.v1.PublishSnapshotResponse;
+import dev.assetmanagerd.set.v1.DiscardSnapshotRequest;
+import dev.assetmanagerd.set.v1.ListPendingSnapshotsRequest;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import io.grpc.Context;
@@ -109,7 +110,16 @@ final class AgentApi {
     if ("PrepareAssets".equals(method.getBareMethodName())) {
       handler = cast(prepareHandler());
     } else if (method.equals(SetServiceGrpc.getPublishSnapshotMethod())) {
-      handler = cast(publishHandler());
+      handler = cast(blocking("directory", snapshots.publisher()::publish));
+    } else if (method.equals(SetServiceGrpc.getDiscardSnapshotMethod())) {
+      handler =
+          cast(
+              blocking(
+                  "id",
+                  (DiscardSnapshotRequest request, Metadata headers) ->
+                      snapshots.discard(request)));
+    } else if (method.equals(SetServiceGrpc.getDeleteVmMethod())) {
+      handler = cast(blocking("name", snapshots::deleteVm));
     } else if (method.getType() != MethodDescriptor.MethodType.UNARY) {
       handler = (call, headers) -> new StreamForwarding<>(call, headers, cluster).start();
     } else {
@@ -136,13 +146,21 @@ final class AgentApi {
             Context.current().withValue(ClusterAssets.HEADERS, headers), call, headers, prepare);
   }
 
-  private ServerCallHandler<PublishSnapshotRequest, PublishSnapshotResponse> publishHandler() {
+  private interface Blocking<Q, S> {
+    S answer(Q request, Metadata headers) throws IOException;
+  }
+
+  private <Q, S> ServerCallHandler<Q, S> blocking(String field, Blocking<Q, S> method) {
     return (call, headers) ->
-        ServerCalls.<PublishSnapshotRequest, PublishSnapshotResponse>asyncUnaryCall(
+        ServerCalls.<Q, S>asyncUnaryCall(
                 (request, response) ->
                     Answers.answerOn(
-                        waiting, "directory", response, () -> snapshots.publish(request, headers)))
+                        waiting, field, response, () -> method.answer(request, headers)))
             .startCall(call, headers);
+  }
+
+  private static <S> CompletableFuture<Nodes.Reply<S>> ownAnswer(S message) {
+    return CompletableFuture.completedFuture(new Nodes.Reply<>(message, new Metadata(), ""));
   }
 
   private <Q, S> CompletableFuture<Nodes.Reply<S>> answer(
@@ -174,18 +192,29 @@ final class AgentApi {
                           .build()));
     }
     if (request instanceof AwaitSnapshotRequest asked) {
-      return cast(
-          snapshots
-              .await(scope, asked)
-              .thenApply(set -> new Nodes.Reply<>(set, new Metadata(), "")));
+      return cast(snapshots.await(scope, asked.getId()).thenCompose(AgentApi::ownAnswer));
+    }
+    if (request instanceof ListPendingSnapshotsRequest) {
+      return cast(ownAnswer(snapshots.list()));
     }
     if (request instanceof AcquireAssetRequest asked) {
-      return cast(leases.acquire(scope, asked, received));
+      return cast(
+          snapshots.journal().pending(asked.getAssetId()).isEmpty()
+              ? leases.acquire(scope, asked, received)
+              : snapshots
+                  .await(scope, asked.getAssetId())
+                  .thenComposeAsync(
+                      durable -> leases.acquire(scope, asked, received),
+                      Context.current().fixedContextExecutor(waiting)));
     }
     if (request instanceof ReleaseAssetRequest asked) {
-      return cast(leases.release(scope, asked, received));
+      return cast(
+          snapshots.release(lease -> lease.getLeaseId().equals(asked.getLeaseId()))
+              ? ownAnswer(ReleaseAssetResponse.getDefaultInstance())
+              : leases.release(scope, asked, received));
     }
     if (request instanceof ReleaseHolderRequest asked) {
+      snapshots.release(lease -> lease.getAcquiredBy().equals(asked.getAcquiredBy()));
       leases.releasePending(asked.getAcquiredBy());
     }
     if (request instanceof AcquireLeasesRequest asked) {

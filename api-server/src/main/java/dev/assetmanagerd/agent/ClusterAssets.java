@@ -96,7 +96,8 @@ record ClusterAssets(Cluster cluster, OfflineCatalog catalog, OfflineAnswers off
     return ResolveAssetsRequest.newBuilder()
         .addAllAssetIds(references)
         .setObeysRefusals(true)
-        .setKnowsSets(true);
+        .setKnowsSets(true)
+        .setKnowsPacks(true);
   }
 
   private static List<String> ids(List<KnownAsset> assets) {
@@ -112,7 +113,7 @@ record ClusterAssets(Cluster cluster, OfflineCatalog catalog, OfflineAnswers off
     }
   }
 
-  private static Found found(KnownAsset known, List<KnownAsset> members) {
+  static Found found(KnownAsset known, List<KnownAsset> members) {
     return new Found(
         known.getAsset(),
         known.getSignaturesList(),

@@ -8,6 +8,7 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.host.blob.CachedBlobStreams;
 import dev.assetmanagerd.host.files.AssetFiles;
+import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.host.prepare.Preparation;
 import dev.assetmanagerd.node.v1.ReadCachedBlobChunk;
@@ -26,6 +27,7 @@ import dev.assetmanagerd.tls.ChannelSecurity;
 import io.grpc.ServerServiceDefinition;
 import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
+import java.io.IOException;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -43,6 +45,7 @@ import org.slf4j.LoggerFactory;
 /** The parts of an agent, without its servers. */
 public final class HostAgent {
   private static final Logger log = LoggerFactory.getLogger(HostAgent.class);
+  private static final Duration SWEEP_INTERVAL = Duration.ofSeconds(3);
   private static final int FETCH_THREADS = 64;
   private static final int WAITING_THREADS = 256;
 
@@ -57,7 +60,7 @@ public final class HostAgent {
   private final ChangeFollower follower;
   private final Reporter reporter;
   private final AgentApi api;
-  private final SnapshotUploads uploads;
+  private final Snapshots snapshots;
   private final AssetFiles files;
   private final OfflineCatalog catalog;
   private final LeaseQueue leaseQueue;
@@ -94,8 +97,9 @@ public final class HostAgent {
    * Opens the state file and the cache. Calls nobody yet.
    *
    * @throws BlobStoreUnavailableException if the cache cannot be used
+   * @throws IOException if the journal of snapshots cannot be read
    */
-  public HostAgent(AgentSettings settings, Resources with) throws BlobStoreUnavailableException {
+  public HostAgent(AgentSettings settings, Resources with) throws IOException {
     StateFile file = new StateFile(settings.directory(), settings.clusterId(), Clock.systemUTC());
     this.catalog = file.load();
     NewestAssets newest = new NewestAssets();
@@ -128,6 +132,18 @@ public final class HostAgent {
             with.signatures());
     this.offline = new OfflineAnswers(cluster, catalog, file, files, settings.offlineStarts());
     ClusterAssets assets = new ClusterAssets(cluster, catalog, offline);
+    DirectoryRecords directories =
+        new DirectoryRecords(settings.directory().resolve("directories"), with.placement());
+    SnapshotJournal journal =
+        new SnapshotJournal(settings, cache, new SetFiles(files), directories, with.failPoints());
+    Threads.repeat(
+        with.threads(Threads.timer("agent-directories")),
+        SWEEP_INTERVAL,
+        SWEEP_INTERVAL,
+        () -> {
+          directories.sweep();
+          journal.trim();
+        });
     this.images =
         with.closed(
             new HostImages(
@@ -137,6 +153,7 @@ public final class HostAgent {
                 cache,
                 files,
                 with.placement().copies().orElseThrow(),
+                journal::parentsInUse,
                 with.meters()));
     this.follower = with.closed(new ChangeFollower(cluster, catalog, newest, file, images));
     this.leaseQueue =
@@ -160,9 +177,12 @@ public final class HostAgent {
 
     ThreadPoolExecutor fetchers = with.threads(Threads.unqueued("asset-fetch-%d", FETCH_THREADS));
     fetchers.setRejectedExecutionHandler(new ThreadPoolExecutor.CallerRunsPolicy());
+    SnapshotUploads uploads =
+        with.closed(
+            new SnapshotUploads(assets, journal, leaseQueue, with.failPoints(), with.meters()));
     Preparation preparation =
         new Preparation(
-            assets,
+            new HostAssets(assets, journal, uploads, directories),
             files,
             fetchers,
             with.placement(),
@@ -178,12 +198,12 @@ public final class HostAgent {
             leaseQueue,
             settings.offlineLeases(),
             with.threads(Threads.pool("agent-lease-files", 1)));
-    this.uploads = with.closed(new SnapshotUploads(assets, with.meters()));
-    Snapshots snapshots =
+    this.snapshots =
         new Snapshots(
-            assets,
-            preparation,
-            () -> new SnapshotCopy(cache, files, settings.prepare().fetchTimeout()),
+            cluster,
+            new SnapshotPublisher(
+                assets, preparation, journal, directories, uploads, with.signatures()),
+            journal,
             uploads);
     this.api =
         new AgentApi(
@@ -248,7 +268,7 @@ public final class HostAgent {
 
   /** Returns what `host list` warns of, and logs what is new. */
   private List<String> warnings() {
-    List<String> warnings = new ArrayList<>();
+    List<String> warnings = new ArrayList<>(snapshots.warnings());
     if (catalog.countOfOtherLineage() > 0) {
       warnings.add(
           "the cluster has another lineage, and lacks assets that this host has: it was restored, or a lone node has started on an empty disk");
@@ -282,6 +302,7 @@ public final class HostAgent {
     reporter.start();
     images.start();
     leaseQueue.start();
+    snapshots.uploads().start();
   }
 
   /** The services for callers on this host. Each call must pass a {@link CallInterceptor} first. */
@@ -301,13 +322,6 @@ public final class HostAgent {
             streams.serve(request, (ServerCallStreamObserver<ReadCachedBlobChunk>) response);
           }
         });
-  }
-
-  /**
-   * Returns whether all snapshots are uploaded. Those that are not would be lost with this process.
-   */
-  public boolean awaitSnapshots(Duration timeout) {
-    return uploads.awaitIdle(timeout);
   }
 
   public BlobCache cache() {

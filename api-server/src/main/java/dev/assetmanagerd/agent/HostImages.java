@@ -10,10 +10,13 @@ import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.host.files.AssetFiles;
+import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.host.prefetch.Prefetcher;
 import dev.assetmanagerd.host.prepare.CopiesAhead;
 import dev.assetmanagerd.set.HostFacts;
+import dev.assetmanagerd.set.Manifests;
 import dev.assetmanagerd.set.SetContent;
+import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.SpareFiles;
@@ -26,6 +29,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -72,6 +76,11 @@ final class HostImages
   private final AssetFiles files;
   private final ReadyCopies ready;
   private final CopiesAhead copies;
+  private final Supplier<Set<String>> parentsInUse;
+
+  /** The names of the expanded files of sets, by the checksums of those. */
+  private final Map<String, List<String>> expansions = new ConcurrentHashMap<>();
+
   private final Prefetcher prefetcher;
   private final ScheduledExecutorService thread = Threads.timer("agent-images");
   private final AtomicBoolean queued = new AtomicBoolean();
@@ -92,7 +101,9 @@ final class HostImages
       BlobCache cache,
       AssetFiles files,
       ReadyCopies ready,
+      Supplier<Set<String>> parentsInUse,
       Meters meters) {
+    this.parentsInUse = parentsInUse;
     this.settings = settings;
     this.host = HostFacts.ofThisHost(settings.prefetch().hostLabels());
     this.catalog = assets.catalog();
@@ -159,11 +170,30 @@ final class HostImages
     Map<String, Worth> worths = new HashMap<>();
     wants.forEach(
         want ->
-            Optional.ofNullable(known.get(want.assetId()))
-                .ifPresent(asset -> worths.putIfAbsent(asset.getChecksum(), want.worth())));
+            Optional.ofNullable(known.get(want.assetId())).stream()
+                .flatMap(this::namesInCache)
+                .forEach(name -> worths.putIfAbsent(name, want.worth())));
+    expansions
+        .keySet()
+        .retainAll(known.values().stream().map(Asset::getChecksum).collect(Collectors.toSet()));
     last = new Plan(version, labelled, wants, worths);
     plan = last;
     return last;
+  }
+
+  private Stream<String> namesInCache(Asset asset) {
+    List<String> expanded =
+        !SetContent.isSet(asset)
+            ? List.of()
+            : expansions.computeIfAbsent(
+                asset.getChecksum(),
+                checksum ->
+                    catalog.set(asset.getId()).stream()
+                        .flatMap(set -> Manifests.files(set.manifest()).stream())
+                        .filter(SetFile::hasPack)
+                        .map(file -> SetFiles.nameOf(file).hex())
+                        .toList());
+    return Stream.concat(Stream.of(asset.getChecksum()), expanded.stream());
   }
 
   private Stream<Want> withMembers(Want want) {
@@ -255,7 +285,14 @@ final class HostImages
     dataBytes.keySet().retainAll(now.worthByChecksum().keySet());
     // A file that is held now goes in a later round.
     purged.removeIf(checksum -> exist(checksum) || !cache.has(new Sha256(checksum)));
-    purged.forEach(checksum -> cache.evict(new Sha256(checksum)));
+    // An expanded file goes with its set, because the packs can make it again.
+    List<Sha256> candidates =
+        cache.digests().stream()
+            .filter(name -> Sha256.isMadeUp(name.hex()) || purged.contains(name.hex()))
+            .toList();
+    if (!candidates.isEmpty()) {
+      unused(candidates).forEach(cache::evict);
+    }
   }
 
   /** Asks the cluster for what this host does not know of a wanted asset. */
@@ -341,7 +378,8 @@ final class HostImages
 
   @Override
   public List<Sha256> unused(List<Sha256> digests) {
-    Set<String> known = catalog.all().stream().map(Asset::getChecksum).collect(Collectors.toSet());
+    Set<String> known = new HashSet<>(parentsInUse.get());
+    catalog.all().stream().flatMap(this::namesInCache).forEach(known::add);
     return digests.stream().filter(digest -> !known.contains(digest.hex())).toList();
   }
 

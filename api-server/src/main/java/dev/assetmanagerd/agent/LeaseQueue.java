@@ -217,7 +217,7 @@ final class LeaseQueue implements AutoCloseable {
   }
 
   private void acquire(PendingLease lease) {
-    Metadata headers = headers(lease, lease.getLeaseId());
+    Metadata headers = headers(lease.getHeadersMap(), lease.getLeaseId());
     headers.put(CallHeaders.LEASE_ID, lease.getLeaseId());
     String id =
         Cluster.await(
@@ -238,7 +238,7 @@ final class LeaseQueue implements AutoCloseable {
             cluster.call(
                 AssetManagerServiceGrpc.getReleaseAssetMethod(),
                 request,
-                headers(lease, UUID.randomUUID().toString())));
+                headers(lease.getHeadersMap(), UUID.randomUUID().toString())));
   }
 
   /** The caller's own attempt may have made the lease. */
@@ -271,9 +271,9 @@ final class LeaseQueue implements AutoCloseable {
         .collect(Collectors.toMap(name -> name, name -> headers.get(key(name))));
   }
 
-  private static Metadata headers(PendingLease lease, String idempotencyKey) {
+  static Metadata headers(Map<String, String> kept, String idempotencyKey) {
     Metadata headers = new Metadata();
-    lease.getHeadersMap().forEach((name, value) -> headers.put(key(name), value));
+    kept.forEach((name, value) -> headers.put(key(name), value));
     headers.put(CallHeaders.IDEMPOTENCY_KEY, idempotencyKey);
     return headers;
   }

@@ -9,6 +9,7 @@ import dev.assetmanagerd.api.v1.QueryAssetsResponse;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Deadlines;
+import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.cluster.peer.ForwardedCall;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.registry.model.AssetQuery;
@@ -221,6 +222,12 @@ final class OfflineAnswers {
 
   /** The available asset of an id or a channel, if this host has its bytes. */
   KnownAsset asset(String reference) {
+    if (Fields.vmOf(reference).isPresent()) {
+      throw new Unknown(
+          "another host may have a newer snapshot of "
+              + ApiErrors.quoted(reference)
+              + "; name the snapshot by its id");
+    }
     return catalog
         .find(reference)
         .filter(
@@ -244,13 +251,10 @@ final class OfflineAnswers {
 
   private boolean isHere(SetContent set, Variant variant) {
     return variant.getFilesList().stream()
+        .flatMap(member -> set.idsOf(member).stream())
         .allMatch(
-            member ->
-                member.getEmpty()
-                    || catalog
-                        .find(set.idOf(member))
-                        .filter(known -> files.needsNoFetch(known.getAsset()))
-                        .isPresent());
+            id ->
+                catalog.find(id).filter(known -> files.needsNoFetch(known.getAsset())).isPresent());
   }
 
   ResolveAssetsResponse resolve(List<String> references) {

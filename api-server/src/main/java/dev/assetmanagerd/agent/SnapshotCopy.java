@@ -1,186 +1,303 @@
 package dev.assetmanagerd.agent;
 
-import com.google.common.collect.Maps;
+import com.google.common.collect.Iterables;
+import dev.assetmanagerd.agent.PendingFiles.Form;
+import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.agent.v1.KnownSet;
+import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.host.files.AssetFiles;
+import dev.assetmanagerd.client.CallFailure;
+import dev.assetmanagerd.packing.Packs;
 import dev.assetmanagerd.set.Manifests;
-import dev.assetmanagerd.set.SetUpload;
-import dev.assetmanagerd.set.v1.Manifest;
+import dev.assetmanagerd.set.SnapshotRequests;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.SnapshotFile;
-import dev.assetmanagerd.set.v1.Variant;
-import dev.assetmanagerd.storage.blob.Sha256;
-import dev.assetmanagerd.storage.cache.BlobCache;
-import dev.assetmanagerd.storage.cache.IncomingBlob;
 import dev.assetmanagerd.storage.cache.LocalBlob;
-import dev.assetmanagerd.storage.file.DiskFailure;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.place.VmFile;
 import dev.assetmanagerd.storage.place.VmFiles;
-import dev.assetmanagerd.text.FileText;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 
 /**
- * The files of one snapshot, copied from a VM's directory into reserved room of the cache. For one
- * thread at a time.
+ * Takes the files of one snapshot from a VM's directory, while the VM is paused. For one thread.
  */
-final class SnapshotCopy implements AutoCloseable {
+final class SnapshotCopy {
+  /** How long a paused VM waits for room that fetches or uploads have. */
+  private static final Duration ROOM_TIMEOUT = Duration.ofSeconds(3);
+
+  private final SnapshotJournal journal;
+  private final VmFiles directory;
+  private final VmHistory history;
+  private final PendingFiles files;
+  private final Publication.Builder entry;
+  private final Map<String, SetFile> taken = new LinkedHashMap<>();
+  private final Map<String, VmFile> toCopy = new LinkedHashMap<>();
+  private final Set<Asset> members = new LinkedHashSet<>();
+
+  /** For each new file, the most data that it can have. */
+  private final Map<String, Long> dataBytes = new HashMap<>();
+
   /**
-   * @param base the parent's file of the same name
+   * @param entry has the request, and gets the content
    */
-  private record Copied(
-      SnapshotFile wanted, VmFile source, IncomingBlob copy, Optional<Asset> base) {}
-
-  private final BlobCache cache;
-  private final AssetFiles files;
-  private final Duration fetchTimeout;
-  private final List<Copied> copied = new ArrayList<>();
-  private final Map<String, LocalBlob> basesOfDiffs = new HashMap<>();
-  private final Variant.Builder variant = Variant.newBuilder();
-
-  SnapshotCopy(BlobCache cache, AssetFiles files, Duration fetchTimeout) {
-    this.cache = cache;
+  SnapshotCopy(
+      SnapshotJournal journal,
+      VmFiles directory,
+      VmHistory history,
+      PendingFiles files,
+      Publication.Builder entry) {
+    this.journal = journal;
+    this.directory = directory;
+    this.history = history;
     this.files = files;
-    this.fetchTimeout = fetchTimeout;
+    this.entry = entry;
   }
 
   /**
-   * Does all that the VM must be paused for.
-   *
-   * @param parent its files with their members
+   * Decides which files the snapshot has, and links what it takes from its parent. Copies nothing.
    */
-  void copy(VmFiles directory, List<SnapshotFile> wanted, Map<SetFile, Asset> parent)
-      throws IOException {
-    for (SnapshotFile file : wanted) {
-      add(
-          file,
-          directory.file(file.getSource().isEmpty() ? file.getName() : file.getSource()),
-          parent);
+  void choose() throws IOException {
+    for (SnapshotFile wanted : entry.getRequest().getFilesList()) {
+      add(wanted, directory.file(VmHistory.source(wanted)));
     }
-    parent.forEach(
-        (file, member) -> {
-          if (file.getShared()
-              && !file.getSecret()
-              && wanted.stream().noneMatch(named -> named.getName().equals(file.getName()))) {
-            variant.addFiles(file.toBuilder().setAssetId(member.getId()));
-          }
-        });
-    for (Copied file : copied) {
-      Answers.checkAwaited();
-      cache.makeRoomOnDisk(file.source().dataBytes());
-      file.source().copyTo(file.copy().file());
+    checkMemory();
+    for (SetFile file : history.origin.getVariant().getFilesList()) {
+      boolean readOnlyDisk = !file.getShared() && !history.isWritable(file);
+      if (!history.isMentioned(file.getName()) && (KnownSets.isInherited(file) || readOnlyDisk)) {
+        inherit(file);
+      }
     }
-    for (Copied file : copied) {
-      file.source().requireUnchanged();
+    history.checkLeftOut(taken.keySet());
+    entry
+        .setParent(history.parent)
+        .getContentBuilder()
+        .addAllMembers(members)
+        .addAllProofs(history.origin.getProofsList())
+        .addAllHistory(
+            Iterables.limit(history.parent.getHistoryList(), SnapshotRequests.MAX_ANCESTORS - 1))
+        .getVariantBuilder()
+        .addAllFiles(taken.values());
+    entry.getSetBuilder().addAllAncestors(history.parent.getHistoryList());
+    long zeros =
+        toCopy.keySet().stream()
+            .mapToLong(name -> file(name).getSizeBytes() - dataBytes(name))
+            .sum();
+    if (!SnapshotUpload.isPacked(entry)) {
+      Packs.warningOfZeros(zeros).ifPresent(history.warnings::add);
     }
   }
 
-  private void add(SnapshotFile wanted, VmFile source, Map<SetFile, Asset> parent)
-      throws IOException {
-    SetFile.Builder file =
-        variant
-            .addFilesBuilder()
-            .setName(wanted.getName())
-            .setShared(wanted.getShared())
-            .setSizeBytes(source.sizeBytes());
-    Optional<Asset> base =
-        parent.entrySet().stream()
-            .filter(old -> old.getKey().getName().equals(wanted.getName()))
-            .map(Map.Entry::getValue)
-            .findFirst();
-    if (base.isPresent() && isUnchangedLink(source, base.get())) {
-      file.setAssetId(base.get().getId()).setChecksum(base.get().getChecksum());
+  long dataBytes(String name) {
+    return dataBytes.getOrDefault(name, 0L);
+  }
+
+  private SetFile file(String name) {
+    return Objects.requireNonNull(taken.get(name));
+  }
+
+  private void add(SnapshotFile wanted, VmFile source) throws IOException {
+    String name = wanted.getName();
+    Optional<SetFile> prepared =
+        KnownSets.file(history.origin, name).filter(file -> !file.getAssetId().isEmpty());
+    if (prepared.isPresent() && isUnchangedLink(wanted, source)) {
+      refer(prepared.get(), wanted.getShared());
       return;
     }
-    long bytes = source.dataBytes();
+    addNew(SetFile.newBuilder().setName(name).setShared(wanted.getShared()), source);
     if (wanted.getDiff()) {
-      if (base.isEmpty() || base.get().getSizeBytes() != source.sizeBytes()) {
-        throw ApiErrors.invalid(
-            "files",
-            wanted.getName(),
-            "is a diff, so it needs a parent with a file of this name and of "
-                + source.sizeBytes()
-                + " bytes");
+      addDiff(name, source);
+    } else if (history.mayBeDiff(wanted, source)) {
+      try (LocalBlob old = journal.holdIfHere(history.parent, name).orElse(null)) {
+        history.checkHoles(
+            wanted,
+            source,
+            old == null ? Optional.empty() : Optional.of(SparseFiles.findData(old.path())));
       }
-      source.findExactHoles();
-      LocalBlob held = files.hold(base.get(), fetchTimeout);
-      basesOfDiffs.put(wanted.getName(), held);
-      bytes = Math.min(source.sizeBytes(), bytes + SparseFiles.dataBytes(held.path()));
     }
-    Optional<IncomingBlob> room = cache.incoming(bytes);
-    if (room.isEmpty()) {
-      throw ApiErrors.resourceExhausted(
-          "files: %s needs %d bytes, and MAX_CACHE_SIZE or the disk of the cache leaves no room for them"
-              .formatted(ApiErrors.quoted(wanted.getName()), bytes));
-    }
-    copied.add(new Copied(wanted, source, room.get(), base));
   }
 
-  /**
-   * Holding the file makes the cache check it. After an eviction, the link is the only trace, so
-   * the bytes decide.
-   */
-  private boolean isUnchangedLink(VmFile source, Asset member) throws IOException {
+  /** Without a record, the bytes decide. */
+  private boolean isUnchangedLink(SnapshotFile wanted, VmFile source) throws IOException {
     if (!source.hasOtherLinks()) {
       return false;
     }
-    try (LocalBlob blob = files.hold(member, fetchTimeout)) {
+    if (history.isAsPrepared(wanted.getName(), source)
+        && !history.record.getPlacedOrThrow(wanted.getName()).getWritable()) {
+      return true;
+    }
+    try (LocalBlob blob = journal.hold(history.origin, wanted.getName())) {
       return source.hasBytesOf(blob.path());
     }
   }
 
-  /** Returns the error for the caller. */
-  RuntimeException explain(IOException failure) {
-    String message = "files: cannot copy them to the cache: " + FileText.describe(failure);
-    return !copied.isEmpty()
-            && DiskFailure.of(failure, copied.get(0).copy().file().resolveSibling(""), 0)
-                == DiskFailure.NO_SPACE
-        ? ApiErrors.resourceExhausted(message)
-        : ApiErrors.failedPrecondition(message);
+  private void addNew(SetFile.Builder file, VmFile source) throws IOException {
+    source.requireNoOtherLinks();
+    taken.put(file.getName(), file.setSizeBytes(source.sizeBytes()).setSecret(true).build());
+    toCopy.put(file.getName(), source);
+    dataBytes.put(file.getName(), source.dataBytes());
   }
 
-  Variant.Builder variant() {
-    return variant;
+  private void addDiff(String name, VmFile source) throws IOException {
+    if (KnownSets.file(history.parent, name)
+        .filter(old -> old.getSizeBytes() == source.sizeBytes())
+        .isEmpty()) {
+      throw ApiErrors.invalid(
+          "files",
+          name,
+          "is a diff, so it needs a parent with a file of this name and of "
+              + source.sizeBytes()
+              + " bytes");
+    }
+    source.findExactHoles();
+    DirectoryRecord.Diff diff = history.addDiff(name, source.data());
+    entry.putDiffs(name, diff);
+    boolean sincePrepare = history.record.hasPrepared() && history.record.getSequence() == 0;
+    try {
+      link(history.parent, name, sincePrepare);
+    } catch (StatusRuntimeException e) {
+      if (CallFailure.of(e).isNodeFailure()
+          || e.getStatus().getCode() == Status.Code.RESOURCE_EXHAUSTED) {
+        throw e;
+      }
+      throw ApiErrors.failedPrecondition(
+          "files: the diff %s needs the bytes of its parent %s; publish a full snapshot: %s"
+              .formatted(
+                  ApiErrors.quoted(name),
+                  ApiErrors.quoted(history.parent.getId()),
+                  e.getStatus().getDescription()));
+    }
+    dataBytes.put(
+        name,
+        Math.min(
+            source.sizeBytes(),
+            source.dataBytes() + SparseFiles.dataBytes(files.path(name, Form.LINK))));
   }
 
-  /** Merges the diffs, and returns the files to upload. */
-  List<SetUpload.NewFile> complete() throws IOException {
-    for (Copied file : copied) {
-      LocalBlob base = basesOfDiffs.get(file.wanted().getName());
-      if (base != null) {
-        file.source().fillHoles(file.copy().file(), base.path());
+  /** A clone has gone on, but all its shared files are still those of its snapshot. */
+  private void checkMemory() throws IOException {
+    Optional<String> old = Optional.empty();
+    boolean hasGoneOn = false;
+    for (SnapshotFile wanted : entry.getRequest().getFilesList()) {
+      boolean unchanged =
+          history.record.hasPrepared()
+              ? history.isAsPrepared(wanted.getName(), directory.file(VmHistory.source(wanted)))
+              : !toCopy.containsKey(wanted.getName());
+      if (!unchanged && (wanted.getShared() || wanted.getDiff())) {
+        return;
+      }
+      hasGoneOn |= !unchanged;
+      if (unchanged
+          && KnownSets.file(history.origin, wanted.getName())
+              .filter(file -> file.getShared() && !KnownSets.isInherited(file))
+              .isPresent()) {
+        old = Optional.of(wanted.getName());
       }
     }
-    return copied.stream()
-        .map(
-            file ->
-                new SetUpload.NewFile(file.copy().file(), file.base().map(Asset::getId).orElse("")))
-        .toList();
-  }
-
-  /** Leaves the files in the cache, under the checksums that the node has computed. */
-  void keep(Manifest stored, SetUpload upload) throws IOException {
-    Map<String, SetFile> byName = Maps.uniqueIndex(Manifests.files(stored), SetFile::getName);
-    for (Copied file : copied) {
-      file.copy()
-          .adoptSecret(
-              new Sha256(Objects.requireNonNull(byName.get(file.wanted().getName())).getChecksum()),
-              upload.sparseDigest(file.copy().file()));
+    if (hasGoneOn) {
+      old.ifPresent(history::checkOldMemory);
     }
   }
 
-  @Override
-  public void close() {
-    copied.forEach(file -> file.copy().close());
-    basesOfDiffs.values().forEach(LocalBlob::close);
+  /** Takes the file that the VM has, which may differ from that of its set. */
+  private void inherit(SetFile file) throws IOException {
+    String name = file.getName();
+    boolean shared = !history.isWritable(file);
+    Optional<VmFile> own = directory.find(name);
+    if (own.isPresent()
+        && (!shared
+            || (history.record.hasPrepared()
+                && !history.isAsPrepared(name, own.get())
+                && !isUnchangedLink(SnapshotFile.newBuilder().setName(name).build(), own.get())))) {
+      addNew(SetFile.newBuilder().setName(name).setShared(shared).setInherited(shared), own.get());
+    } else if (shared) {
+      refer(file.toBuilder().setInherited(true).build(), true);
+    }
+  }
+
+  private void refer(SetFile file, boolean shared) throws IOException {
+    link(history.origin, file.getName(), true);
+    // The last snapshot has another member if it had to upload these bytes again.
+    Map<String, String> ids = new HashMap<>();
+    for (KnownSet set : List.of(history.parent, history.origin)) {
+      set.getMembersList().stream()
+          .filter(member -> Manifests.checksums(file).contains(member.getChecksum()))
+          .forEach(
+              member -> {
+                if (ids.putIfAbsent(member.getChecksum(), member.getId()) == null) {
+                  members.add(member);
+                }
+              });
+    }
+    taken.put(
+        file.getName(),
+        Manifests.withIds(file, ids).toBuilder().setShared(shared).clearExtendToBytes().build());
+  }
+
+  /**
+   * @param prepared whether the directory has got this very file, which helps if the cache lacks it
+   */
+  private void link(KnownSet set, String name, boolean prepared) throws IOException {
+    Path link = files.path(name, Form.LINK);
+    Optional<VmFile> own = directory.find(name);
+    try (LocalBlob here = journal.holdIfHere(set, name).orElse(null)) {
+      if (here != null) {
+        Files.createLink(link, here.path());
+      } else if (prepared && own.isPresent() && history.isAsPrepared(name, own.get())) {
+        if (!own.get().linkTo(link) && !own.get().cloneTo(link)) {
+          files.room.freeDisk(own.get().dataBytes());
+          own.get().copyTo(link);
+        }
+      } else {
+        try (LocalBlob fetched = journal.hold(set, name)) {
+          Files.createLink(link, fetched.path());
+        }
+      }
+    }
+    entry.putLinkedNanos(name, PendingFiles.modifiedNanos(link));
+  }
+
+  /** Copies the new files, and keeps room for merging the diffs. */
+  void copy() throws IOException {
+    for (var file : toCopy.entrySet()) {
+      Answers.checkAwaited();
+      copy(
+          file.getValue(),
+          files.path(file.getKey(), entry.containsDiffs(file.getKey()) ? Form.DIFF : Form.PLAIN));
+      files.recount();
+    }
+    for (VmFile file : toCopy.values()) {
+      file.requireUnchanged();
+    }
+    long merged = entry.getDiffsMap().keySet().stream().mapToLong(this::dataBytes).sum();
+    if (merged > 0) {
+      files.room.grow(merged, ROOM_TIMEOUT);
+    }
+  }
+
+  /** Monitors write the zeros of unused memory. Those must not displace anything that VMs need. */
+  private void copy(VmFile source, Path target) throws IOException {
+    if (source.cloneTo(target) && files.room.tryGrow(source.dataBytes())) {
+      return;
+    }
+    Files.deleteIfExists(target);
+    files.room.grow(
+        files.room.isFree(source.dataBytes()) ? source.dataBytes() : source.nonZeroBytes(),
+        ROOM_TIMEOUT);
+    source.copyTo(target);
   }
 }

@@ -1,206 +1,341 @@
 package dev.assetmanagerd.agent;
 
-import com.google.common.cache.Cache;
-import com.google.common.cache.CacheBuilder;
-import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
-import dev.assetmanagerd.agent.v1.KnownAsset;
-import dev.assetmanagerd.agent.v1.PingRequest;
+import dev.assetmanagerd.agent.v1.KnownSet;
+import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Backoff;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Deadlines;
-import dev.assetmanagerd.client.CallFailure;
-import dev.assetmanagerd.client.ErrorReason;
-import dev.assetmanagerd.client.NodeClient;
-import dev.assetmanagerd.set.SetContent;
-import dev.assetmanagerd.set.SetUpload;
+import dev.assetmanagerd.process.FailPoint;
+import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
-import dev.assetmanagerd.set.v1.SetServiceGrpc;
-import dev.assetmanagerd.storage.file.ByteSink;
-import dev.assetmanagerd.storage.index.ByteCounts;
+import dev.assetmanagerd.set.v1.Variant;
 import dev.assetmanagerd.telemetry.Meters;
-import io.grpc.CallOptions;
-import io.grpc.Channel;
-import io.grpc.ClientCall;
-import io.grpc.ClientInterceptors;
+import io.grpc.Context;
 import io.grpc.Deadline;
-import io.grpc.Metadata;
-import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
-import io.grpc.stub.MetadataUtils;
 import io.micrometer.core.instrument.Counter;
 import java.io.IOException;
+import java.time.Clock;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Uploads copied snapshots in the background, and remembers how that ended. Thread-safe. */
+/** Uploads the pending snapshots of the journal, and never gives one up. Thread-safe. */
 final class SnapshotUploads implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(SnapshotUploads.class);
-  private static final int MAX_PENDING = 256;
-  private static final Duration TIMEOUT = Duration.ofHours(1);
-  private static final Duration STOP_TIMEOUT = Duration.ofSeconds(20);
-  private static final Backoff RETRIES = Backoff.ofMillis(200, 5000);
+  private static final int THREADS = 2;
+  private static final long POLL_MILLIS = 100;
+  private static final Duration STOP_TIMEOUT = Duration.ofSeconds(5);
+  private static final Backoff RETRIES = Backoff.ofMillis(200, 10_000);
+
+  /** A refusal may come only when all bytes are sent. AwaitSnapshot retries at once. */
+  private static final Backoff AFTER_REFUSALS =
+      new Backoff(Duration.ofSeconds(2), Duration.ofMinutes(5));
+
+  /** The attempts for one snapshot. This object's lock guards them. */
+  private static final class Job {
+    final Publication accepted;
+
+    /** Ends with the snapshot, or with the next refusal. */
+    CompletableFuture<Asset> outcome = new CompletableFuture<>();
+
+    Context.@Nullable CancellableContext running;
+    Deadline due = Deadlines.after(Duration.ZERO);
+    int failures;
+    String problem = "";
+    boolean refused;
+    boolean discarding;
+
+    Job(Publication accepted) {
+      this.accepted = accepted;
+    }
+
+    /** A VM's snapshots become durable in their order. Others wait only to get a base. */
+    boolean waitsFor(Job earlier) {
+      CreateSetRequest own = accepted.getSet();
+      CreateSetRequest other = earlier.accepted.getSet();
+      return earlier.accepted.getNumber() < accepted.getNumber()
+          && (own.hasVm() && own.getVm().getName().equals(other.getVm().getName())
+              ? own.getAncestorsList().contains(other.getId())
+              : !earlier.refused
+                  && earlier.accepted.getToken().equals(accepted.getParent().getPublication()));
+    }
+  }
 
   private final ClusterAssets assets;
-  private final Cluster cluster;
-  private final Counter failures;
-  private final ByteCounts counts = new ByteCounts();
-  private final ExecutorService threads = Threads.pool("agent-snapshot-%d", 2);
-  private final Map<String, CompletableFuture<Asset>> pending = new ConcurrentHashMap<>();
-  private final Cache<String, CompletableFuture<Asset>> failed =
-      CacheBuilder.newBuilder().maximumSize(1000).build();
+  private final SnapshotJournal journal;
+  private final LeaseQueue leases;
+  private final FailPoints failPoints;
+  private final Counter refusals;
+  private final ExecutorService threads = Threads.pool("agent-snapshot-%d", THREADS);
 
-  SnapshotUploads(ClusterAssets assets, Meters meters) {
+  /** By the numbers of their entries. */
+  private final Map<Long, Job> jobs = new TreeMap<>();
+
+  SnapshotUploads(
+      ClusterAssets assets,
+      SnapshotJournal journal,
+      LeaseQueue leases,
+      FailPoints failPoints,
+      Meters meters) {
     this.assets = assets;
-    this.cluster = assets.cluster();
-    this.failures =
+    this.journal = journal;
+    this.leases = leases;
+    this.failPoints = failPoints;
+    this.refusals =
         meters.counter(
             "assetmanager_agent_snapshots_failed",
-            "Snapshots that were copied, and could not be uploaded");
+            "Snapshots that the cluster has refused after the agent had accepted them");
     meters.gauge(
         "assetmanager_agent_snapshots_pending",
         "Snapshots that are not durable yet",
-        pending::size);
+        () -> journal.pending().size());
+    meters.gauge(
+        "assetmanager_agent_snapshots_pending_age_seconds",
+        "Age of the oldest snapshot that is not durable yet",
+        () ->
+            journal.pending().stream()
+                .mapToLong(
+                    entry -> Clock.systemUTC().instant().getEpochSecond() - entry.getAcceptedAt())
+                .max()
+                .orElse(0));
   }
 
-  /**
-   * Closes the copy in the end, unless this throws.
-   *
-   * @param headers name the caller
-   */
-  void begin(CreateSetRequest request, SnapshotCopy copy, Metadata headers) {
-    String id = request.getId();
-    CompletableFuture<Asset> result = new CompletableFuture<>();
-    if (pending.size() >= MAX_PENDING) {
-      throw ApiErrors.resourceExhausted(
-          MAX_PENDING + " snapshots wait for their upload on this host; try again later");
+  void start() {
+    wake();
+    for (int i = 0; i < THREADS; i++) {
+      threads.execute(this::work);
     }
-    if (pending.putIfAbsent(id, result) != null) {
-      throw ApiErrors.alreadyExists("id: snapshot " + ApiErrors.quoted(id) + " is being uploaded");
-    }
-    failed.invalidate(id);
-    threads.execute(
-        () -> {
-          try {
-            Asset set = upload(request, copy, headers);
-            pending.remove(id);
-            result.complete(set);
-          } catch (IOException | RuntimeException e) {
-            log.error("snapshot {} has failed: {}", id, e.toString());
-            failures.increment();
-            failed.put(id, result);
-            pending.remove(id);
-            result.completeExceptionally(lasting(id, e));
-          }
-        });
   }
 
-  /** Callers repeat AwaitSnapshot after {@code unavailable}, which would never end. */
-  private static RuntimeException lasting(String id, Exception failure) {
-    Status status =
-        failure instanceof StatusRuntimeException error && !CallFailure.of(error).isNodeFailure()
-            ? error.getStatus()
-            : Status.ABORTED.withDescription(failure.getMessage());
-    return status
-        .withDescription(
-            "snapshot " + ApiErrors.quoted(id) + " has failed: " + status.getDescription())
-        .asRuntimeException();
+  /** Takes up the entries that the journal has accepted. */
+  synchronized void wake() {
+    journal
+        .pending()
+        .forEach(entry -> jobs.computeIfAbsent(entry.getNumber(), number -> new Job(entry)));
+    notifyAll();
   }
 
-  private Asset upload(CreateSetRequest request, SnapshotCopy copy, Metadata headers)
-      throws IOException {
-    try (copy) {
-      SetUpload upload =
-          new SetUpload(SetServiceGrpc.getUploadSnapshotMethod(), request, copy.complete(), counts);
-      Asset set = send(upload, headers);
-      try {
-        KnownAsset known =
-            Cluster.await(assets.online(List.of(set.getId()))).message().getAssets(0);
-        copy.keep(SetContent.of(set, known.getMetadata(), Map.of()).manifest(), upload);
-      } catch (IOException | StatusRuntimeException e) {
-        log.warn(
-            "snapshot {} is durable, but does not stay in the cache: {}",
-            set.getId(),
-            e.toString());
+  private void work() {
+    try {
+      while (!threads.isShutdown()) {
+        try (Context.CancellableContext context = Context.ROOT.withCancellation()) {
+          Job job = take(context);
+          context.run(
+              () -> {
+                try {
+                  Asset set = upload(job);
+                  ended(job).complete(set);
+                } catch (IOException | RuntimeException e) {
+                  failed(job, e);
+                }
+              });
+        }
       }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private synchronized Job take(Context.CancellableContext context) throws InterruptedException {
+    while (true) {
+      for (Job job : jobs.values()) {
+        if (job.running == null
+            && !job.discarding
+            && job.due.isExpired()
+            && jobs.values().stream().noneMatch(job::waitsFor)) {
+          job.running = context;
+          return job;
+        }
+      }
+      wait(jobs.isEmpty() ? 0 : POLL_MILLIS);
+    }
+  }
+
+  private Asset upload(Job job) throws IOException {
+    Publication entry = journal.find(job.accepted.getToken()).orElseThrow();
+    try (SnapshotUpload upload =
+        new SnapshotUpload(assets, journal, entry, journal.files(entry).orElseThrow())) {
+      upload.mergeDiffs();
+      Optional<String> outage = assets.cluster().nodes().outage();
+      if (outage.isPresent()) {
+        throw ApiErrors.unavailable(outage.get());
+      }
+      upload.askCluster();
+      Variant plan = upload.validPlan().orElse(null);
+      if (plan == null) {
+        if (entry.hasPlan()) {
+          journal.update(entry, Publication.Builder::clearPlan); // its packs are replaced now
+        }
+        Variant made = upload.newPlan();
+        journal.update(entry, planned -> planned.setPlan(made));
+        plan = made;
+      }
+      failPoints.hit(FailPoint.PUBLISH_AFTER_PLAN);
+      Asset set = upload.send(plan);
+      failPoints.hit(FailPoint.PUBLISH_AFTER_UPLOAD);
+      KnownSet stored = upload.keep(set);
+      journal.end(entry, ended -> releaseLease(ended.setDurable(set).setContent(stored)));
       return set;
     }
   }
 
-  private Asset send(SetUpload upload, Metadata headers) throws IOException {
-    Deadline giveUp = Deadlines.after(TIMEOUT);
-    for (int attempt = 0; ; attempt++) {
-      String node = cluster.nodes().home();
-      try {
-        node =
-            Cluster.await(
-                    cluster.call(
-                        AgentServiceGrpc.getPingMethod(),
-                        PingRequest.getDefaultInstance(),
-                        new Metadata()))
-                .node();
-        return upload.send(
-            ClientInterceptors.intercept(
-                channel(node, giveUp), MetadataUtils.newAttachHeadersInterceptor(headers)),
-            ByteSink.NONE);
-      } catch (StatusRuntimeException e) {
-        CallFailure failure = CallFailure.of(e);
-        if (giveUp.isExpired()
-            || !(failure.isNodeFailure()
-                || failure.isOverload()
-                || ErrorReason.of(e) == ErrorReason.TOO_MANY_STREAMS)) {
-          throw e;
-        }
-        cluster.nodes().avoid(node);
-        NodeClient.pause(RETRIES.pause(attempt), true);
-      }
+  /** An attempt that began before the release may have taken the lease. */
+  private void releaseLease(Publication.Builder ended) {
+    if (ended.getSet().hasLease() && (ended.getLeaseReleased() || ended.getDiscarded())) {
+      leases.release(ended.getSet().getLease().getLeaseId(), Map.of());
     }
   }
 
-  private Channel channel(String node, Deadline deadline) {
-    return new Channel() {
-      @Override
-      public <Q, S> ClientCall<Q, S> newCall(MethodDescriptor<Q, S> method, CallOptions options) {
-        return cluster.nodes().newCall(node, method, options.withDeadline(deadline));
-      }
+  private synchronized CompletableFuture<Asset> ended(Job job) {
+    jobs.remove(job.accepted.getNumber());
+    job.running = null;
+    notifyAll();
+    return job.outcome;
+  }
 
-      @Override
-      public String authority() {
-        return node;
+  private synchronized void failed(Job job, Exception failure) {
+    Status status =
+        failure instanceof StatusRuntimeException error
+            ? error.getStatus()
+            : Status.UNAVAILABLE.withDescription(failure.toString());
+    String problem = String.valueOf(status.getDescription());
+    String id = job.accepted.getSet().getId();
+    boolean refused = isRefusal(status);
+    boolean away = assets.cluster().nodes().outage().isPresent();
+    if (!away && !problem.equals(job.problem) && !job.discarding && !threads.isShutdown()) {
+      log.warn("snapshot {} stays pending: {}", id, problem);
+    }
+    if (refused && !job.refused) {
+      refusals.increment();
+    }
+    job.problem = problem;
+    job.refused = refused;
+    job.running = null;
+    job.due =
+        Deadlines.after((refused ? AFTER_REFUSALS : RETRIES).pause(away ? 1 : job.failures++));
+    for (Job told : jobs.values()) {
+      if (refused && (told == job || told.waitsFor(job))) {
+        told.outcome.completeExceptionally(
+            status
+                .withDescription(
+                    "snapshot " + ApiErrors.quoted(id) + " stays pending on this host: " + problem)
+                .asRuntimeException());
+        told.outcome = new CompletableFuture<>();
       }
+    }
+    notifyAll();
+  }
+
+  /** Whether somebody has to act. A busy node or a full store may be over in a moment. */
+  static boolean isRefusal(Status status) {
+    return switch (status.getCode()) {
+      case RESOURCE_EXHAUSTED -> String.valueOf(status.getDescription()).contains("the quota of ");
+      case INVALID_ARGUMENT,
+          ALREADY_EXISTS,
+          PERMISSION_DENIED,
+          FAILED_PRECONDITION,
+          ABORTED,
+          DATA_LOSS,
+          OUT_OF_RANGE ->
+          true;
+      default -> false;
     };
   }
 
-  /** The upload of a snapshot, unless it has succeeded or is unknown. */
-  Optional<CompletableFuture<Asset>> find(String id) {
-    return Optional.ofNullable(pending.get(id))
-        .or(() -> Optional.ofNullable(failed.getIfPresent(id)))
-        .map(CompletableFuture::copy);
+  /** Ends when the snapshot is durable, discarded, or refused once more. */
+  synchronized CompletableFuture<Asset> outcome(Publication entry) {
+    wake();
+    Job job = jobs.get(entry.getNumber());
+    if (job == null) {
+      Publication ended = journal.find(entry.getToken()).orElse(entry);
+      return ended.hasDurable()
+          ? CompletableFuture.completedFuture(ended.getDurable())
+          : CompletableFuture.failedFuture(discarded(entry));
+    }
+    jobs.values().stream()
+        .filter(other -> other.refused && (other == job || job.waitsFor(other)))
+        .forEach(other -> other.due = Deadlines.after(Duration.ZERO));
+    return job.outcome.copy();
   }
 
-  /** Returns whether no upload is left. */
-  boolean awaitIdle(Duration timeout) {
-    var unused =
-        Await.failure(
-            CompletableFuture.allOf(pending.values().toArray(CompletableFuture[]::new)), timeout);
-    return pending.isEmpty();
+  static StatusRuntimeException discarded(Publication entry) {
+    return ApiErrors.notFound(
+        "id: snapshot " + ApiErrors.quoted(entry.getSet().getId()) + " was discarded");
+  }
+
+  /** Why a snapshot is not durable yet; empty if nothing has failed. */
+  synchronized String problem(Publication entry) {
+    Job job = jobs.get(entry.getNumber());
+    return job == null
+        ? ""
+        : jobs.values().stream()
+            .filter(job::waitsFor)
+            .findFirst()
+            .map(earlier -> "it waits for " + earlier.accepted.getSet().getId())
+            .orElse(job.problem);
+  }
+
+  /** The ids of the snapshots that the cluster refuses. */
+  synchronized List<String> refused() {
+    return jobs.values().stream()
+        .filter(job -> job.refused)
+        .map(job -> job.accepted.getSet().getId())
+        .toList();
+  }
+
+  /** Stops the upload, and deletes the snapshot. Returns false if it has become durable. */
+  boolean discard(Publication entry) throws IOException {
+    Job job = halt(entry);
+    if (job != null) {
+      try {
+        journal.end(entry, ended -> releaseLease(ended.setDiscarded(true)));
+        ended(job).completeExceptionally(discarded(entry));
+      } finally {
+        synchronized (this) {
+          job.discarding = false;
+        }
+      }
+    }
+    return journal.find(entry.getToken()).filter(Publication::getDiscarded).isPresent();
+  }
+
+  private synchronized @Nullable Job halt(Publication entry) throws IOException {
+    wake();
+    Job job = jobs.get(entry.getNumber());
+    try {
+      while (job != null) {
+        job.discarding = true;
+        if (job.running == null) {
+          break;
+        }
+        job.running.cancel(null);
+        wait();
+      }
+    } catch (InterruptedException e) {
+      throw Await.interrupted("for an upload", e);
+    }
+    return jobs.get(entry.getNumber());
   }
 
   @Override
   public void close() {
-    if (!awaitIdle(STOP_TIMEOUT)) {
-      log.error("these snapshots are lost, because the agent stops: {}", pending.keySet());
-    }
     threads.shutdownNow();
+    var unused = Threads.awaitEnd(threads, STOP_TIMEOUT);
+    List<String> ids = journal.pending().stream().map(entry -> entry.getSet().getId()).toList();
+    if (!ids.isEmpty()) {
+      log.warn("only this host has these snapshots; the next start uploads them: {}", ids);
+    }
   }
 }

@@ -1,215 +1,66 @@
 package dev.assetmanagerd.agent;
 
-import com.google.common.cache.Cache;
-import com.google.common.cache.CacheBuilder;
+import com.google.common.base.Ascii;
+import com.google.common.collect.Lists;
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
-import dev.assetmanagerd.api.v1.GetAssetRequest;
-import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.host.prepare.AssetSource.Found;
-import dev.assetmanagerd.host.prepare.Preparation;
-import dev.assetmanagerd.host.prepare.VmDirectory;
-import dev.assetmanagerd.raft.Ulids;
-import dev.assetmanagerd.set.HostFacts;
-import dev.assetmanagerd.set.Manifests;
-import dev.assetmanagerd.set.SetContent;
-import dev.assetmanagerd.set.v1.AwaitSnapshotRequest;
-import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.CreateSetResponse;
+import dev.assetmanagerd.set.v1.DeleteVmRequest;
+import dev.assetmanagerd.set.v1.DeleteVmResponse;
+import dev.assetmanagerd.set.v1.DiscardSnapshotRequest;
+import dev.assetmanagerd.set.v1.DiscardSnapshotResponse;
 import dev.assetmanagerd.set.v1.GetSetRequest;
-import dev.assetmanagerd.set.v1.PublishSnapshotRequest;
-import dev.assetmanagerd.set.v1.PublishSnapshotResponse;
-import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.set.v1.ListPendingSnapshotsResponse;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
-import dev.assetmanagerd.set.v1.Variant;
-import dev.assetmanagerd.storage.place.PlacementException;
-import dev.assetmanagerd.storage.place.VmFiles;
+import dev.assetmanagerd.set.v1.SnapshotLease;
+import dev.assetmanagerd.text.FileText;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import java.io.IOException;
-import java.nio.file.NoSuchFileException;
-import java.security.SecureRandom;
-import java.time.Clock;
-import java.time.Duration;
-import java.util.HashMap;
-import java.util.LinkedHashMap;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Supplier;
+import java.util.function.Predicate;
 
-/** Publishes the files of this host's VMs as sets. Thread-safe; blocks. */
-final class Snapshots {
-  private record Answered(PublishSnapshotRequest request, PublishSnapshotResponse response) {}
-
-  private final ClusterAssets assets;
-  private final Preparation preparation;
-  private final Supplier<SnapshotCopy> copies;
-  private final SnapshotUploads uploads;
-  private final Ulids ids = new Ulids(new SecureRandom());
-
-  /** By caller and idempotency key. */
-  private final Cache<String, Answered> answered =
-      CacheBuilder.newBuilder().maximumSize(1000).expireAfterWrite(Duration.ofHours(1)).build();
-
-  Snapshots(
-      ClusterAssets assets,
-      Preparation preparation,
-      Supplier<SnapshotCopy> copies,
-      SnapshotUploads uploads) {
-    this.assets = assets;
-    this.preparation = preparation;
-    this.copies = copies;
-    this.uploads = uploads;
-  }
-
-  PublishSnapshotResponse publish(PublishSnapshotRequest request, Metadata received) {
-    CallScope scope = CallScope.current();
-    Optional<String> key = scope.idempotencyKey().map(given -> scope.callerName() + " " + given);
-    Answered before = key.map(answered::getIfPresent).orElse(null);
-    if (before != null) {
-      if (!before.request().equals(request)) {
-        throw ApiErrors.invalid("header Idempotency-Key", "was used for another request");
-      }
-      scope.replayed();
-      return before.response();
-    }
-    CreateSetRequest.Builder set = checked(request);
-    received.discardAll(CallHeaders.IDEMPOTENCY_KEY); // the upload gets its own
-    copyAndUpload(
-        scope, request, set, Cluster.passedOn(SetServiceGrpc.getUploadSnapshotMethod(), received));
-    var response =
-        PublishSnapshotResponse.newBuilder()
-            .setId(set.getId())
-            .setLeaseId(set.getLease().getLeaseId())
-            .build();
-    key.ifPresent(given -> answered.put(given, new Answered(request, response)));
-    return response;
-  }
-
-  /** Refuses early what the node would refuse when the VM has gone on. */
-  private CreateSetRequest.Builder checked(PublishSnapshotRequest request) {
-    CreateSetRequest.Builder set =
-        CreateSetRequest.newBuilder()
-            .setId(
-                request.getId().isEmpty() ? newId() : requireFree(Fields.id("id", request.getId())))
-            .setName(Fields.text("name", request.getName(), Fields.MAX_NAME_CHARS))
-            .putAllLabels(Fields.labels("labels", request.getLabelsMap()));
-    Map<String, String> requires = new HashMap<>(HostFacts.machine());
-    requires.put(HostFacts.MONITOR, request.getMonitor());
-    requires.putAll(request.getRequiresMap());
-    requires.values().removeIf(String::isEmpty);
-    Variant.Builder variant =
-        set.getManifestBuilder().addVariantsBuilder().putAllRequires(requires);
-    request.getFilesList().forEach(file -> variant.addFilesBuilder().setName(file.getName()));
-    Manifests.check(set.getManifest());
-    if (request.hasLease()) {
-      Fields.requiredText(
-          "lease.acquired_by", request.getLease().getAcquiredBy(), Fields.MAX_NAME_CHARS);
-      Fields.seconds("lease.ttl_seconds", request.getLease().getTtlSeconds());
-      set.setLease(request.getLease().toBuilder().setLeaseId(newId()));
-    }
-    return set;
-  }
-
-  private String newId() {
-    return ids.next(Clock.systemUTC().millis());
-  }
-
-  /** A paused VM does not wait long for this. The upload checks again. */
-  private String requireFree(String id) {
-    if (assets.cluster().nodes().outage().isEmpty()) {
-      var call =
-          assets
-              .cluster()
-              .call(
-                  AssetManagerServiceGrpc.getGetAssetMethod(),
-                  GetAssetRequest.newBuilder().setId(id).build(),
-                  new Metadata());
-      boolean exists = Await.failure(call, OfflineAnswers.WAIT).isEmpty() && call.isDone();
-      call.cancel(false);
-      if (exists) {
-        throw ApiErrors.alreadyExists("id: asset " + ApiErrors.quoted(id) + " exists");
-      }
-    }
-    return id;
-  }
-
-  private void copyAndUpload(
-      CallScope scope,
-      PublishSnapshotRequest request,
-      CreateSetRequest.Builder set,
-      Metadata headers) {
-    SnapshotCopy copy = copies.get();
-    boolean begun = false;
-    try (VmFiles directory = preparation.open(scope, request.getDirectory())) {
-      copy.copy(directory, request.getFilesList(), parent(scope, request));
-      set.getManifestBuilder()
-          .getVariantsBuilder(0)
-          .clearFiles()
-          .addAllFiles(copy.variant().getFilesList());
-      Manifests.check(set.getManifest());
-      Answers.checkAwaited();
-      uploads.begin(set.build(), copy, headers);
-      begun = true;
-    } catch (PlacementException e) {
-      throw VmDirectory.refused("directory", e);
-    } catch (NoSuchFileException e) {
-      throw ApiErrors.notFound("directory: " + e.getFile() + " does not exist");
-    } catch (IOException e) {
-      throw copy.explain(e);
-    } finally {
-      if (!begun) {
-        copy.close();
-      }
-    }
-  }
-
-  private Map<SetFile, Asset> parent(CallScope scope, PublishSnapshotRequest request) {
-    Map<SetFile, Asset> files = new LinkedHashMap<>();
-    if (!request.getParent().isEmpty()) {
-      // No channel: it may have moved since the VM started, and a diff would be merged onto other
-      // memory.
-      String id = Fields.id("parent", request.getParent());
-      uploads.find(id).ifPresent(upload -> awaitParent(id, upload));
-      Found parent = assets.resolve(scope, List.of(id)).get(0);
-      if (!SetContent.isSet(parent.asset())) {
-        throw ApiErrors.invalid("parent", id, "is not a set");
-      }
-      parent.content().variant(preparation.host(), request.getMonitor()).getFilesList().stream()
-          .filter(file -> !file.getEmpty())
-          .forEach(file -> files.put(file, parent.member(file)));
-    }
-    return files;
-  }
-
-  /** The VM is paused meanwhile, so its caller decides whether to wait longer. */
-  private static void awaitParent(String id, CompletableFuture<Asset> upload) {
-    var unused = Await.failure(upload, OfflineAnswers.WAIT);
-    if (!upload.isDone()) {
-      throw ApiErrors.unchanged(
-          "parent: snapshot " + ApiErrors.quoted(id) + " is still being uploaded; await it first");
-    }
-  }
-
-  /** Does not block. */
-  CompletableFuture<CreateSetResponse> await(CallScope scope, AwaitSnapshotRequest request) {
-    String id = Fields.id("id", request.getId());
-    scope.doing("the snapshot is being uploaded");
+/** Answers the calls about snapshots that this agent has accepted. Thread-safe. */
+record Snapshots(
+    Cluster cluster,
+    SnapshotPublisher publisher,
+    SnapshotJournal journal,
+    SnapshotUploads uploads) {
+  /**
+   * Means this host's last publication of the id, whatever the cluster has under it. Does not
+   * block.
+   */
+  CompletableFuture<CreateSetResponse> await(CallScope scope, String given) {
+    String id = Fields.id("id", given);
+    Optional<Publication> own = latest(id);
+    scope.doing(
+        "the snapshot is being uploaded"
+            + own.map(uploads::problem)
+                .filter(text -> !text.isEmpty())
+                .map(text -> " (" + text + ")")
+                .orElse(""));
     return Answers.inTime(
-            uploads.find(id).orElseGet(() -> stored(id)), assets.cluster().timer(), "id")
+            own.map(uploads::outcome).orElseGet(() -> stored(id)), cluster.timer(), "id")
         .thenApply(set -> CreateSetResponse.newBuilder().setAsset(set).build());
   }
 
+  private Optional<Publication> latest(String id) {
+    return journal.latest(entry -> entry.getSet().getId().equals(id));
+  }
+
   private CompletableFuture<Asset> stored(String id) {
-    return assets
-        .cluster()
+    return cluster
         .call(
             SetServiceGrpc.getGetSetMethod(),
             GetSetRequest.newBuilder().setId(id).build(),
@@ -223,8 +74,102 @@ final class Snapshots {
                   ? ApiErrors.notFound(
                       "id: there is no set "
                           + ApiErrors.quoted(id)
-                          + ", and this agent uploads none; if it was restarted, publish the snapshot again")
+                          + ", and this agent has accepted no such snapshot")
                   : ApiErrors.of(failure);
             });
+  }
+
+  ListPendingSnapshotsResponse list() {
+    ListPendingSnapshotsResponse.Builder response = ListPendingSnapshotsResponse.newBuilder();
+    for (Publication entry : journal.pending()) {
+      response
+          .addSnapshotsBuilder()
+          .setId(entry.getSet().getId())
+          .setVm(entry.getSet().getVm().getName())
+          .setParent(entry.getParent().getId())
+          .setDirectory(entry.getRequest().getDirectory())
+          .setAcceptedAt(entry.getAcceptedAt())
+          .setHeldBytes(journal.files(entry).map(files -> files.room.bytes()).orElse(0L))
+          .setProblem(uploads.problem(entry));
+    }
+    return response.build();
+  }
+
+  /** Blocks. */
+  DiscardSnapshotResponse discard(DiscardSnapshotRequest request) throws IOException {
+    String id = Fields.id("id", request.getId());
+    Publication entry =
+        latest(id)
+            .orElseThrow(
+                () ->
+                    ApiErrors.notFound(
+                        "id: this agent has accepted no snapshot " + ApiErrors.quoted(id)));
+    if (!uploads.discard(entry)) {
+      throw ApiErrors.failedPrecondition(
+          "id: snapshot " + ApiErrors.quoted(id) + " is durable; delete it, or its VM");
+    }
+    return DiscardSnapshotResponse.getDefaultInstance();
+  }
+
+  /** Blocks. A pending snapshot would bring the VM back, so those go too. */
+  DeleteVmResponse deleteVm(DeleteVmRequest request, Metadata received) throws IOException {
+    String name = Fields.id("name", request.getName());
+    var method = SetServiceGrpc.getDeleteVmMethod();
+    List<Publication> pending =
+        journal.pending().stream()
+            .filter(entry -> entry.getSet().getVm().getName().equals(name))
+            .toList();
+    // The cluster goes first: if it is away or refuses, the VM keeps all its snapshots.
+    var reply = Cluster.await(cluster.call(method, request, Cluster.passedOn(method, received)));
+    boolean byCaller =
+        CallScope.current().idempotencyKey().isPresent()
+            && reply.headers().containsKey(CallHeaders.REPLAYED);
+    if (pending.isEmpty() || byCaller) {
+      return reply.message();
+    }
+    Set<String> ids = new LinkedHashSet<>();
+    for (Publication entry : Lists.reverse(pending)) {
+      var unused = uploads.discard(entry);
+      ids.add(entry.getSet().getId());
+    }
+    ids.addAll(reply.message().getSnapshotIdsList());
+    // One of them may have become durable meanwhile.
+    var unused =
+        Cluster.await(cluster.call(method, request, Cluster.passedOn(method, new Metadata())));
+    return DeleteVmResponse.newBuilder().addAllSnapshotIds(ids).build();
+  }
+
+  /**
+   * Ends leases that the cluster has not granted yet. Returns whether there was one. Blocks for I/O
+   * if so.
+   */
+  @CanIgnoreReturnValue
+  boolean release(Predicate<SnapshotLease> wanted) {
+    boolean any = false;
+    for (Publication entry : journal.pending()) {
+      if (entry.getSet().hasLease() && wanted.test(entry.getSet().getLease())) {
+        try {
+          any |= journal.update(entry, released -> released.setLeaseReleased(true));
+        } catch (IOException e) {
+          throw ApiErrors.unavailable(
+              "this agent cannot record the release: " + FileText.describe(e));
+        }
+      }
+    }
+    return any;
+  }
+
+  /** For `host list`. */
+  List<String> warnings() {
+    List<String> warnings = new ArrayList<>();
+    if (!uploads.refused().isEmpty()) {
+      warnings.add(
+          "the cluster refuses the pending snapshots "
+              + Ascii.truncate(String.join(", ", uploads.refused()), 256, "…"));
+    }
+    journal.damaged().stream()
+        .limit(1)
+        .forEach(file -> warnings.add("the entry of a snapshot is damaged: " + file));
+    return warnings;
   }
 }

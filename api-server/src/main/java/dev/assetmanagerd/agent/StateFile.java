@@ -1,7 +1,5 @@
 package dev.assetmanagerd.agent;
 
-import com.google.common.hash.Hashing;
-import com.google.common.primitives.Bytes;
 import dev.assetmanagerd.agent.v1.AgentState;
 import dev.assetmanagerd.base.DurableFiles;
 import java.io.IOException;
@@ -12,7 +10,6 @@ import java.nio.file.attribute.FileTime;
 import java.time.Clock;
 import java.time.DateTimeException;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -25,7 +22,6 @@ import org.slf4j.LoggerFactory;
  */
 public final class StateFile {
   private static final Logger log = LoggerFactory.getLogger(StateFile.class);
-  private static final int HASH_BYTES = 32;
 
   private static final Path BOOT_ID = Path.of("/proc/sys/kernel/random/boot_id");
   private static final Path UPTIME = Path.of("/proc/uptime");
@@ -52,12 +48,7 @@ public final class StateFile {
     if (Files.notExists(file)) {
       return Optional.empty();
     }
-    byte[] bytes = Files.readAllBytes(file);
-    byte[] body = Arrays.copyOfRange(bytes, Math.min(HASH_BYTES, bytes.length), bytes.length);
-    if (!Arrays.equals(bytes, withHash(body))) {
-      throw new IOException(file + " is damaged: its checksum is wrong");
-    }
-    AgentState state = AgentState.parseFrom(body);
+    AgentState state = AgentState.parseFrom(CheckedFiles.read(file));
     if (!state.getClusterId().equals(clusterId)) {
       throw new IOException(
           "%s belongs to the cluster \"%s\", and CLUSTER_ID is \"%s\""
@@ -144,7 +135,7 @@ public final class StateFile {
         Files.setLastModifiedTime(file, time.get());
       } else {
         byte[] bytes =
-            withHash(catalog.state().toBuilder().setClusterId(clusterId).build().toByteArray());
+            CheckedFiles.encode(catalog.state().toBuilder().setClusterId(clusterId).build());
         DurableFiles.replace(
             file,
             temporary -> Files.setLastModifiedTime(Files.write(temporary, bytes), time.get()));
@@ -161,9 +152,5 @@ public final class StateFile {
       }
       problem = file + " cannot be written: " + e.getMessage();
     }
-  }
-
-  private static byte[] withHash(byte[] body) {
-    return Bytes.concat(Hashing.sha256().hashBytes(body).asBytes(), body);
   }
 }

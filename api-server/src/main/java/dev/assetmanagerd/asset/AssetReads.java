@@ -26,6 +26,7 @@ import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
@@ -121,6 +122,15 @@ public final class AssetReads {
 
   /** Returns an id as it is, and for a channel the id of its target. */
   public static String resolved(RegistryView view, String field, String reference) {
+    Optional<String> vm = Fields.vmOf(reference);
+    if (vm.isPresent()) {
+      return view.snapshots()
+          .newest(vm.get())
+          .orElseThrow(
+              () ->
+                  ApiErrors.notFound(
+                      field + ": the VM " + ApiErrors.quoted(vm.get()) + " has no snapshot"));
+    }
     String id = ChannelRows.isName(reference) ? view.channels().resolve(reference) : reference;
     if (ChannelRows.isName(id)) {
       throw ApiErrors.notFound(
@@ -173,7 +183,7 @@ public final class AssetReads {
     return page;
   }
 
-  static String token(AssetPage page, AssetQuery query) {
+  public static String token(AssetPage page, AssetQuery query) {
     AssetCursor next = page.next();
     return next == null ? "" : PageToken.encode(next, query.type(), query.status(), query.labels());
   }

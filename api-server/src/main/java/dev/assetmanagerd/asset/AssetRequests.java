@@ -52,7 +52,11 @@ public final class AssetRequests {
     return Asset.newBuilder()
         .setId(Fields.optionalId("id", request.getId()))
         .setName(Fields.requiredText("name", request.getName(), Fields.MAX_NAME_CHARS))
-        .setType(Fields.type("type", request.getTypeValue()))
+        // After a restore, the memory of a VM is registered again, and must stay secret.
+        .setType(
+            request.getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE
+                ? request.getType()
+                : Fields.type("type", request.getTypeValue()))
         .setStatus(AssetStatus.ASSET_STATUS_AVAILABLE)
         .setBackend(backend(request.getBackendValue(), settings.backend()))
         .setLocation(
@@ -93,7 +97,7 @@ public final class AssetRequests {
     return Fields.text("source_image", value, Fields.MAX_LOCATION_CHARS);
   }
 
-  static AssetQuery list(ListAssetsRequest request) {
+  public static AssetQuery list(ListAssetsRequest request) {
     return query(
         request.getTypeValue(),
         request.getStatusValue(),

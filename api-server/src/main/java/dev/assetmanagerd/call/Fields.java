@@ -8,6 +8,7 @@ import dev.assetmanagerd.registry.command.SignatureHandler;
 import dev.assetmanagerd.registry.table.ChannelRows;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -42,6 +43,7 @@ public final class Fields {
   private static final Pattern CHANNEL = Pattern.compile(ID.pattern() + "(/" + ID.pattern() + ")+");
   private static final Pattern CHECKSUM = Pattern.compile("[0-9a-fA-F]{64}");
   private static final Pattern PARENT_SEGMENT = Pattern.compile("(^|[/\\\\])\\.\\.($|[/\\\\])");
+  private static final String VM_PREFIX = "vm:";
   private static final String CHECKSUM_PREFIX = "sha256:";
 
   private Fields() {}
@@ -82,6 +84,20 @@ public final class Fields {
   /** The id of an asset, or the name of a channel. */
   public static String idOrChannel(String field, String value) {
     return ChannelRows.isName(value) ? channel(field, value) : id(field, value);
+  }
+
+  /** Also accepts vm:NAME. */
+  public static String idChannelOrVm(String field, String value) {
+    return vmOf(value)
+        .map(name -> VM_PREFIX + id(field, name))
+        .orElseGet(() -> idOrChannel(field, value));
+  }
+
+  /** Returns the name in vm:NAME, which stands for the newest snapshot of a VM. */
+  public static Optional<String> vmOf(String reference) {
+    return reference.startsWith(VM_PREFIX)
+        ? Optional.of(reference.substring(VM_PREFIX.length()))
+        : Optional.empty();
   }
 
   /** Returns null for an empty text. */

@@ -1,8 +1,10 @@
 package dev.assetmanagerd.dev;
 
+import com.google.common.base.Ascii;
 import com.google.common.io.MoreFiles;
 import com.google.common.io.RecursiveDeleteOption;
 import dev.assetmanagerd.cli.base.Finding;
+import dev.assetmanagerd.config.ProcessEnvironment;
 import dev.assetmanagerd.doctor.NodeChecks;
 import dev.assetmanagerd.process.StopSignals;
 import dev.assetmanagerd.registry.FormatLevels;
@@ -86,6 +88,13 @@ public final class DevCommand implements Callable<Integer> {
   private @Nullable String builderd;
 
   @Option(
+      names = "--bucket",
+      paramLabel = "NAME",
+      description =
+          "Stores blobs in this bucket, with the variables UNKEY_ASSETMANAGERD_S3_*. No other cluster may use it.")
+  private @Nullable String bucket;
+
+  @Option(
       names = "--ready-timeout",
       defaultValue = "600", // with 22 busy processes on each core, the JVMs need over 3 minutes
       paramLabel = "SECONDS",
@@ -101,6 +110,16 @@ public final class DevCommand implements Callable<Integer> {
 
   @Override
   public Integer call() throws IOException, InterruptedException {
+    // The variables may be those of a real cluster, whose blobs this one would sweep.
+    if (bucket == null
+        && !Ascii.equalsIgnoreCase(
+            ProcessEnvironment.variables()
+                .getOrDefault("UNKEY_ASSETMANAGERD_STORAGE_BACKEND", "local"),
+            "local")) {
+      spec.commandLine()
+          .getErr()
+          .println("warning: dev ignores STORAGE_BACKEND; to use S3, add --bucket NAME");
+    }
     if (!SIZES.contains(nodes)) {
       throw new ParameterException(spec.commandLine(), "--nodes has to be 1, 3 or 5, not " + nodes);
     }
@@ -110,7 +129,13 @@ public final class DevCommand implements Callable<Integer> {
     }
     Path cluster = directory.toAbsolutePath().normalize();
     List<DevNode> members =
-        DevNode.all(nodes, cluster, apiPort, metricsPort, Optional.ofNullable(builderd));
+        DevNode.all(
+            nodes,
+            cluster,
+            apiPort,
+            metricsPort,
+            Optional.ofNullable(builderd),
+            Optional.ofNullable(bucket));
     List<DevAgent> hosts =
         IntStream.rangeClosed(1, agents)
             .mapToObj(number -> new DevAgent(number, members.get(0)))
@@ -183,7 +208,7 @@ public final class DevCommand implements Callable<Integer> {
     DevServer first = running.processes().get(0).server();
     out.printf(
         "  blobs in %s, VM directories allowed under %s%n",
-        DevNode.blobs(first.cluster()), first.jails());
+        bucket == null ? DevNode.blobs(first.cluster()) : "the bucket " + bucket, first.jails());
     out.printf("  console at %s/console/%n", first.apiUrl());
     out.printf("ready after %.1f s; Ctrl-C stops all nodes. Try:%n%n", took.toMillis() / 1000.0);
     out.printf(

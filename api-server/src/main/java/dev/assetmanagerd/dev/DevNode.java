@@ -19,13 +19,25 @@ import java.util.stream.IntStream;
  * @param builderd URL of builderd; empty for no automatic builds
  */
 record DevNode(
-    int number, Path cluster, int firstApiPort, int firstMetricsPort, Optional<String> builderd)
+    int number,
+    Path cluster,
+    int firstApiPort,
+    int firstMetricsPort,
+    Optional<String> builderd,
+    Optional<String> bucket)
     implements DevServer {
 
   static List<DevNode> all(
-      int count, Path cluster, int firstApiPort, int firstMetricsPort, Optional<String> builderd) {
+      int count,
+      Path cluster,
+      int firstApiPort,
+      int firstMetricsPort,
+      Optional<String> builderd,
+      Optional<String> bucket) {
     return IntStream.rangeClosed(1, count)
-        .mapToObj(number -> new DevNode(number, cluster, firstApiPort, firstMetricsPort, builderd))
+        .mapToObj(
+            number ->
+                new DevNode(number, cluster, firstApiPort, firstMetricsPort, builderd, bucket))
         .toList();
   }
 
@@ -83,8 +95,10 @@ record DevNode(
     settings.put("RAFT_ADDRESS", "127.0.0.1");
     settings.put("DATA_DIR", directory().resolve("data").toString());
     settings.put("DATABASE_PATH", directory().resolve("assets.db").toString());
-    settings.put("STORAGE_BACKEND", "local");
-    settings.put("LOCAL_STORAGE_PATH", blobs(cluster).toString());
+    settings.put("STORAGE_BACKEND", bucket.isPresent() ? "s3" : "local");
+    bucket.ifPresentOrElse(
+        name -> settings.put("S3_BUCKET", name),
+        () -> settings.put("LOCAL_STORAGE_PATH", blobs(cluster).toString()));
     settings.put("BUILDERD_ENABLED", "true");
     settings.put("BUILDER", builderd.isPresent() ? "builderd" : "builtin");
     // Whoever can call these nodes is on this machine, and can reach the same addresses.

@@ -36,7 +36,9 @@ import dev.assetmanagerd.raft.RaftNode;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.table.SetRows;
+import dev.assetmanagerd.set.Manifests;
 import dev.assetmanagerd.set.SetContent;
+import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.storage.place.PlacementSource;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
@@ -186,6 +188,14 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
             "asset_ids: "
                 + ApiErrors.quoted(found.asset().getId())
                 + " is a set or its file; upgrade this host's agent");
+      }
+      if (SetContent.isSet(found.asset())
+          && !request.getKnowsPacks()
+          && Manifests.files(found.content().manifest()).stream().anyMatch(SetFile::hasPack)) {
+        throw ApiErrors.failedPrecondition(
+            "asset_ids: "
+                + ApiErrors.quoted(found.asset().getId())
+                + " is a packed set; upgrade this host's agent");
       }
       KnownAsset.Builder known = response.addAssetsBuilder().mergeFrom(known(found));
       found.members().forEach(member -> response.addMembers(known(member)));

@@ -119,7 +119,7 @@ public final class PrefetchService
   }
 
   private Asset asset(String given) {
-    String reference = Fields.idOrChannel("asset_id", given);
+    String reference = Fields.idChannelOrVm("asset_id", given);
     Deadline deadline = registry.deadline();
     return RegistryAccess.await(
         registry.read(

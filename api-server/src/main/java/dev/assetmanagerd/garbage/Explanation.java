@@ -52,7 +52,7 @@ final class Explanation {
   }
 
   CompletableFuture<ExplainAssetResponse> explain(CallScope scope, ExplainAssetRequest request) {
-    String id = Fields.idOrChannel("asset_id", request.getAssetId());
+    String id = Fields.idChannelOrVm("asset_id", request.getAssetId());
     long seconds = Fields.seconds("max_age_seconds", request.getMaxAgeSeconds());
     long idleSeconds = seconds == 0 && !scope.anyAge() ? options.maxAge().toSeconds() : seconds;
     return registry.read(
@@ -81,6 +81,10 @@ final class Explanation {
         .holders(id, MAX_SETS)
         .forEach(
             set -> response.addReasons(reason(Kind.KIND_IN_SET, "it is a member of set " + set)));
+    view.snapshots()
+        .keeper(id)
+        .ifPresent(
+            vm -> response.addReasons(reason(Kind.KIND_KEPT_FOR_VM, "the VM " + vm + " keeps it")));
     Holding holding = holding(view, id);
     if (holding.count() > 0) {
       response.addReasons(reason(Kind.KIND_LEASED, holding.text()));

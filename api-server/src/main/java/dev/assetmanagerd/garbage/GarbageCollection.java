@@ -47,6 +47,7 @@ import org.slf4j.LoggerFactory;
  */
 final class GarbageCollection {
   private static final Logger log = LoggerFactory.getLogger(GarbageCollection.class);
+  private static final int SNAPSHOTS_AT_ONCE = 32;
   private static final int LEASES_PER_COMMAND = 1000;
   private static final int ASSETS_PER_COMMAND = 256;
 
@@ -247,6 +248,22 @@ final class GarbageCollection {
 
   private static Asset last(List<Asset> assets) {
     return assets.get(assets.size() - 1);
+  }
+
+  /** Deletes the snapshots that their VMs do not keep. */
+  void deleteExpiredSnapshots(long term) {
+    List<Asset> expired =
+        registry.readLocal(view -> view.assets(view.snapshots().deletable(SNAPSHOTS_AT_ONCE)));
+    if (!expired.isEmpty()) {
+      // These belong to no collection, so undoing the last one does not bring them back.
+      var unused =
+          mark(
+              term,
+              expired,
+              deletion(0, false).toBuilder().clearCollection().setOnlyExpired(true).build(),
+              command -> command,
+              null);
+    }
   }
 
   /** What all commands of one collection have in common. */

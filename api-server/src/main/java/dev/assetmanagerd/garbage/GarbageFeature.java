@@ -66,6 +66,8 @@ public final class GarbageFeature {
                 sweep,
                 new DeletedAssets(registry, backend, blobs, content))));
     if (options.enabled()) {
+      node.leaderJob("snapshot-collector", Schedule.every(REAPER_INTERVAL))
+          .start(collection::deleteExpiredSnapshots);
       node.leaderJob("asset-collector", Schedule.spread(options.interval()))
           .start(collection::runOnSchedule);
       node.leaderJob("asset-sweeper", Schedule.spread(options.sweepInterval()))

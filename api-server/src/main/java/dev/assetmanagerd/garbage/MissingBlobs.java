@@ -3,6 +3,7 @@ package dev.assetmanagerd.garbage;
 import com.google.common.collect.Lists;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.log.v1.Command;
@@ -22,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -84,6 +86,7 @@ final class MissingBlobs {
    */
   Found find(Runnable check) throws IOException {
     List<Asset> missing = new ArrayList<>();
+    List<String> brokenSets = new ArrayList<>();
     List<String> stillMissing = new ArrayList<>();
     List<String> found = new ArrayList<>();
     Map<String, Sha256> read = new HashMap<>();
@@ -96,7 +99,13 @@ final class MissingBlobs {
         boolean error = asset.getStatus() == AssetStatus.ASSET_STATUS_ERROR;
         available += error ? 0 : 1;
         Blob blob = error ? recheck(asset, read, check) : stat(asset);
-        if (error && blob == Blob.THERE) {
+        if (lacksMember(asset)) {
+          // The registry keeps the status of a set in step, unless it lost its member at an older
+          // level.
+          if (!error) {
+            brokenSets.add(asset.getId());
+          }
+        } else if (error && blob == Blob.THERE) {
           found.add(asset.getId());
         } else if (error && blob == Blob.MISSING) {
           stillMissing.add(asset.getId());
@@ -107,7 +116,14 @@ final class MissingBlobs {
       afterId = page.get(page.size() - 1).getId();
       page = page(afterId);
     }
-    return new Found(confirmed(missing, check), stillMissing, found, available);
+    List<String> lost =
+        Stream.concat(confirmed(missing, check).stream(), brokenSets.stream()).toList();
+    return new Found(lost, stillMissing, found, available);
+  }
+
+  private boolean lacksMember(Asset asset) {
+    return asset.getType() == AssetType.ASSET_TYPE_SET
+        && registry.<Boolean>readLocal(view -> view.sets().lacksMember(asset.getId()));
   }
 
   private List<Asset> page(@Nullable String afterId) {

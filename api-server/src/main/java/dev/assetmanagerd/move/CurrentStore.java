@@ -159,4 +159,9 @@ public final class CurrentStore implements BlobStore, BlobParts {
   public int cleanUp(Duration olderThan) throws IOException {
     return stores.current().blobs().cleanUp(olderThan);
   }
+
+  @Override
+  public Optional<Preview> preview() {
+    return stores.last().blobs().preview();
+  }
 }

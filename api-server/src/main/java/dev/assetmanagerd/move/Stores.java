@@ -36,11 +36,31 @@ public final class Stores {
   private volatile Choice choice;
   private volatile Supplier<StoreState> recorded = StoreState::getDefaultInstance;
   private volatile String markerInNext = "";
+  private volatile String refusalBeforeMove = "";
 
   public Stores(Store configured, Optional<Store> next) {
     this.configured = configured;
     this.next = next;
     this.choice = new Choice(StoreState.getDefaultInstance(), configured, "");
+  }
+
+  /**
+   * For a node that could open only one of its two stores. It serves if the cluster uses that one.
+   *
+   * @param isNext whether it is the store of NEXT_STORE_FILE
+   * @param failure why the other cannot be opened
+   */
+  public static Stores withOneAway(Store store, boolean isNext, String failure) {
+    String away =
+        "this node has started without one of its two stores; restart it when that store is back: "
+            + failure;
+    log.warn("{}", away);
+    Stores stores = new Stores(store, Optional.empty());
+    if (isNext) {
+      stores.refusalBeforeMove = away;
+      stores.choice = new Choice(StoreState.getDefaultInstance(), store, away);
+    }
+    return stores;
   }
 
   /** Follows the registry from now on. */
@@ -75,7 +95,7 @@ public final class Stores {
     StoreState state = recorded.get();
     String id = state.getStoreId();
     Store store = configured;
-    String refusal = "";
+    String refusal = id.isEmpty() ? refusalBeforeMove : "";
     if (!id.isEmpty() && id.equals(markerInNext)) {
       store = next.orElseThrow();
     } else if (!id.isEmpty() && !configured.isTargetOf(id)) {
@@ -87,7 +107,7 @@ public final class Stores {
                 .formatted(state.getFinished().getTargetName(), Store.marker(id));
       }
     }
-    if (state.hasRunning() && store.isTargetOf(state.getMoveId())) {
+    if (refusalBeforeMove.isEmpty() && state.hasRunning() && store.isTargetOf(state.getMoveId())) {
       refusal =
           "the move to it has not finished; configure the former store, and this one in NEXT_STORE_FILE";
     }

@@ -48,6 +48,16 @@ public enum FailPoint {
   PREPARE_AFTER_LEASES("prepare.after-leases"),
   /** The files are in place; the client does not know it. */
   PREPARE_AFTER_PLACE("prepare.after-place"),
+  /** An agent has copied the files of a snapshot; its journal has no entry. */
+  PUBLISH_AFTER_COPY("publish.after-copy"),
+  /** The journal has the entry; neither the directory's record nor the client knows it. */
+  PUBLISH_AFTER_JOURNAL("publish.after-journal"),
+  /** Diffs are merged, and packs are written; nothing is sent. */
+  PUBLISH_AFTER_PLAN("publish.after-plan"),
+  /** The snapshot is durable; the journal does not know it. */
+  PUBLISH_AFTER_UPLOAD("publish.after-upload"),
+  /** The journal knows that the snapshot is durable; its files are still there. */
+  PUBLISH_AFTER_END("publish.after-end"),
   /** Unreferenced blobs are condemned; they are still stored. */
   SWEEP_AFTER_CONDEMN("sweep.after-condemn");
 

@@ -80,7 +80,7 @@ public final class Ext4Writer {
     Files.writeString(directory.resolve("mke2fs.conf"), CONFIG);
     run(
         directory,
-        "mke2fs -q -F -t ext4 -T default -b 4096 -I 256 -i 16384 -m 0 -L vm-scratch -O ^has_journal,^resize_inode,sparse_super2 -E lazy_itable_init=1,num_backup_sb=0,root_owner=0:0 disk "
+        "mke2fs -q -F -t ext4 -T default -b 4096 -I 256 -i 16384 -m 0 -L vm-scratch -O has_journal,^resize_inode,sparse_super2 -E lazy_itable_init=1,lazy_journal_init=1,num_backup_sb=0,root_owner=0:0 disk "
             + sizeBytes / BLOCK_BYTES,
         0);
     return directory.resolve("disk");

@@ -247,6 +247,8 @@ final class AgentServer implements DaemonCommand.Running {
                   parts::add));
     } catch (BlobStoreUnavailableException e) {
       throw new StartException("CACHE_DIR: " + e.getMessage(), e);
+    } catch (IOException e) {
+      throw new StartException("AGENT_DIR: cannot read the snapshots of this host: " + e, e);
     }
     if (!scratch) { // operators would take its lines in the log for those of their own roots
       PrepareRoots.check(placement, List.of(settings.cache().directory()), config.prepare());
@@ -346,15 +348,10 @@ final class AgentServer implements DaemonCommand.Running {
     KeptConnections kept = Objects.requireNonNull(connections);
     quiescing = true;
     while (kept.awaitClosed(giveUp)) {
-      if (!Objects.requireNonNull(host).awaitSnapshots(MAX_PAUSE)) {
-        if (giveUp.getAsBoolean()) {
-          break;
-        }
-        continue;
-      }
+
       socket.pause();
       Deadline end = Deadlines.after(MAX_PAUSE);
-      if (kept.awaitClosed(end::isExpired) && host.awaitSnapshots(Duration.ZERO)) {
+      if (kept.awaitClosed(end::isExpired)) {
         return true;
       }
       socket.acceptInto(Objects.requireNonNull(acceptor));

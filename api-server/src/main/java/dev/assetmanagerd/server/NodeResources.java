@@ -24,12 +24,14 @@ import dev.assetmanagerd.telemetry.Tracing;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Clock;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.Executor;
+import java.util.stream.Stream;
 
 /**
  * What a node opens before it takes part in its cluster. None of it needs Raft.
@@ -93,20 +95,32 @@ record NodeResources(
 
   private static Stores openStores(NodeConfig config, Metrics metrics, Closing parts)
       throws StartException {
-    OpenedStore store = parts.add(BlobStores.open(config));
-    store.steps().ifPresent(steps -> StoreMetrics.bind(steps, metrics.meters()));
     Map<String, BlobTimers> timers = new HashMap<>();
-    Store configured = measured(store, config, metrics, timers);
-    NodeConfig next = config.withNextStore().orElse(null);
-    try {
-      return new Stores(
-          configured,
-          next == null
-              ? Optional.empty()
-              : Optional.of(measured(parts.add(BlobStores.open(next)), next, metrics, timers)));
-    } catch (StartException e) {
-      throw new StartException(StorageOptions.NEXT_STORE_FILE + ": " + e.getMessage(), e);
+    List<Store> stores = new ArrayList<>();
+    List<StartException> failures = new ArrayList<>();
+    for (NodeConfig each :
+        Stream.concat(Stream.of(config), config.withNextStore().stream()).toList()) {
+      try {
+        OpenedStore store = parts.add(BlobStores.open(each));
+        if (stores.isEmpty()) {
+          store.steps().ifPresent(steps -> StoreMetrics.bind(steps, metrics.meters()));
+        }
+        stores.add(measured(store, each, metrics, timers));
+      } catch (StartException e) {
+        failures.add(
+            each.equals(config)
+                ? e
+                : new StartException(StorageOptions.NEXT_STORE_FILE + ": " + e.getMessage(), e));
+      }
     }
+    if (stores.isEmpty()) {
+      throw failures.get(0);
+    }
+    if (failures.isEmpty()) {
+      return new Stores(stores.get(0), stores.stream().skip(1).findAny());
+    }
+    boolean isNext = !stores.get(0).name().equals(StorageOptions.name(config.values()));
+    return Stores.withOneAway(stores.get(0), isNext, String.valueOf(failures.get(0).getMessage()));
   }
 
   private static Store measured(

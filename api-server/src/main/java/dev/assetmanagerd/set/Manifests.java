@@ -3,17 +3,31 @@ package dev.assetmanagerd.set;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.util.JsonFormat;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.packing.Packs;
 import dev.assetmanagerd.set.v1.Manifest;
+import dev.assetmanagerd.set.v1.Pack;
+import dev.assetmanagerd.set.v1.Proof;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.Variant;
+import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.place.Placement;
 import dev.assetmanagerd.storage.place.PlacementException;
+import dev.assetmanagerd.storage.stream.Digests;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
+import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
+import java.util.function.BiPredicate;
+import java.util.function.Function;
 import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 
 /** Checks, writes and reads the content of sets. */
 public final class Manifests {
@@ -21,6 +35,7 @@ public final class Manifests {
   public static final String FILE_NAME = Placement.MANIFEST;
 
   public static final int MAX_FILES = 64;
+  private static final int MAX_PROOF_BYTES = 512 << 10;
   private static final int MAX_REQUIREMENTS = 8;
   private static final long MIN_EMPTY_BYTES = 16 << 20;
   private static final long MAX_DISK_BYTES = 1L << 40;
@@ -35,6 +50,10 @@ public final class Manifests {
       throw ApiErrors.invalid(
           "files",
           "there are %d; a set has 1 to %d in all its variants".formatted(count, MAX_FILES));
+    }
+    if (manifest.getProofsList().stream().mapToLong(Proof::getSerializedSize).sum()
+        > MAX_PROOF_BYTES) {
+      throw ApiErrors.invalid("proofs", "may have at most " + MAX_PROOF_BYTES + " bytes");
     }
     List<Variant> earlier = new ArrayList<>();
     for (Variant variant : manifest.getVariantsList()) {
@@ -83,8 +102,12 @@ public final class Manifests {
     } catch (PlacementException e) {
       throw ApiErrors.invalid(field, String.valueOf(e.getMessage()));
     }
+    if (file.hasPack()) {
+      checkPack(field, file);
+    }
     if (file.getEmpty()) {
       if (file.getShared()
+          || file.hasPack()
           || file.getExtendToBytes() != 0
           || !file.getAssetId().isEmpty()
           || !file.getChecksum().isEmpty()) {
@@ -97,6 +120,26 @@ public final class Manifests {
             field, name, "cannot be extended, because it is shared or belongs to a snapshot");
       }
       checkSize(field, name, file.getExtendToBytes(), Math.max(SECTOR_BYTES, file.getSizeBytes()));
+    }
+  }
+
+  private static void checkPack(String field, SetFile file) {
+    Pack pack = file.getPack();
+    if (file.getSizeBytes() > Packs.MAX_FILE_BYTES
+        || pack.getDataBytes() < 0
+        || pack.getDataBytes() > file.getSizeBytes()) {
+      throw ApiErrors.invalid(
+          field,
+          file.getName(),
+          "has %d bytes, with %d of data; a packed file has at most 1 TiB, and no more data than bytes"
+              .formatted(file.getSizeBytes(), pack.getDataBytes()));
+    }
+    if (!Sha256.isDigest(pack.getSparseDigest())
+        || !(pack.getBaseChecksum().isEmpty() || Sha256.isDigest(pack.getBaseChecksum()))) {
+      throw ApiErrors.invalid(
+          field,
+          file.getName(),
+          "needs 64 hexadecimal digits in lower case for each digest of its pack");
     }
   }
 
@@ -128,6 +171,72 @@ public final class Manifests {
     return changed.build();
   }
 
+  /** The checksums of the members that a file is made of. */
+  public static List<String> checksums(SetFile file) {
+    return Stream.of(file.getChecksum(), file.getPack().getBaseChecksum())
+        .filter(text -> !text.isEmpty())
+        .toList();
+  }
+
+  /** Whether the assets that a file names are available, and have its bytes. */
+  public static boolean hasMembers(SetFile file, Function<String, Optional<Asset>> assets) {
+    BiPredicate<String, String> has =
+        (id, checksum) ->
+            id.isEmpty()
+                || assets
+                    .apply(id)
+                    .filter(
+                        asset ->
+                            asset.getChecksum().equals(checksum)
+                                && asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE)
+                    .isPresent();
+    return has.test(file.getAssetId(), file.getChecksum())
+        && has.test(file.getPack().getBaseId(), file.getPack().getBaseChecksum());
+  }
+
+  /** The size of a file's own member. */
+  public static long storedBytes(SetFile file) {
+    return file.hasPack() ? file.getPack().getSizeBytes() : file.getSizeBytes();
+  }
+
+  /** Names the members of a file. Those whose checksums are not in the map get no id. */
+  public static SetFile withIds(SetFile file, Map<String, String> ids) {
+    SetFile.Builder named = file.toBuilder().setAssetId(ids.getOrDefault(file.getChecksum(), ""));
+    if (file.hasPack()) {
+      named.getPackBuilder().setBaseId(ids.getOrDefault(file.getPack().getBaseChecksum(), ""));
+    }
+    return named.build();
+  }
+
+  /** Says what the next pack of a file builds on: the base of its pack, or else its own member. */
+  public static Pack nextBase(SetFile file) {
+    return file.getPack().getBaseChecksum().isEmpty()
+        ? Pack.newBuilder()
+            .setBaseId(file.getAssetId())
+            .setBaseChecksum(file.getChecksum())
+            .setBasePacked(file.hasPack())
+            .build()
+        : file.getPack();
+  }
+
+  /**
+   * Returns the signatures of the proofs that list a member, by the checksums that they are over.
+   */
+  public static Map<String, List<ByteString>> proofsOf(Manifest manifest, Asset member) {
+    Map<String, List<ByteString>> proofs = new HashMap<>();
+    for (Proof proof : manifest.getProofsList()) {
+      if (files(read(proof.getManifest())).stream()
+          .anyMatch(file -> checksums(file).contains(member.getChecksum()))) {
+        proofs.put(checksum(proof.getManifestBytes()), proof.getSignaturesList());
+      }
+    }
+    return proofs;
+  }
+
+  public static String checksum(ByteString bytes) {
+    return HexFormat.of().formatHex(Digests.newSha256().digest(bytes.toByteArray()));
+  }
+
   /** Whether the bytes of a request's file must be uploaded. */
   public static boolean isNew(SetFile file) {
     return !file.getEmpty() && file.getAssetId().isEmpty();
@@ -142,7 +251,7 @@ public final class Manifests {
       return ByteString.copyFromUtf8(
           JsonFormat.printer()
                   .sortingMapKeys()
-                  .print(map(manifest, file -> file.toBuilder().clearAssetId().build()))
+                  .print(map(manifest, file -> withIds(file, Map.of())))
               + "\n");
     } catch (InvalidProtocolBufferException e) {
       throw new IllegalStateException(e);

@@ -9,8 +9,6 @@ import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.set.v1.Manifest;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.Variant;
-import dev.assetmanagerd.storage.stream.Digests;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
@@ -24,7 +22,11 @@ public record SetContent(Asset set, Manifest manifest, Map<String, String> membe
   private static final Cache<String, Manifest> VERIFIED =
       CacheBuilder.newBuilder().maximumSize(256).build();
 
-  /** A member that a host needs. */
+  /**
+   * A member that a host needs.
+   *
+   * @param shared whether VMs need no copies of it
+   */
   public record Member(String id, boolean shared) {}
 
   public static boolean isSet(Asset asset) {
@@ -40,9 +42,7 @@ public record SetContent(Asset set, Manifest manifest, Map<String, String> membe
   public static SetContent of(Asset set, ByteString json, Map<String, String> memberIds) {
     Manifest manifest = VERIFIED.getIfPresent(set.getChecksum());
     if (manifest == null) {
-      if (!HexFormat.of()
-          .formatHex(Digests.newSha256().digest(json.toByteArray()))
-          .equals(set.getChecksum())) {
+      if (!Manifests.checksum(json).equals(set.getChecksum())) {
         throw ApiErrors.dataLoss(
             "set " + set.getId() + ": its manifest does not have its checksum");
       }
@@ -52,9 +52,11 @@ public record SetContent(Asset set, Manifest manifest, Map<String, String> membe
     return new SetContent(set, manifest, memberIds);
   }
 
-  /** Empty for an empty disk. */
-  public String idOf(SetFile file) {
-    return memberIds.getOrDefault(file.getChecksum(), "");
+  /** The members that a file is made of; none for an empty disk. */
+  public List<String> idsOf(SetFile file) {
+    return Manifests.checksums(file).stream()
+        .map(checksum -> memberIds.getOrDefault(checksum, ""))
+        .toList();
   }
 
   /** Throws if no variant fits. */
@@ -68,8 +70,9 @@ public record SetContent(Asset set, Manifest manifest, Map<String, String> membe
   public List<Member> membersFor(HostFacts host) {
     return host.fitting(set.getId(), manifest).stream()
         .flatMap(variant -> variant.getFilesList().stream())
-        .filter(file -> !file.getEmpty())
-        .map(file -> new Member(idOf(file), file.getShared()))
+        .flatMap(
+            file ->
+                idsOf(file).stream().map(id -> new Member(id, file.getShared() || file.hasPack())))
         .distinct()
         .toList();
   }

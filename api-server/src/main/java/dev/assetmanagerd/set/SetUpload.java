@@ -11,6 +11,7 @@ import dev.assetmanagerd.packing.v1.PackedChunk;
 import dev.assetmanagerd.packing.v1.Packing;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.CreateSetResponse;
+import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.UploadSetRequest;
 import dev.assetmanagerd.storage.file.ByteSink;
 import dev.assetmanagerd.storage.file.SparseReader;
@@ -127,7 +128,9 @@ public final class SetUpload {
       Packer packer =
           new Packer(
               in,
-              plain ? Packing.PACKING_ZEROS : Packing.PACKING_ZSTD,
+              plain || Manifests.files(request.getManifest()).stream().anyMatch(SetFile::hasPack)
+                  ? Packing.PACKING_ZEROS
+                  : Packing.PACKING_ZSTD,
               0,
               size,
               Packer.CHUNK_BYTES,

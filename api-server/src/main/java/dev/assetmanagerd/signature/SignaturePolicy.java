@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.regex.Pattern;
 
 /**
@@ -94,14 +95,21 @@ public final class SignaturePolicy {
   /**
    * The same for a set and its members. A member has the set's labels too, and meets a rule by its
    * own signatures or by the set's.
+   *
+   * @param proofs the signatures of other sets that have a member, by the checksums of those sets
    */
   public Optional<String> refusal(
-      Asset set, List<ByteString> signatures, Map<Asset, List<ByteString>> members) {
+      Asset set,
+      List<ByteString> signatures,
+      Map<Asset, List<ByteString>> members,
+      Function<Asset, Map<String, List<ByteString>>> proofs) {
     for (Rule rule : rules) {
       for (var member : members.entrySet()) {
         Asset asset = member.getKey();
         if (appliesTo(rule, set, asset)
-            && objection(rule, asset.getChecksum(), member.getValue()).isPresent()) {
+            && objection(rule, asset.getChecksum(), member.getValue()).isPresent()
+            && proofs.apply(asset).entrySet().stream()
+                .allMatch(proof -> objection(rule, proof.getKey(), proof.getValue()).isPresent())) {
           Optional<String> objection = objection(rule, set.getChecksum(), signatures);
           if (objection.isPresent()) {
             return Optional.of(

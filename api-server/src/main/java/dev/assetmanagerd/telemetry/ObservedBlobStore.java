@@ -120,4 +120,9 @@ final class ObservedBlobStore implements BlobStore {
   public int cleanUp(Duration olderThan) throws IOException {
     return timers.time("clean_up", () -> store.cleanUp(olderThan));
   }
+
+  @Override
+  public Optional<Preview> preview() {
+    return store.preview();
+  }
 }

@@ -82,11 +82,15 @@ final class QuotaReservations {
    *     reserved as the bytes arrive
    */
   QuotaReservation open(CallScope scope, Asset wanted) {
+    return open(scope, wanted, ids.next(clock.millis()));
+  }
+
+  QuotaReservation open(CallScope scope, Asset wanted, String id) {
     Optional<QuotaClaim> claim = claim(scope, wanted, wanted.getSizeBytes());
     if (claim.isEmpty()) {
       return QuotaReservation.UNLIMITED;
     }
-    Reserved room = new Reserved(scope, claim.get(), wanted.getId());
+    Reserved room = new Reserved(scope, claim.get(), wanted.getId(), id);
     try {
       room.extendTo(wanted.getSizeBytes());
       return room;
@@ -126,7 +130,7 @@ final class QuotaReservations {
     private final CallScope scope;
     private final QuotaClaim claim;
     private final String assetId;
-    private final String id = ids.next(clock.millis());
+    private final String id;
     private volatile long bytes;
     private @Nullable ScheduledFuture<?> renewal;
     private boolean needed = true;
@@ -134,7 +138,8 @@ final class QuotaReservations {
     /** Whether the registry has the reservation, or may have it. */
     private boolean held;
 
-    Reserved(CallScope scope, QuotaClaim claim, String assetId) {
+    Reserved(CallScope scope, QuotaClaim claim, String assetId, String id) {
+      this.id = id;
       this.scope = scope;
       this.claim = claim;
       this.assetId = assetId;

@@ -1,11 +1,13 @@
 package dev.assetmanagerd.transfer;
 
 import com.google.common.math.LongMath;
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.StringValue;
 import dev.assetmanagerd.access.Caller;
 import dev.assetmanagerd.access.Role;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.asset.AssetReads;
 import dev.assetmanagerd.asset.AssetSettings;
@@ -20,26 +22,32 @@ import dev.assetmanagerd.log.v1.AssetRegistered;
 import dev.assetmanagerd.log.v1.Built;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.PromiseLease;
 import dev.assetmanagerd.log.v1.RegisterSet;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.set.Manifests;
 import dev.assetmanagerd.set.SetContent;
+import dev.assetmanagerd.set.SnapshotRequests;
+import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.CreateSetResponse;
 import dev.assetmanagerd.set.v1.Manifest;
+import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.SnapshotLease;
 import dev.assetmanagerd.storage.blob.Spool;
 import dev.assetmanagerd.storage.blob.SpooledFile;
 import io.grpc.Deadline;
 import java.io.IOException;
+import java.util.HashMap;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 
 /**
@@ -63,7 +71,7 @@ final class SetDraft implements AutoCloseable {
   private final boolean snapshot;
   private final Asset wanted;
   private final Manifest resolved;
-  private final QuotaReservation room;
+  private QuotaReservation room = QuotaReservation.UNLIMITED;
   private final RegisterSet.Builder command = RegisterSet.newBuilder();
 
   /** All members, with their signatures. */
@@ -71,7 +79,7 @@ final class SetDraft implements AutoCloseable {
 
   private final Map<Asset, BlobPublisher.Content> uploaded = new LinkedHashMap<>();
 
-  /** Checks all that does not depend on the new bytes, and reserves room for them. */
+  /** Checks all that depends neither on the new bytes nor on quotas. */
   SetDraft(Shared node, CallScope scope, CreateSetRequest request, boolean snapshot) {
     this.node = node;
     this.scope = scope;
@@ -93,18 +101,96 @@ final class SetDraft implements AutoCloseable {
             .build();
     Manifests.check(request.getManifest());
     checkChannelAndLease();
+    checkHistory();
     node.signatures().announced(wanted, request.getSignaturesList());
     this.resolved =
         node.registry()
             .readLinearizableAndWait(node.registry().deadlineAfterTransfer(), this::resolve);
     Manifests.check(resolved);
-    long bytes = newFiles().stream().mapToLong(SetFile::getSizeBytes).sum();
     // One limit for all files, or a few bytes of request could buy hours of hashing.
     Fields.size(
         "size_bytes of all new files",
-        bytes,
+        newBytes(),
         LongMath.saturatedMultiply(node.settings().maxBytes(), 4));
-    this.room = node.uploads().openRoom(scope, wanted.toBuilder().setSizeBytes(bytes).build());
+    if (command.hasSnapshot() && command.hasLease()) {
+      PromiseLease.Builder promise =
+          PromiseLease.newBuilder()
+              .setLeaseId(command.getLease().getLeaseId())
+              .setAcquiredBy(command.getLease().getAcquiredBy());
+      var unused =
+          node.registry()
+              .proposeAndWait(
+                  scope,
+                  Command.newBuilder().setPromiseLease(promise),
+                  node.registry().deadlineAfterTransfer());
+    }
+  }
+
+  private long newBytes() {
+    return newFiles().stream().mapToLong(Manifests::storedBytes).sum();
+  }
+
+  /**
+   * Reserves room for the new bytes. An earlier attempt at a node that has died may hold it
+   * already.
+   */
+  @CanIgnoreReturnValue
+  SetDraft reserve() {
+    String id =
+        request.getPublication().isEmpty()
+            ? node.ids().get()
+            : Manifests.checksum(
+                ByteString.copyFromUtf8(scope.callerName() + " " + request.getPublication()));
+    room = node.uploads().openRoom(scope, wanted.toBuilder().setSizeBytes(newBytes()).build(), id);
+    return this;
+  }
+
+  /** Makes the checks that an upload makes at its end, as far as they need no bytes. */
+  CheckSnapshotResponse check() {
+    String unknown = "0".repeat(64);
+    Manifest manifest = stored(file -> file.toBuilder().setChecksum(unknown).build());
+    Asset set = wanted.toBuilder().setSizeBytes(Manifests.write(manifest).size()).build();
+    requireSigned(set, manifest);
+    Map<Asset, String> owners = new HashMap<>(Map.of(set, scope.callerName()));
+    newFiles()
+        .forEach(
+            file ->
+                owners.put(
+                    wanted.toBuilder()
+                        .setId(node.ids().get())
+                        .setSizeBytes(Manifests.storedBytes(file))
+                        .build(),
+                    scope.callerName()));
+    return node.registry()
+        .readLocal(
+            view -> {
+              Optional<Asset> existing = view.asset(set.getId());
+              if (existing.isEmpty()) {
+                view.quotaRefusal(owners)
+                    .ifPresent(
+                        refusal -> {
+                          var unused = RegistryAccess.accepted(refusal);
+                        });
+              } else if (!SetContent.isSet(existing.get())
+                  || existing.get().getStatus() != AssetStatus.ASSET_STATUS_ERROR) {
+                throw ApiErrors.alreadyExists(
+                    "id: asset " + ApiErrors.quoted(set.getId()) + " exists");
+              }
+              return CheckSnapshotResponse.newBuilder()
+                  .setConflict(conflict(view).orElse(""))
+                  .build();
+            });
+  }
+
+  private Optional<String> conflict(RegistryView view) {
+    return view.snapshots().conflict(request.getVm().getName(), request.getAncestorsList());
+  }
+
+  private void checkHistory() {
+    if (!snapshot && (request.hasVm() || request.getManifest().getProofsCount() > 0)) {
+      throw ApiErrors.invalid(request.hasVm() ? "vm" : "proofs", "is only for snapshots");
+    }
+    SnapshotRequests.check(request);
   }
 
   private void checkChannelAndLease() {
@@ -132,12 +218,39 @@ final class SetDraft implements AutoCloseable {
   }
 
   private Manifest resolve(RegistryView view) {
-    if (!view.has(Feature.SETS)) {
+    boolean packed =
+        request.hasVm()
+            || Manifests.files(request.getManifest()).stream().anyMatch(SetFile::hasPack);
+    Feature needed = packed ? Feature.SNAPSHOTS : Feature.SETS;
+    if (!view.has(needed)) {
       throw ApiErrors.failedPrecondition(
-          "sets need format level %d, and the cluster is at level %d; run `cluster upgrade`"
-              .formatted(Feature.SETS.level(), view.formatLevel()));
+          "%s need format level %d, and the cluster is at level %d; run `cluster upgrade`"
+              .formatted(packed ? "packs and VMs" : "sets", needed.level(), view.formatLevel()));
     }
-    return Manifests.map(request.getManifest(), file -> resolve(view, file));
+    if (snapshot && view.has(Feature.SNAPSHOTS)) {
+      command
+          .addAllAncestors(request.hasVm() ? request.getAncestorsList() : List.of())
+          .setKeep(request.getVm().getKeep())
+          .getSnapshotBuilder()
+          .setVm(request.getVm().getName())
+          .setParent(request.getAncestorsList().stream().findFirst().orElse(""))
+          .setTtlMillis(request.getVm().getTtlSeconds() * 1000);
+    }
+    return Manifests.map(request.getManifest(), file -> resolveBase(view, resolve(view, file)));
+  }
+
+  private SetFile resolveBase(RegistryView view, SetFile file) {
+    Pack pack = file.getPack();
+    if (pack.getBaseChecksum().isEmpty()) {
+      return file;
+    }
+    Asset base = member(view, field(file) + ".pack.base_id", pack.getBaseId());
+    requireChecksum(field(file) + ".pack.base_checksum", pack.getBaseChecksum(), base);
+    return file.toBuilder().setSecret(file.getSecret() || isSecret(base)).build();
+  }
+
+  private static boolean isSecret(Asset member) {
+    return member.getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE;
   }
 
   private SetFile resolve(RegistryView view, SetFile file) {
@@ -145,18 +258,20 @@ final class SetDraft implements AutoCloseable {
     if (file.getAssetId().isEmpty()) {
       Fields.size(
           field + ".size_bytes",
-          file.getSizeBytes(),
+          Manifests.storedBytes(file),
           file.getEmpty() ? Long.MAX_VALUE : node.settings().maxBytes());
       if (file.getSecret() && !snapshot) {
         throw ApiErrors.invalid(field, "is secret, so it must be uploaded as a snapshot");
       }
       return file.toBuilder().setSecret(snapshot && !file.getEmpty()).build();
     }
+    return filled(file.toBuilder().clearSecret().build(), member(view, field, file.getAssetId()));
+  }
+
+  private Asset member(RegistryView view, String field, String reference) {
     Asset member =
         AssetReads.found(
-            view,
-            field,
-            AssetReads.resolved(view, field, Fields.idOrChannel(field, file.getAssetId())));
+            view, field, AssetReads.resolved(view, field, Fields.idOrChannel(field, reference)));
     if (SetContent.isSet(member) || member.getChecksum().isEmpty()) {
       throw ApiErrors.invalid(
           field,
@@ -167,25 +282,67 @@ final class SetDraft implements AutoCloseable {
     }
     members.put(member, view.signatures(member.getId()));
     command.addMembersBuilder().setAssetId(member.getId()).setChecksum(member.getChecksum());
-    return filled(file, member);
+    return member;
   }
 
   static String field(SetFile file) {
     return "files[" + ApiErrors.quoted(file.getName()) + "]";
   }
 
-  private static SetFile filled(SetFile file, Asset member) {
-    String expected = Fields.optionalChecksum(field(file), file.getChecksum());
+  private static void requireChecksum(String field, String given, Asset member) {
+    String expected = Fields.optionalChecksum(field, given);
     if (!expected.isEmpty() && !expected.equals(member.getChecksum())) {
       throw ApiErrors.invalid(
-          field(file), "its checksum is " + member.getChecksum() + ", not " + expected);
+          field, "its checksum is " + member.getChecksum() + ", not " + expected);
     }
+  }
+
+  private static SetFile filled(SetFile file, Asset member) {
+    requireChecksum(field(file), file.getChecksum(), member);
     return file.toBuilder()
         .setAssetId(member.getId())
         .setChecksum(member.getChecksum())
-        .setSizeBytes(member.getSizeBytes())
-        .setSecret(member.getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE)
+        .setSizeBytes(file.hasPack() ? file.getSizeBytes() : member.getSizeBytes())
+        .setSecret(file.getSecret() || isSecret(member))
         .build();
+  }
+
+  /**
+   * Older programs refuse a manifest with fields that they do not know, so it gets only those that
+   * it needs.
+   */
+  private Manifest stored(UnaryOperator<SetFile> ofNew) {
+    Manifest manifest =
+        Manifests.map(
+            resolved,
+            file ->
+                (Manifests.isNew(file) ? ofNew.apply(file) : file)
+                    .toBuilder()
+                        .setInherited(
+                            file.getInherited() && file.getSecret() && command.hasSnapshot())
+                        .build());
+    boolean needsProofs =
+        request.getKeepProofs()
+            || members.keySet().stream()
+                .anyMatch(member -> node.signatures().policy().covers(wanted, member));
+    return command.hasSnapshot() && needsProofs
+        ? manifest
+        : manifest.toBuilder().clearProofs().build();
+  }
+
+  private void requireSigned(Asset set, Manifest manifest) {
+    node.signatures()
+        .requireNoRefusal(
+            "signatures",
+            set,
+            node.signatures()
+                .policy()
+                .refusal(
+                    set,
+                    request.getSignaturesList(),
+                    members,
+                    member -> Manifests.proofsOf(manifest, member))
+                .orElse(""));
   }
 
   private List<SetFile> newFiles() {
@@ -224,10 +381,7 @@ final class SetDraft implements AutoCloseable {
       throw ApiErrors.invalid(field(missing.get()), "has neither an asset_id nor all its bytes");
     }
     Iterator<Asset> files = uploaded.keySet().iterator();
-    ByteString json =
-        Manifests.write(
-            Manifests.map(
-                resolved, file -> Manifests.isNew(file) ? filled(file, files.next()) : file));
+    Manifest manifest = stored(file -> filled(file, files.next()));
     scope.asksFor(
         request,
         StringValue.of(
@@ -236,23 +390,20 @@ final class SetDraft implements AutoCloseable {
     Optional<Outcome> before = node.registry().replayed(scope, deadline);
     return CreateSetResponse.newBuilder()
         .setAsset(
-            (before.isPresent() ? before.get().getAssetRegistered() : register(json, deadline))
+            (before.isPresent() ? before.get().getAssetRegistered() : register(manifest, deadline))
                 .getAsset())
         .build();
   }
 
-  private AssetRegistered register(ByteString json, Deadline deadline) throws IOException {
+  private AssetRegistered register(Manifest manifest, Deadline deadline) throws IOException {
+    ByteString json = Manifests.write(manifest);
     BlobPublisher publisher = node.publisher();
     try (Spool spool = node.uploads().openSpool()) {
       spool.write(json.asReadOnlyByteBuffer());
       SpooledFile bytes = spool.finish();
       Asset set = withBytes(bytes).build();
       List<ByteString> signatures = request.getSignaturesList();
-      node.signatures()
-          .requireNoRefusal(
-              "signatures",
-              set,
-              node.signatures().policy().refusal(set, signatures, members).orElse(""));
+      requireSigned(set, manifest);
       publisher.checkId(set, deadline);
       return publisher.retry(
           deadline,

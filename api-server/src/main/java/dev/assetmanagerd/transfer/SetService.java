@@ -8,16 +8,30 @@ import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.ExpireVm;
+import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.set.Manifests;
 import dev.assetmanagerd.set.SetContent;
 import dev.assetmanagerd.set.v1.AwaitSnapshotRequest;
+import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.CreateSetResponse;
+import dev.assetmanagerd.set.v1.DeleteVmRequest;
+import dev.assetmanagerd.set.v1.DeleteVmResponse;
+import dev.assetmanagerd.set.v1.DiscardSnapshotRequest;
+import dev.assetmanagerd.set.v1.DiscardSnapshotResponse;
 import dev.assetmanagerd.set.v1.GetSetRequest;
 import dev.assetmanagerd.set.v1.GetSetResponse;
+import dev.assetmanagerd.set.v1.ListPendingSnapshotsRequest;
+import dev.assetmanagerd.set.v1.ListPendingSnapshotsResponse;
+import dev.assetmanagerd.set.v1.ListSetsRequest;
+import dev.assetmanagerd.set.v1.ListSetsResponse;
+import dev.assetmanagerd.set.v1.Manifest;
 import dev.assetmanagerd.set.v1.PublishSnapshotRequest;
 import dev.assetmanagerd.set.v1.PublishSnapshotResponse;
+import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.set.v1.UploadSetRequest;
 import io.grpc.stub.StreamObserver;
@@ -38,7 +52,7 @@ record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Executor thr
         "manifest",
         response,
         () -> {
-          try (SetDraft draft = new SetDraft(node, CallScope.current(), request, false)) {
+          try (SetDraft draft = new SetDraft(node, CallScope.current(), request, false).reserve()) {
             return draft.publish();
           }
         });
@@ -67,7 +81,7 @@ record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Executor thr
                 .read(
                     scope,
                     node.registry().deadline(),
-                    view -> describe(view, Fields.idOrChannel("id", asked.getId()))));
+                    view -> describe(view, Fields.idChannelOrVm("id", asked.getId()))));
   }
 
   private static GetSetResponse describe(RegistryView view, String reference) {
@@ -86,9 +100,7 @@ record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Executor thr
         .setAsset(set)
         .addAllMembers(members)
         .setManifest(
-            Manifests.map(
-                content.manifest(),
-                file -> file.toBuilder().setAssetId(content.idOf(file)).build()))
+            Manifests.map(content.manifest(), file -> Manifests.withIds(file, content.memberIds())))
         .build();
   }
 
@@ -104,8 +116,80 @@ record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Executor thr
     response.onError(notAnAgent());
   }
 
+  @Override
+  public void listPendingSnapshots(
+      ListPendingSnapshotsRequest request, StreamObserver<ListPendingSnapshotsResponse> response) {
+    response.onError(notAnAgent());
+  }
+
+  @Override
+  public void discardSnapshot(
+      DiscardSnapshotRequest request, StreamObserver<DiscardSnapshotResponse> response) {
+    response.onError(notAnAgent());
+  }
+
+  @Override
+  public void checkSnapshot(
+      CreateSetRequest request, StreamObserver<CheckSnapshotResponse> response) {
+    Answers.answerBlocking(
+        response,
+        () -> {
+          Manifest manifest =
+              node.registry()
+                  .readLinearizableAndWait(
+                      node.registry().deadline(),
+                      view -> Manifests.map(request.getManifest(), file -> newIfLost(view, file)));
+          try (SetDraft draft =
+              new SetDraft(
+                  node,
+                  CallScope.current(),
+                  request.toBuilder().setManifest(manifest).build(),
+                  true)) {
+            return draft.check();
+          }
+        });
+  }
+
+  /** An agent uploads the inherited files that the cluster has lost. */
+  private static SetFile newIfLost(RegistryView view, SetFile file) {
+    return file.getAssetId().isEmpty() || Manifests.hasMembers(file, view::asset)
+        ? file
+        : file.toBuilder().clearAssetId().clearPack().setSizeBytes(0).build();
+  }
+
+  @Override
+  public void deleteVm(DeleteVmRequest request, StreamObserver<DeleteVmResponse> response) {
+    Answers.answerBlocking(
+        response,
+        () -> {
+          CallScope scope = CallScope.current();
+          scope.asksFor(request);
+          ExpireVm.Builder expire =
+              ExpireVm.newBuilder().setName(Fields.id("name", request.getName()));
+          Outcome outcome =
+              node.registry()
+                  .proposeAndWait(
+                      scope,
+                      scope.keyed(Command.newBuilder().setExpireVm(expire)),
+                      node.registry().deadline());
+          return DeleteVmResponse.newBuilder()
+              .addAllSnapshotIds(outcome.getVmExpired().getAssetIdsList())
+              .build();
+        });
+  }
+
+  @Override
+  public void listSets(ListSetsRequest request, StreamObserver<ListSetsResponse> response) {
+    Answers.answer(
+        request,
+        response,
+        (scope, asked) ->
+            node.registry()
+                .read(scope, node.registry().deadline(), view -> SetLists.list(view, asked)));
+  }
+
   private static RuntimeException notAnAgent() {
     return ApiErrors.failedPrecondition(
-        "this is a node; call the agent of the VM's host, or use \"set upload --snapshot\"");
+        "this is a node; call the agent of the VM's host (port 8093). Without an agent, use \"set upload --snapshot\"");
   }
 }

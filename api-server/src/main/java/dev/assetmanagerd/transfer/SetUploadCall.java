@@ -4,6 +4,7 @@ import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.packing.Unpacker;
+import dev.assetmanagerd.set.Manifests;
 import dev.assetmanagerd.set.v1.CreateSetResponse;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.UploadSetRequest;
@@ -39,7 +40,7 @@ final class SetUploadCall implements InboundStream.Handler<UploadSetRequest, Cre
   @Override
   public void take(UploadSetRequest message) throws IOException {
     if (draft == null && message.hasSet()) {
-      draft = new SetDraft(node, scope, message.getSet(), snapshot);
+      draft = new SetDraft(node, scope, message.getSet(), snapshot).reserve();
       beginFile();
       return;
     }
@@ -75,7 +76,7 @@ final class SetUploadCall implements InboundStream.Handler<UploadSetRequest, Cre
 
   private void append(SetFile announced, Unpacker chunk) throws IOException {
     long bytes = spools.getLast().sizeBytes() + chunk.length();
-    if (bytes > announced.getSizeBytes()) {
+    if (bytes > Manifests.storedBytes(announced)) {
       throw wrongSize(announced, bytes);
     }
     chunk.copyTo(spools.getLast());
@@ -83,7 +84,7 @@ final class SetUploadCall implements InboundStream.Handler<UploadSetRequest, Cre
 
   private void endFile(SetFile announced, String digest) throws IOException {
     SpooledFile bytes = spools.getLast().finish();
-    if (bytes.sizeBytes() != announced.getSizeBytes()) {
+    if (bytes.sizeBytes() != Manifests.storedBytes(announced)) {
       throw wrongSize(announced, bytes.sizeBytes());
     }
     if (digest.isEmpty() || !List.of(bytes.digest().hex(), bytes.sparseDigest()).contains(digest)) {
@@ -98,7 +99,7 @@ final class SetUploadCall implements InboundStream.Handler<UploadSetRequest, Cre
   private static RuntimeException wrongSize(SetFile announced, long bytes) {
     return ApiErrors.invalid(
         SetDraft.field(announced) + ".size_bytes",
-        "is %d, but %d bytes have arrived".formatted(announced.getSizeBytes(), bytes));
+        "is %d, but %d bytes have arrived".formatted(Manifests.storedBytes(announced), bytes));
   }
 
   @Override

@@ -84,6 +84,11 @@ final class Uploads implements AutoCloseable {
     return quotas.open(scope, wanted);
   }
 
+  /** The same under an id. A reservation with that id is taken over. */
+  QuotaReservation openRoom(CallScope scope, Asset wanted, String id) {
+    return quotas.open(scope, wanted, id);
+  }
+
   Spool openSpool() throws IOException {
     return Spool.open(blobs, nodeId, settings.maxBytes(), executor);
   }

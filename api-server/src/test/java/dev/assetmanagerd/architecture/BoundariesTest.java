@@ -20,9 +20,11 @@ import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The boundaries between the parts of the program, and what no part may do. */
+@Tag("slow")
 class BoundariesTest {
   private static final String ROOT = "dev.assetmanagerd.";
   private static final JavaClasses PROGRAM =

@@ -22,6 +22,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * once found something, then with new ones.
  */
 @Tag("slow")
+@Tag("fuzz")
 class FuzzingTest {
   private static final Path WORK = Path.of("target", "fuzz").toAbsolutePath();
   private static final Path FOUND_BEFORE =
@@ -41,6 +42,7 @@ class FuzzingTest {
       classes = {
         RpcFrontFuzzer.class,
         LogEntryFuzzer.class,
+        PackFuzzer.class,
         PullFuzzers.Archives.class,
         PullFuzzers.Manifests.class,
         PullFuzzers.Challenges.class,

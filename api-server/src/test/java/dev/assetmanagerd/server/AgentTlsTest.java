@@ -168,7 +168,10 @@ class AgentTlsTest {
   void snapshotterPublishesNothingElseAndAReaderCannotDownloadIt() throws Exception {
     TestNode node = new TestNode(directory.resolve("node"));
     String policy =
-        AGENT + "=host+snapshotter," + METALD + "=consumer,/mine=snapshotter,/viewer=reader";
+        AGENT
+            + "=host+snapshotter,"
+            + METALD
+            + "=consumer,/mine=snapshotter,/viewer=reader,/plain=host";
     Map<String, String> environment = new HashMap<>(node.environment());
     tls(NODE).forEach((name, value) -> environment.put("UNKEY_ASSETMANAGERD_" + name, value));
     environment.put("UNKEY_ASSETMANAGERD_ACCESS_POLICY", policy);
@@ -191,8 +194,29 @@ class AgentTlsTest {
               () -> run(agent.api, "/viewer", "set", "download", "s", to))) {
         assertThatThrownBy(refused::run).hasMessageContaining("permission_denied");
       }
+      try (TestAgent lacksTheRole =
+          agent("plain", node, "/plain").set("ACCESS_POLICY", policy).start()) {
+        soon(() -> run(lacksTheRole.api, "/mine", "asset", "list"));
+        Files.writeString(Files.createDirectories(lacksTheRole.lastVm()).resolve("memory"), "m");
+        assertThatThrownBy(
+                () ->
+                    run(
+                        lacksTheRole.api,
+                        "/mine",
+                        "set",
+                        "publish",
+                        lacksTheRole.lastVm().toString(),
+                        "memory",
+                        "--no-wait"))
+            .hasMessageContaining("snapshotter");
+      }
       run(node, METALD, "set", "download", "s", to);
       assertThat(directory.resolve("copy/memory")).hasContent("a secret");
+
+      run(agent.api, "/mine", "set", "publish", vm, "memory", "--id=named", "--vm=mine");
+      assertThat(run(agent.api, "/mine", "set", "delete-vm", "mine")).contains("named");
+      assertThatThrownBy(() -> run(agent.api, "/mine", "asset", "delete", "s"))
+          .hasMessageContaining("permission_denied");
     }
   }
 

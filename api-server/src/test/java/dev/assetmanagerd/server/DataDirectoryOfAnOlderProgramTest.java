@@ -100,7 +100,7 @@ class DataDirectoryOfAnOlderProgramTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {2, 3, 4, 5})
+  @ValueSource(ints = {2, 3, 4, 5, 6})
   void oldRegistryHasTheSameHashAsInTheOldProgram(int level) throws IOException {
     unpack(level);
     try (RegistryDatabase registry =
@@ -113,7 +113,7 @@ class DataDirectoryOfAnOlderProgramTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {2, 3, 4, 5})
+  @ValueSource(ints = {2, 3, 4, 5, 6})
   void oldLogIsReplayedToTheSameHash(int level) throws IOException {
     unpack(level);
     Path segment;
@@ -203,6 +203,33 @@ class DataDirectoryOfAnOlderProgramTest {
       assertThat(command("asset prepare app/stable --target " + directory.resolve("jails/vm")))
           .contains("rootfs.ext4");
       assertThat(directory.resolve("jails/vm/metadata.json")).content().contains("\"/app\"");
+      assertThat(server.terminated()).isNotDone();
+    }
+  }
+
+  @Test
+  void setsOfLevelSixOpenWholeAndPacksNeedTheUpgrade() throws Exception {
+    unpack(6);
+    Path vm = directory.resolve("jails/vm");
+    String upload = "set upload " + vm + " --snapshot --packed --base paused --id packed";
+    try (NodeServer server = NodeServer.start(config())) {
+      awaitReady();
+      assertThat(levels()).startsWith(6);
+      assertThat(command("asset prepare paused --target " + vm)).contains("memory");
+      assertThat(command(upload)).contains("cluster upgrade");
+
+      ok(node.call(CLUSTER + "UpgradeCluster", "{}"));
+
+      assertHoldsAllThatItHeld();
+      assertThat(command("asset undelete dropped") + command(upload)).doesNotContain("error");
+      assertThat(command("set list -o name").lines())
+          .containsOnly("template", "paused", "dropped", "packed");
+      assertThat(command("set download packed --to " + directory.resolve("out")))
+          .contains("memory");
+      assertThat(directory.resolve("out/memory"))
+          .hasSameBinaryContentAs(vm.resolve("memory"))
+          .content()
+          .startsWith("the memory of paused");
       assertThat(server.terminated()).isNotDone();
     }
   }

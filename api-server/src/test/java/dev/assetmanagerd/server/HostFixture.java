@@ -83,12 +83,17 @@ abstract class HostFixture {
             "SIGNATURE_POLICY_FILE",
             directory.resolve("policy").toString())
         .forEach((name, value) -> environment.put("UNKEY_ASSETMANAGERD_" + name, value));
+    nodeOptions().forEach((name, value) -> environment.put("UNKEY_ASSETMANAGERD_" + name, value));
     server = NodeServer.start(NodeConfig.read(environment));
     server.firstReady().get(60, TimeUnit.SECONDS);
     soon(
         () ->
             assertThat(node.get(node.port, "/health").body())
                 .contains("\"format_level\":" + FormatLevels.HIGHEST));
+  }
+
+  Map<String, String> nodeOptions() throws IOException {
+    return Map.of();
   }
 
   void stopNode() {

@@ -16,10 +16,12 @@ import java.util.concurrent.TimeUnit;
 import java.util.jar.JarEntry;
 import java.util.jar.JarOutputStream;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the launcher with a real JVM, and a program that prints the options of that JVM. */
+@Tag("slow")
 class LauncherTest {
   private static final String OWN = "ASSETMANAGERD_JAVA_OPTS";
   private static final List<String> VARIABLES =

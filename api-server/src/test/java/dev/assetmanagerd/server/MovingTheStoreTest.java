@@ -236,6 +236,20 @@ class MovingTheStoreTest {
     assertThatThrownBy(() -> node.run("store", "move")).hasMessageContaining("under another name");
   }
 
+  @Test
+  void nodeStartsWhileTheStoreThatItDoesNotUseIsAway() throws Exception {
+    Files.writeString(directory.resolve("file"), "no directory can be below it");
+    start(local("blobs"), local("file/away"));
+    upload("kept", 100);
+
+    start(local("blobs"), local("next"));
+    node.run("store", "move");
+    start(local("file/away"), local("next"));
+
+    upload("later", 100);
+    assertAllHaveTheirBytes();
+  }
+
   private List<String> local(String name) {
     return List.of("STORAGE_BACKEND=local", "LOCAL_STORAGE_PATH=" + directory.resolve(name));
   }

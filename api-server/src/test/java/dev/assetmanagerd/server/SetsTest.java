@@ -30,9 +30,11 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Sets, their variants, and the disks of each VM. */
+@Tag("slow")
 class SetsTest extends SetFixture {
   private static final String SCRATCH =
       "{'name': 'scratch', 'empty': true, 'sizeBytes': 10737418240}";

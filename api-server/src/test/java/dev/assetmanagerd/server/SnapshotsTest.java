@@ -3,63 +3,32 @@ package dev.assetmanagerd.server;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
-import static org.awaitility.Awaitility.await;
 
+import dev.assetmanagerd.access.AccessTokens;
+import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.rootfs.Ext4Writer;
+import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.place.Placement;
 import dev.assetmanagerd.storage.place.VmFile;
 import dev.assetmanagerd.storage.place.VmFiles;
-import java.io.IOException;
 import java.io.RandomAccessFile;
-import java.net.http.HttpResponse;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.security.SecureRandom;
 import java.time.Clock;
-import java.time.Duration;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Random;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Agents publish the files of VMs, and others resume them. */
 @Tag("slow")
-class SnapshotsTest extends SetFixture {
-  private static final int PAGE = 4096;
-  private static final String ROOMY = "MAX_CACHE_SIZE=200MiB";
-  private static final String MEMORY = "'files': [{'name': 'memory', 'shared': true}]";
-
-  private static Path memory(TestAgent agent, byte[] bytes) throws IOException {
-    return Files.write(Files.createDirectories(vm(agent, "vm")).resolve("memory"), bytes);
-  }
-
-  private static HttpResponse<String> publish(TestAgent agent, String id, String fields)
-      throws Exception {
-    return sets(
-        agent.api,
-        "PublishSnapshot",
-        "{'id': '%s', 'directory': '%s', %s}".formatted(id, vm(agent, "vm"), fields));
-  }
-
-  private static HttpResponse<String> outcome(TestAgent agent, String id) {
-    return await()
-        .pollDelay(Duration.ZERO)
-        .atMost(Duration.ofMinutes(1))
-        .until(
-            () -> sets(agent.api, "AwaitSnapshot", "{'id': '" + id + "'}"),
-            answer -> answer.statusCode() != 503);
-  }
-
-  private static void store(TestAgent agent, String id, String fields) throws Exception {
-    ok(publish(agent, id, fields));
-    ok(outcome(agent, id));
-  }
-
-  private static byte[] resume(TestAgent agent, String id) throws Exception {
-    ok(agent.prepare(id));
-    return Files.readAllBytes(agent.lastVm().resolve("memory"));
-  }
+class SnapshotsTest extends SnapshotFixture {
 
   @Test
   void secondSnapshotSendsLittleMoreThanItsChangedPages() throws Exception {
@@ -132,8 +101,7 @@ class SnapshotsTest extends SetFixture {
     Files.writeString(memory, "the VM goes on");
 
     assertThat(list("SET") + list("SNAPSHOT_FILE")).doesNotContain("paused");
-    assertThat(publish(agent, "child", "'parent': 'paused', " + MEMORY).body())
-        .contains("unavailable", "await it first");
+
     network.heal();
     ok(outcome(agent, "paused"));
     assertThat(publish(agent, "paused", MEMORY).body()).contains("already_exists");
@@ -190,6 +158,113 @@ class SnapshotsTest extends SetFixture {
     assertThat(resume(target, "secret")).isEqualTo(secret);
   }
 
+  @Test
+  @Tag("root")
+  void memoryStaysSharedWithAUserForEachVmAndRightsEndWithTheVm() throws Exception {
+    assumeThat(System.getProperty("user.name")).isEqualTo("root");
+    Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxr-xr-x"));
+    TestAgent agent = agent("users");
+    memory(agent, bytes(20, 100));
+    store(agent, "popular", MEMORY);
+    ok(prepare(agent, "popular", "stays", "", "Assetmanager-Owner", "2999:100"));
+    Path shared = vm(agent, "stays/memory");
+
+    for (int user = 3000; user <= 3520; user++) {
+      ok(prepare(agent, "popular", "brief", "", "Assetmanager-Owner", user + ":100"));
+      assertThat(Files.isSameFile(shared, vm(agent, "brief/memory"))).as("user %d", user).isTrue();
+      DurableFiles.deleteRecursively(vm(agent, "brief"));
+    }
+
+    soon(
+        () ->
+            assertThat(List.of(reads(2999, shared), reads(3000, shared), reads(3520, shared)))
+                .containsExactly(true, false, false));
+  }
+
+  @Test
+  void emptyDisksOfAllSizesHaveAJournalThatTakesNoSpace() throws Exception {
+    assumeThat(Ext4Writer.problem()).isEmpty();
+    TestAgent agent = agent("journal");
+    for (long size : new long[] {16 * MIB, 10L << 30, 1L << 40}) {
+      ok(create("empty-" + size, "{'name': 'disk', 'empty': true, 'sizeBytes': " + size + "}"));
+      start(agent, "empty-" + size, "");
+      assertThat(
+              exec(
+                  "sh",
+                  "-c",
+                  "/sbin/dumpe2fs -h $0 | grep has_journal && /sbin/e2fsck -fn $0",
+                  vm(agent, "vm/disk").toString()))
+          .isZero();
+      assertThat(SparseFiles.dataBytes(vm(agent, "vm/disk"))).isLessThan(4L * MIB);
+    }
+  }
+
+  @Test
+  void pauseDisplacesWarmImagesAndNeedsNoRoomForWrittenZeros() throws Exception {
+    TestAgent agent = agent("crowded");
+    upload("warm", 5 * MIB);
+    soon(() -> assertThat(hosts()).contains("crowded"));
+    node.run("channel", "move", "warm/image", "warm", "--warm", "--hosts=zone=crowded");
+    byte[] memory = Arrays.copyOf(bytes(21, 7 * MIB), 30 * MIB);
+    memory(agent, memory);
+
+    store(agent, "urgent", MEMORY);
+
+    assertThat(resume(agent, "urgent")).isEqualTo(memory);
+  }
+
+  @Test
+  void setWhoseMemoryIsLostIsAnErrorUntilItIsUploadedAgain() throws Exception {
+    TestAgent agent = agent("lost");
+    memory(agent, bytes(22, 100));
+    store(agent, "lost", MEMORY);
+    Files.delete(blob(member("lost")));
+    node.run("gc", "sweep");
+
+    assertThat(asset("lost").toString()).contains("STATUS_ERROR");
+    assertThat(
+            node.call(
+                    "assetmanagerd.channel.v1.ChannelService/MoveChannel",
+                    "{\"name\": \"a/b\", \"assetId\": \"lost\"}")
+                .body())
+        .contains("failed_precondition");
+    node.run("gc", "sweep");
+    assertThat(asset("lost").toString()).contains("STATUS_ERROR");
+
+    store(agent, "lost", MEMORY);
+    assertThat(resume(agent("healed"), "lost")).isEqualTo(bytes(22, 100));
+  }
+
+  @Test
+  void memoryCanBeRegisteredAsASecretAndAReaderDoesNotGetItThroughAnAgent() throws Exception {
+    String token = AccessTokens.generate(new SecureRandom());
+    Path tokens =
+        Files.writeString(
+            directory.resolve("tokens"),
+            AccessTokens.line("guest", token, "reader", Optional.empty()));
+    TestAgent agent = agent("reader", "ACCESS_TOKENS_FILE=" + tokens);
+    memory(agent, bytes(23, 100));
+    store(agent, "private", MEMORY);
+    String[] download = {
+      "asset",
+      "download",
+      member("private").get("id").getAsString(),
+      "--to=" + directory.resolve("stolen"),
+      "--token-file=" + Files.writeString(directory.resolve("token"), token)
+    };
+
+    assertThatThrownBy(() -> agent.api.run(download))
+        .hasMessageContaining("the role reader is not enough");
+    ok(
+        node.call(
+            "asset.v1.AssetManagerService/RegisterAsset",
+            "{'id': 'found', 'name': 'memory', 'type': 'ASSET_TYPE_SNAPSHOT_FILE', 'backend': 'STORAGE_BACKEND_LOCAL', 'location': %s}"
+                .formatted(member("private").get("location"))
+                .replace('\'', '"')));
+    ok(create("recovered", "{'name': 'memory', 'assetId': 'found'}"));
+    assertThat(sets(node, "GetSet", "{'id': 'recovered'}").body()).contains("\"secret\":true");
+  }
+
   private static boolean reads(int user, Path file) throws Exception {
     return exec(
             "setpriv", "--reuid=" + user, "--regid=100", "--clear-groups", "cat", file.toString())
@@ -238,9 +313,8 @@ class SnapshotsTest extends SetFixture {
       assertThatThrownBy(file::requireUnchanged).hasMessageContaining("pause the VM");
     }
 
-    assertThat(outcome(agent, "refused").body())
-        .contains("not_found", "publish the snapshot again");
-    assertThat(agent.directory.resolve("cache/partial")).isEmptyDirectory();
+    assertThat(outcome(agent, "refused").body()).contains("not_found", "no such snapshot");
+    assertThat(agent.directory.resolve("cache/pending")).isEmptyDirectory();
   }
 
   @Test
@@ -251,9 +325,7 @@ class SnapshotsTest extends SetFixture {
     String fields = "'labels': {'team': 'small'}, " + MEMORY;
     store(agent, "fits", fields);
 
-    ok(publish(agent, "exceeds", fields));
-
-    assertThat(outcome(agent, "exceeds").body()).contains("resource_exhausted", "quota");
-    assertThat(agent.directory.resolve("cache/partial")).isEmptyDirectory();
+    assertThat(publish(agent, "exceeds", fields).body()).contains("resource_exhausted", "quota");
+    assertThat(agent.directory.resolve("cache/pending")).isEmptyDirectory();
   }
 }

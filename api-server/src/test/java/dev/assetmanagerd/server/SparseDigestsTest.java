@@ -15,9 +15,11 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 import java.util.function.UnaryOperator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Nodes record sparse digests, and commands and agents verify by them. */
+@Tag("slow")
 class SparseDigestsTest extends HostFixture {
   private String recorded(String id) throws Exception {
     return node.call(

@@ -28,12 +28,14 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.slf4j.LoggerFactory;
 
 /** Calls are served as usual while no collector takes their traces. */
 @Timeout(120)
+@Tag("slow")
 class UnreachableCollectorTest {
   /** More spans than may wait to be sent. */
   private static final int CALLS = 6000;

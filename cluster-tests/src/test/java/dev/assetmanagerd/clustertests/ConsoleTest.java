@@ -71,6 +71,7 @@ import org.openqa.selenium.chromium.ChromiumNetworkConditions;
 /** The console in a real browser, on three nodes. */
 @Tag("slow")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+@Tag("console")
 class ConsoleTest {
   @RegisterExtension static final Clusters CLUSTERS = new Clusters();
 
@@ -202,6 +203,7 @@ class ConsoleTest {
             "channel?name=api/stable",
             "hosts",
             "leases",
+            "sets",
             "builds",
             "garbage?age=1",
             "storage",

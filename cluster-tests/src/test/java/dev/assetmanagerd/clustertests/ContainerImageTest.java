@@ -362,6 +362,7 @@ final class ContainerImageTest {
     runAsNobody(snapshotLines(2, ""));
     write(7081, "/dev/shm/value", "too-late");
 
+    run("assetmanagerd set download vm:web --to downloaded");
     resume("one", 7071);
     resume("two", 7072);
     String inClones = "cd home/.dev/a2/jails; ";
@@ -387,8 +388,7 @@ final class ContainerImageTest {
     resume("offline", 7073);
     assertThat(memoryAndDisk(7073)).isEqualTo("only-in-memory first");
     assertThat(run(inClones + "stat -c %i {one,two,offline}/memory | uniq")).hasLineCount(1);
-    assertThat(run(inClones + "cat one/set.json"))
-        .contains(run(inClones + "sha256sum one/memory | head -c 64"));
+    run("cmp downloaded/memory home/.dev/a2/jails/one/memory");
   }
 
   @Test

@@ -11,7 +11,6 @@ import dev.assetmanagerd.clustertests.client.LeaseLedger;
 import dev.assetmanagerd.clustertests.client.LeaseLoops;
 import dev.assetmanagerd.clustertests.client.SampleAssets;
 import dev.assetmanagerd.node.v1.NodeStatus;
-import dev.assetmanagerd.registry.FormatLevels;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -63,9 +62,10 @@ final class RollingUpgradeTest {
       Cli.ok(nodes, sign);
     }
     String createSet = "set create disk=" + assets.get(LOOPS);
-    Optional<String[]> tooNew =
-        Optional.ofNullable(Map.of(3, move, 4, unsign, 5, createSet).get(oldLevel))
-            .map(line -> line.split(" ", -1));
+    String[] tooNew =
+        Map.of(3, move, 4, unsign, 5, createSet, 6, "set delete-vm vm")
+            .get(oldLevel)
+            .split(" ", -1);
     List<LeaseLedger> ledgers;
     try (LeaseLoops loops = LeaseLoops.persistent(nodes, assets.subList(0, LOOPS))) {
       loops.startSlowly();
@@ -73,20 +73,16 @@ final class RollingUpgradeTest {
       upgrade(cluster, first, loops);
       // The old leader must understand what the new program sends it, and the old nodes what a new
       // leader logs.
-      tooNew.ifPresent(
-          line ->
-              assertRefused(
-                  Cli.run(List.of(first), line), oldLevel < 5 ? "older program" : "level"));
+      assertRefused(Cli.run(List.of(first), tooNew), oldLevel == 5 ? "level" : "older program");
       assertThat(Cli.ok(List.of(first), "asset delete " + assets.get(LOOPS + 1)))
           .matches(
               said ->
                   said.contains("can be undeleted") == (oldLevel > 3) && said.contains("deleted"));
       Cli.ok(nodes, "cluster transfer --to " + first.id());
-      if (oldLevel < FormatLevels.HIGHEST) {
-        assertRefused(
-            Cli.run(List.of(first), "cluster", "upgrade"), "supports levels up to " + oldLevel);
-      }
-      tooNew.ifPresent(line -> assertRefused(Cli.run(List.of(first), line), "cluster upgrade"));
+
+      assertRefused(
+          Cli.run(List.of(first), "cluster", "upgrade"), "supports levels up to " + oldLevel);
+      assertRefused(Cli.run(List.of(first), tooNew), "cluster upgrade");
       upgrade(cluster, followers.get(1), loops);
       assertThat(Cli.ok(List.of(first), "cluster check")).contains("equal");
       upgrade(cluster, leader, loops);

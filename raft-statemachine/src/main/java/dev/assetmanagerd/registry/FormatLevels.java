@@ -2,6 +2,7 @@ package dev.assetmanagerd.registry;
 
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.RegisterSet;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.registry.command.CommandType;
 import dev.assetmanagerd.registry.command.RegistryFeatures;
@@ -69,6 +70,13 @@ public final class FormatLevels {
     }
     if (StoreRows.storeIds(command).stream().anyMatch(id -> !id.isEmpty())) {
       kind = Math.max(kind, Feature.STORE_MOVES.level());
+    }
+    RegisterSet set = command.getRegisterSet();
+    if (set.hasSnapshot()
+        || set.getAncestorsCount() > 0
+        || set.getKeep() != 0
+        || command.getMarkDeleting().getOnlyExpired()) {
+      kind = Math.max(kind, Feature.SNAPSHOTS.level());
     }
     return command.hasRaiseFormatLevel()
         ? Math.max(kind, command.getRaiseFormatLevel().getLevel())

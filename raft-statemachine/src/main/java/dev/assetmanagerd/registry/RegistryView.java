@@ -18,6 +18,7 @@ import dev.assetmanagerd.registry.model.AssetPage;
 import dev.assetmanagerd.registry.model.AssetQuery;
 import dev.assetmanagerd.registry.model.AuditPage;
 import dev.assetmanagerd.registry.model.AuditQuery;
+import dev.assetmanagerd.registry.model.EntryTime;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.model.Idle;
 import dev.assetmanagerd.registry.model.ImportPreview;
@@ -40,9 +41,11 @@ import dev.assetmanagerd.registry.table.LeaseQueries;
 import dev.assetmanagerd.registry.table.Listing;
 import dev.assetmanagerd.registry.table.Progress;
 import dev.assetmanagerd.registry.table.PullRows;
+import dev.assetmanagerd.registry.table.QuotaBook;
 import dev.assetmanagerd.registry.table.QuotaRows;
 import dev.assetmanagerd.registry.table.Replies;
 import dev.assetmanagerd.registry.table.SetRows;
+import dev.assetmanagerd.registry.table.SnapshotRows;
 import dev.assetmanagerd.registry.table.StoreRows;
 import dev.assetmanagerd.registry.table.Survey;
 import dev.assetmanagerd.registry.table.UploadQueries;
@@ -136,6 +139,16 @@ public final class RegistryView {
 
   public SetRows sets() {
     return new SetRows(open(), formatLevel());
+  }
+
+  public SnapshotRows snapshots() {
+    return new SnapshotRows(context().sql(), formatLevel(), clusterTimeMillis());
+  }
+
+  /** The rejection that new assets would get for lack of room in a quota, if any. */
+  public Optional<Outcome> quotaRefusal(Map<Asset, String> owners) {
+    EntryTime now = new EntryTime(0, clusterTimeMillis(), 0, formatLevel(), "", "");
+    return Optional.ofNullable(new QuotaBook(context().sql()).refusal(owners, "", now));
   }
 
   public StoreRows store() {
@@ -306,7 +319,8 @@ public final class RegistryView {
 
   /** Whether anything can expire, so that the cluster clock must advance. */
   public boolean hasDeadlines() {
-    return open().first(DEADLINE, row -> true).isPresent()
+    return snapshots().hasDeadlines()
+        || open().first(DEADLINE, row -> true).isPresent()
         || new UploadRows(sql).any()
         || deleted().firstEnd().isPresent()
         || !channels().warming().isEmpty()

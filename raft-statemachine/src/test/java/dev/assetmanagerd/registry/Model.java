@@ -31,6 +31,7 @@ final class Model {
   final ModelLabels labels = new ModelLabels(this);
   final ModelDeleted deleted = new ModelDeleted(this);
   final ModelSets sets = new ModelSets(this);
+  final ModelVms vms = new ModelVms(this);
   private final ModelStore store = new ModelStore();
   private final ModelImports imports = new ModelImports(this);
 
@@ -116,6 +117,8 @@ final class Model {
           assets.register(command.getRegisterAsset(), command.getOrigin().getCaller());
       case REGISTER_SET -> sets.register(command.getRegisterSet(), command.getOrigin().getCaller());
       case MOVE_STORE -> store.move(command.getMoveStore());
+      case PROMISE_LEASE -> "lease promised";
+      case EXPIRE_VM -> vms.expire(command.getExpireVm().getName());
       case RECORD_DIGEST -> "digest recorded";
       case TOUCH_ASSETS -> assets.touch(command.getTouchAssets());
       case MARK_DELETING -> assets.mark(command.getMarkDeleting());

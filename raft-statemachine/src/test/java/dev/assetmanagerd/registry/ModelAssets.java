@@ -121,9 +121,7 @@ final class ModelAssets {
               .setLastAccessedAt(model.wall));
       noteUse(wanted.getId());
     } else if (holder.getStatus() == ERROR && reservation != null && reservation.isFor(wanted)) {
-      String left = holder.getLocation();
-      holder.setStatus(AVAILABLE).setLocation(wanted.getLocation());
-      blobs.keepUnlessUsed(left);
+      heal(holder, wanted.getLocation());
     }
     blobs.reservations.remove(command.getReservationId());
     if (!command.getUploadId().isEmpty()) {
@@ -304,6 +302,9 @@ final class ModelAssets {
     if (model.sets.members.containsValue(id)) {
       return "WHY_IN_SET 0";
     }
+    if (command.getReason() == MarkDeleting.Reason.REASON_GARBAGE && model.vms.keeps(id)) {
+      return "WHY_KEPT_FOR_VM 0";
+    }
     int holding = model.leases.holding(id);
     if (holding > 0 && !command.getEndLeases()) {
       return "WHY_LEASED " + holding;
@@ -346,11 +347,35 @@ final class ModelAssets {
     int moved = 0;
     for (String id : ids) {
       Asset.Builder asset = byId.get(id);
-      if (asset != null && asset.getStatus() == from) {
+      if (asset != null
+          && asset.getStatus() == from
+          && (to == ERROR || !model.sets.lacksMember(id))) {
         asset.setStatus(to);
+        var unused = move(model.sets.holders(id), from, to);
         moved++;
       }
     }
     return moved;
+  }
+
+  private void heal(Asset.Builder asset, String location) {
+    String left = asset.getLocation();
+    var unused = move(List.of(asset.setLocation(location).getId()), ERROR, AVAILABLE);
+    blobs.keepUnlessUsed(left);
+  }
+
+  void healWith(RegisterAsset file) {
+    Asset stored = file.getAsset();
+    Reservation reservation = blobs.live(file.getReservationId());
+    for (Asset.Builder asset : byId.values()) {
+      if (reservation != null
+          && reservation.isFor(stored)
+          && asset.getStatus() == ERROR
+          && asset.getChecksum().equals(stored.getChecksum())
+          && asset.getBackend() == stored.getBackend()
+          && asset.getSizeBytes() == stored.getSizeBytes()) {
+        heal(asset, stored.getLocation());
+      }
+    }
   }
 }

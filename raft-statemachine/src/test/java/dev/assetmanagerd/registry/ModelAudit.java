@@ -67,6 +67,7 @@ final class ModelAudit {
               RENEW_LEASES,
               TOUCH_ASSETS,
               RECORD_DIGEST,
+              PROMISE_LEASE,
               RESERVE_BLOB,
               APPEND_UPLOAD,
               RELEASE_QUOTA ->

@@ -56,6 +56,9 @@ final class ModelBackups {
   /** Keeps a blob without an asset, if there is a backup. */
   @CanIgnoreReturnValue
   boolean keep(String location) {
+    if (model.vms.unlisted.remove(location)) {
+      return false;
+    }
     List<Backup.Builder> active = active();
     if (active.isEmpty()) {
       return false;
@@ -106,6 +109,7 @@ final class ModelBackups {
             .setExpiresAtMillis(model.after(c.getPendingMillis()))
             .setBegunAt(model.wall);
     byId.put(c.getBackupId(), begun);
+    model.vms.unlisted.clear();
     referred.put(
         c.getBackupId(),
         model.assets.byId.values().stream()
@@ -202,5 +206,11 @@ final class ModelBackups {
         + " condemned "
         + condemned
         + Summaries.more(moreDue || unneeded.size() > limit);
+  }
+
+  boolean cannotList(String location) {
+    return !isKept(location)
+        && !active().isEmpty()
+        && active().stream().noneMatch(backup -> backup.getStateValue() == 1);
   }
 }

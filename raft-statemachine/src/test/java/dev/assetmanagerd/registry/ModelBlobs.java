@@ -228,4 +228,8 @@ final class ModelBlobs {
         ? malformed
         : "forgotten " + c.getLocationsList().stream().filter(this::deleted).toList();
   }
+
+  boolean isNewToBackups(String location) {
+    return !used(location) && !model.deleted.needs(location) && model.backups.cannotList(location);
+  }
 }

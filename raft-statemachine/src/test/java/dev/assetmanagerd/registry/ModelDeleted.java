@@ -7,6 +7,7 @@ import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.log.v1.PurgeDeleted;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.SetMember;
+import dev.assetmanagerd.log.v1.SnapshotRecord;
 import dev.assetmanagerd.log.v1.UndeleteAsset;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -15,6 +16,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** The assets that can be undeleted, in a plain map. */
 final class ModelDeleted {
@@ -25,6 +27,7 @@ final class ModelDeleted {
       long revision,
       List<ByteString> signatures,
       List<SetMember> members,
+      @Nullable SnapshotRecord snapshot,
       long until) {}
 
   final TreeMap<Long, Entry> entries = new TreeMap<>();
@@ -46,6 +49,7 @@ final class ModelDeleted {
             model.labels.revision(id),
             List.copyOf(model.assets.signatures.get(id)),
             model.sets.of(id),
+            model.vms.records.get(asset.getId()),
             model.after(millis)));
   }
 
@@ -116,6 +120,12 @@ final class ModelDeleted {
       model.builds.made(back);
     }
     entry.members().forEach(member -> model.sets.members.put(id, member.getAssetId()));
+    if (entry.snapshot() != null) {
+      model.vms.restore(id, entry.snapshot());
+    }
+    if (model.sets.lacksMember(id)) {
+      back.setStatus(AssetStatus.ASSET_STATUS_ERROR);
+    }
   }
 
   void replacedBy(Asset asset) {

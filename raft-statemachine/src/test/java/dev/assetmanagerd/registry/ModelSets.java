@@ -14,6 +14,7 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Sets in a plain map. */
@@ -58,6 +59,7 @@ final class ModelSets {
 
   /** Returns the files that have lost their last set. */
   List<String> dissolve(String set) {
+    model.vms.records.remove(set);
     List<String> files = ownFiles(set);
     members.removeAll(set).stream()
         .filter(id -> !isFile(model.assets.existing(id)))
@@ -77,6 +79,11 @@ final class ModelSets {
     boolean isNew = !model.assets.byId.containsKey(id);
     String refused = model.leases.lifeRefused(c.getLease().getTtlSeconds(), "");
     refused = refused == null && isNew ? refused(c, caller) : refused;
+    List<String> unlisted =
+        Stream.concat(Stream.of(c.getSet()), c.getFilesList().stream())
+            .map(part -> part.getAsset().getLocation())
+            .filter(model.assets.blobs::isNewToBackups)
+            .toList();
     String outcome = refused == null ? model.assets.register(c.getSet(), caller) : refused;
     if (outcome.startsWith("no: ")) {
       return outcome;
@@ -88,6 +95,13 @@ final class ModelSets {
         members.put(id, file.getAsset().getId());
       }
     }
+    if (isNew && c.hasSnapshot()) {
+      model.vms.add(id, c);
+      model.vms.unlisted.addAll(unlisted);
+    }
+    String before = model.assets.text(id);
+    c.getFilesList().forEach(model.assets::healWith);
+    outcome = outcome.replace(before, model.assets.text(id));
     c.getFilesList()
         .forEach(file -> model.assets.blobs.reservations.remove(file.getReservationId()));
     model.leases.acquireForAnyHost(c.getLease().toBuilder().setAssetId(id).build());
@@ -95,6 +109,9 @@ final class ModelSets {
   }
 
   private @Nullable String refused(RegisterSet c, String caller) {
+    if (model.vms.conflicts(c)) {
+      return Model.no(Rule.RULE_CHANGED, "vm");
+    }
     for (SetMember member : c.getMembersList()) {
       Asset.Builder asset = model.assets.byId.get(member.getAssetId());
       if (asset == null
@@ -122,5 +139,14 @@ final class ModelSets {
     return model.quotas.fits(all, c.getSet().getQuotaReservationId())
         ? null
         : ModelQuotas.exceeded();
+  }
+
+  boolean lacksMember(String set) {
+    return members.get(set).stream()
+        .anyMatch(id -> model.assets.existing(id).getStatus() == AssetStatus.ASSET_STATUS_ERROR);
+  }
+
+  List<String> holders(String id) {
+    return members.keySet().stream().filter(set -> members.containsEntry(set, id)).toList();
   }
 }

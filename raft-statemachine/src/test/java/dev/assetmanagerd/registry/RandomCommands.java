@@ -15,6 +15,7 @@ import dev.assetmanagerd.log.v1.CloseUpload;
 import dev.assetmanagerd.log.v1.ClusterOperation;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.CondemnBlobs;
+import dev.assetmanagerd.log.v1.ExpireVm;
 import dev.assetmanagerd.log.v1.ForgetBlobs;
 import dev.assetmanagerd.log.v1.KeepAudit;
 import dev.assetmanagerd.log.v1.KeepSession;
@@ -25,6 +26,7 @@ import dev.assetmanagerd.log.v1.NoteMember;
 import dev.assetmanagerd.log.v1.OpenSession;
 import dev.assetmanagerd.log.v1.OpenUpload;
 import dev.assetmanagerd.log.v1.Origin;
+import dev.assetmanagerd.log.v1.PromiseLease;
 import dev.assetmanagerd.log.v1.RecordDigest;
 import dev.assetmanagerd.log.v1.RegisterAsset;
 import dev.assetmanagerd.log.v1.RegisterSet;
@@ -177,6 +179,16 @@ final class RandomCommands {
   }
 
   private Command.Builder registerSet() {
+    if (random.nextInt(12) == 0) {
+      return random.nextBoolean()
+          ? Command.newBuilder().setExpireVm(ExpireVm.newBuilder().setName("vm"))
+          // SetRulesTest has the promises whose leases are released or taken.
+          : Command.newBuilder()
+              .setPromiseLease(
+                  PromiseLease.newBuilder()
+                      .setLeaseId("promised-" + random.nextInt(4))
+                      .setAcquiredBy(holder()));
+    }
     RegisterSet.Builder set =
         RegisterSet.newBuilder()
             .setSet(
@@ -191,6 +203,15 @@ final class RandomCommands {
     if (set.getFilesCount() == 0 || random.nextInt(4) == 0) {
       int number = random.nextInt(ASSETS);
       set.addMembers(ModelSets.member(asset(number, number % CONTENTS)));
+    }
+    if (random.nextBoolean()) {
+      set.setKeep(random.nextInt(3))
+          .getSnapshotBuilder()
+          .setVm("vm")
+          .setTtlMillis(5000L * random.nextInt(2));
+      for (int i = 0; i < ASSETS; i++) {
+        set.addAncestors(asset(random.nextInt(ASSETS), 0).getId());
+      }
     }
     if (random.nextInt(4) == 0) {
       set.getLeaseBuilder()

@@ -4,18 +4,23 @@ import static dev.assetmanagerd.registry.QuotaTestCommands.set;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.MarkDeleting;
+import dev.assetmanagerd.log.v1.NoteBlobs;
+import dev.assetmanagerd.log.v1.PromiseLease;
 import dev.assetmanagerd.log.v1.PurgeDeleted;
 import dev.assetmanagerd.log.v1.RegisterAsset;
 import dev.assetmanagerd.log.v1.RegisterSet;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.log.v1.ReleaseLeases;
 import dev.assetmanagerd.log.v1.UndeleteAsset;
 import dev.assetmanagerd.registry.table.AssetSearch;
 import dev.assetmanagerd.search.v1.FindAssetsRequest;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -113,6 +118,96 @@ class SetRulesTest {
     assertThat(found(FindAssetsRequest.newBuilder().setType(AssetType.ASSET_TYPE_SET_FILE)))
         .containsExactly("f");
     assertThat(found(FindAssetsRequest.newBuilder().addIds("f"))).containsExactly("f");
+  }
+
+  @Test
+  void setIsAvailableOnlyWithAllItsMembers() {
+    registry.one(note(NoteBlobs.newBuilder().addMissingAssetIds("f").addMissingAssetIds("kernel")));
+    registry.one(note(NoteBlobs.newBuilder().addFoundAssetIds("s").addFoundAssetIds("f")));
+    assertThat(registry.asset("s").getStatus()).isEqualTo(AssetStatus.ASSET_STATUS_ERROR);
+
+    registry.one(note(NoteBlobs.newBuilder().addFoundAssetIds("kernel")));
+    assertThat(registry.asset("s").getStatus()).isEqualTo(AssetStatus.ASSET_STATUS_AVAILABLE);
+
+    registry.apply(
+        setAside("s"), note(NoteBlobs.newBuilder().addMissingAssetIds("kernel")), undelete("s"));
+    assertThat(registry.asset("s").getStatus()).isEqualTo(AssetStatus.ASSET_STATUS_ERROR);
+  }
+
+  @Test
+  void promisedLeaseIsTakenOnceAndNeverAfterItsRelease() {
+    List<String> ids = List.of("kept", "by-id", "by-holder");
+    ids.forEach(
+        id ->
+            registry.one(
+                Command.newBuilder()
+                    .setPromiseLease(PromiseLease.newBuilder().setLeaseId(id).setAcquiredBy(id))
+                    .build()));
+    assertThat(registry.one(Commands.release("by-id")).hasLeaseReleased()).isTrue();
+    registry.one(
+        Command.newBuilder()
+            .setReleaseLeases(ReleaseLeases.newBuilder().setAcquiredBy("by-holder").setLimit(1))
+            .build());
+
+    ids.forEach(id -> registry.one(leased(id)));
+    assertThat(ids).map(id -> registry.asset(id).getReferenceCount()).containsExactly(1, 0, 0);
+
+    registry.apply(Commands.release("kept"), leased("kept"));
+    assertThat(registry.asset("kept").getReferenceCount()).isZero();
+  }
+
+  @Test
+  void nameOfAVmNeverFallsBackToAnOlderSnapshotByItself() {
+    registry.apply(ofVm("one", ""), ofVm("two", "one"), setAside("one", "two"));
+    registry.advanceClock(10);
+    registry.apply(ofVm("three", ""), undelete("two"));
+    assertThat(newest()).hasValue("three");
+
+    registry.advanceClock(5000);
+    assertThat(newest()).isEmpty();
+  }
+
+  @Test
+  void leasedSnapshotPinsNoMemoryInTheCachesOfNodes() {
+    Command.Builder paused = leased("paused").toBuilder();
+    paused
+        .getRegisterSetBuilder()
+        .addFiles(part("memory", AssetType.ASSET_TYPE_SNAPSHOT_FILE))
+        .getFilesBuilder(0)
+        .getAssetBuilder()
+        .setChecksum("cd".repeat(32));
+    registry.one(paused.build());
+
+    assertThat(List.of("kernel", "memory"))
+        .map(id -> registry.asset(id).getChecksum())
+        .map(checksum -> registry.database.<Boolean>read(view -> view.sets().isLeased(checksum)))
+        .containsExactly(true, false);
+  }
+
+  private Optional<String> newest() {
+    return registry.database.read(view -> view.snapshots().newest("vm"));
+  }
+
+  private static Command ofVm(String id, String parent) {
+    Command.Builder command = newSet(id, "kernel").toBuilder();
+    command
+        .getRegisterSetBuilder()
+        .addAncestors(parent)
+        .setKeep(2)
+        .getSnapshotBuilder()
+        .setVm("vm")
+        .setTtlMillis(id.equals("three") ? 5000 : 0);
+    return command.build();
+  }
+
+  private static Command leased(String id) {
+    Command.Builder command = newSet(id, "kernel").toBuilder();
+    command.getRegisterSetBuilder().getLeaseBuilder().setLeaseId(id).setAcquiredBy(id);
+    return command.build();
+  }
+
+  private static Command note(NoteBlobs.Builder note) {
+    return Command.newBuilder().setNoteBlobs(note).build();
   }
 
   private List<String> found(FindAssetsRequest.Builder request) {

@@ -92,6 +92,8 @@ final class Summaries {
               + (o.getDeletionMarked().getPurged() ? " and purged" : "");
       case ASSETS_PURGED -> "purged " + o.getAssetsPurged().getAssetIdsList();
       case STORE_STATE -> "moving " + o.getStoreState().getMoveId();
+      case LEASE_PROMISED -> "lease promised";
+      case VM_EXPIRED -> "VM expired " + o.getVmExpired().getAssetIdsList();
       case DIGEST_RECORDED -> "digest recorded";
       case ASSETS_TOUCHED -> "touched " + o.getAssetsTouched().getCount();
       case BLOB_RESERVED ->

@@ -50,10 +50,10 @@ abstract class NewSetCommand extends ChangeCommand {
   /** Adds to a file what the node would add. */
   abstract void complete(NodeClient client, SetFile.Builder file) throws IOException;
 
-  abstract Asset store(NodeClient client, CreateSetRequest request);
+  abstract Asset store(NodeClient client, CreateSetRequest request) throws IOException;
 
   @Override
-  protected final int run(NodeClient client) throws IOException {
+  protected int run(NodeClient client) throws IOException {
     Manifest.Builder manifest = Manifest.newBuilder();
     for (Variant variant : variants(client)) {
       Map<String, String> requires = new TreeMap<>(variant.getRequiresMap());

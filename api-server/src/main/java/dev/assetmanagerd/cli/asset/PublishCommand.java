@@ -48,7 +48,7 @@ final class PublishCommand extends ChangeCommand {
       names = "--parent",
       paramLabel = "ASSET-ID",
       description =
-          "The set that the VM was started from, or its last snapshot. Its blocks are not sent, and its shared files that are not secret are taken over.")
+          "The VM's last snapshot, or else its set. Only a directory that this agent has not prepared needs it.")
   private String parent = "";
 
   @Option(
@@ -63,6 +63,41 @@ final class PublishCommand extends ChangeCommand {
       paramLabel = "NAME",
       description = "Holes in this file stand for the parent's bytes. May be given several times.")
   private List<String> diffs = new ArrayList<>();
+
+  @Option(
+      names = "--full",
+      paramLabel = "NAME",
+      description =
+          "Holes in this file are zeros, although it looks like a diff. May be given several times.")
+  private List<String> full = new ArrayList<>();
+
+  @Option(
+      names = "--omit",
+      paramLabel = "NAME",
+      description = "Leaves out a prepared file on purpose. May be given several times.")
+  private List<String> omit = new ArrayList<>();
+
+  @Option(names = "--packed", description = "Stores only the changed pages, compressed.")
+  private boolean packed;
+
+  @Option(
+      names = "--vm",
+      paramLabel = "NAME",
+      description =
+          "Keeps the snapshot for this VM, so that vm:NAME prepares it. Implies --packed.")
+  private @Nullable String vm;
+
+  @Option(
+      names = "--keep",
+      paramLabel = "N",
+      description = "How many snapshots of the VM stay. Default: 1.")
+  private @Nullable Integer keep;
+
+  @Option(
+      names = "--ttl",
+      paramLabel = "DURATION",
+      description = "Deletes the VM's snapshots after this time without a new one. Default: never.")
+  private @Nullable Duration ttl;
 
   @Option(
       names = "--monitor",
@@ -93,6 +128,7 @@ final class PublishCommand extends ChangeCommand {
   @Override
   protected int run(NodeClient client) {
     var response = change(client, SetServiceGrpc.getPublishSnapshotMethod(), request());
+    response.getWarningsList().forEach(text -> err().println("warning: " + Table.shown(text)));
     if (!noWait) {
       if (forPeople()) {
         err().println("the VM may go on; waiting until " + response.getId() + " is durable");
@@ -111,6 +147,8 @@ final class PublishCommand extends ChangeCommand {
         PublishSnapshotRequest.newBuilder()
             .setDirectory(directory.toAbsolutePath().normalize().toString())
             .setParent(parent)
+            .setPacked(packed)
+            .addAllOmit(omit)
             .setId(set.id)
             .setName(set.name)
             .putAllLabels(Values.Label.map(set.labels))
@@ -126,10 +164,21 @@ final class PublishCommand extends ChangeCommand {
           .setName(parts[0])
           .setSource(parts[parts.length - 1])
           .setShared(shared.contains(parts[0]))
+          .setFull(full.contains(parts[0]))
           .setDiff(diffs.contains(parts[0]));
     }
     require(names.containsAll(shared), "--shared: %s must be among the files %s", shared, names);
     require(names.containsAll(diffs), "--diff: %s must be among the files %s", diffs, names);
+    require(names.containsAll(full), "--full: %s must be among the files %s", full, names);
+    require(vm != null || (keep == null && ttl == null), "--keep and --ttl need --vm");
+    require(keep == null || keep > 0, "--keep: must be 1 or more");
+    if (vm != null) {
+      request
+          .getVmBuilder()
+          .setName(vm)
+          .setKeep(keep == null ? 0 : keep)
+          .setTtlSeconds(positiveSeconds("--ttl", ttl));
+    }
     require(leaseTtl == null || holder != null, "--lease-ttl needs --lease-for");
     if (holder != null) {
       request
@@ -173,7 +222,7 @@ final class PublishCommand extends ChangeCommand {
   @Command(
       name = "wait",
       description =
-          "At the agent that has published a snapshot: waits until it is durable. The exit code is 4 if it is lost, and 7 if that is not known yet.")
+          "At the agent that has published a snapshot: waits until it is durable. The exit code is 4 if it was discarded, and 7 if that is not known yet.")
   static final class WaitCommand extends RemoteCommand {
     @Parameters(paramLabel = "ID", description = "The snapshot.")
     private String id = "";

@@ -31,14 +31,19 @@ import picocli.CommandLine.Parameters;
     name = "set",
     mixinStandardHelpOptions = true,
     description =
-        "Files that only work together, and snapshots of VMs. \"asset\" lists, prepares and deletes them.",
+        "Files that only work together, and snapshots of VMs. \"asset\" prepares and deletes them.",
     subcommands = {
       SetCommands.CreateCommand.class,
       SetUploadCommand.class,
       SetCommands.ShowCommand.class,
       SetDownloadCommand.class,
       PublishCommand.class,
-      PublishCommand.WaitCommand.class
+      PublishCommand.WaitCommand.class,
+      SnapshotCommands.ListCommand.class,
+      SnapshotCommands.PendingCommand.class,
+      SnapshotCommands.DiscardCommand.class,
+      SnapshotCommands.DeleteVmCommand.class,
+      ExpandCommand.class
     })
 public final class SetCommands {
   static GetSetResponse get(NodeClient client, String reference) {
@@ -126,7 +131,7 @@ public final class SetCommands {
       require(!SetContent.isSet(member), "%s is a set, and sets do not nest", member.getId());
       require(!member.getChecksum().isEmpty(), "%s has no checksum", member.getId());
       file.setChecksum(member.getChecksum())
-          .setSizeBytes(member.getSizeBytes())
+          .setSizeBytes(file.hasPack() ? file.getSizeBytes() : member.getSizeBytes())
           .setSecret(member.getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE);
     }
 
@@ -161,7 +166,10 @@ public final class SetCommands {
                       + Table.shown(Table.labels(variant.getRequiresMap())));
         }
         for (SetFile file : variant.getFilesList()) {
-          String placed = placed(file) + (file.getSecret() ? ", secret" : "");
+          String placed =
+              placed(file)
+                  + (file.getSecret() ? ", secret" : "")
+                  + (file.hasPack() ? ", packed" : "");
           table.add(
               file.getName(),
               number,

@@ -7,6 +7,7 @@ import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.packing.BadPackException;
 import dev.assetmanagerd.set.Manifests;
 import dev.assetmanagerd.set.v1.GetSetResponse;
 import dev.assetmanagerd.set.v1.Manifest;
@@ -21,6 +22,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Optional;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -86,9 +88,7 @@ final class SetDownloadCommand extends RemoteCommand {
             .toList();
     Table table = new Table("PATH", "SIZE");
     for (SetFile file : files) {
-      OutputFile target = target(file.getName());
-      new Download(file.getAssetId(), 0, 0, file.getChecksum(), progress, err())
-          .to(file.getSecret() ? target.secret() : target, client);
+      download(file, client);
       table.add(directory.resolve(file.getName()), Table.size(file.getSizeBytes()));
     }
     Path part = directory.resolve(UUID.randomUUID() + ".part");
@@ -99,6 +99,30 @@ final class SetDownloadCommand extends RemoteCommand {
       Files.deleteIfExists(part);
     }
     return print(set, table);
+  }
+
+  private void download(SetFile file, NodeClient client) throws IOException {
+    OutputFile target = file.getSecret() ? target(file.getName()).secret() : target(file.getName());
+    if (!file.hasPack()) {
+      new Download(file.getAssetId(), 0, 0, file.getChecksum(), progress, err()).to(target, client);
+      return;
+    }
+    try (PackDirectory packs = new PackDirectory(directory)) {
+      Path pack =
+          packs
+              .download(file.getAssetId(), file.getChecksum(), client, progress, err())
+              .orElseThrow();
+      Optional<Path> base =
+          packs.download(
+              file.getPack().getBaseId(),
+              file.getPack().getBaseChecksum(),
+              client,
+              progress,
+              err());
+      ExpandCommand.expand(file, pack, base, directory.resolve(file.getName()), target);
+    } catch (BadPackException e) {
+      throw new CallFailedException(Status.Code.DATA_LOSS, file.getName() + ": " + e.getMessage());
+    }
   }
 
   private Variant verifiedVariant(GetSetResponse set) {

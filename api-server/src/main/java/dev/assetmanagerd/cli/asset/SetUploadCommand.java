@@ -1,17 +1,22 @@
 package dev.assetmanagerd.cli.asset;
 
+import com.google.common.collect.Iterables;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.cli.base.Progress;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.config.ProcessEnvironment;
+import dev.assetmanagerd.packing.Packs;
 import dev.assetmanagerd.set.Manifests;
 import dev.assetmanagerd.set.SetUpload;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.Manifest;
+import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.set.v1.Variant;
 import dev.assetmanagerd.storage.file.ByteSink;
+import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.text.FileText;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
@@ -19,11 +24,15 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
@@ -57,6 +66,18 @@ final class SetUploadCommand extends NewSetCommand {
           "The files are secret. Not for a diff snapshot, whose holes would become zeros: use \"set publish --diff\".")
   private boolean snapshot;
 
+  @Option(
+      names = "--packed",
+      description =
+          "Stores the files compressed, without zeros and the pages that --base has. The packs need room in TMPDIR.")
+  private boolean packed;
+
+  private final PackDirectory packs =
+      new PackDirectory(Path.of(ProcessEnvironment.variables().getOrDefault("TMPDIR", "/tmp")));
+
+  /** What is sent instead of the files, by their names. */
+  private final Map<String, Path> packFiles = new HashMap<>();
+
   @Mixin private Progress.Options progress = new Progress.Options();
 
   @Override
@@ -82,8 +103,53 @@ final class SetUploadCommand extends NewSetCommand {
       }
     }
     Variant.Builder variant = described.toBuilder().clearFiles();
+    if (packed) {
+      pack(client, described, files.values());
+    }
     files.values().forEach(variant::addFiles);
     return List.of(variant.build());
+  }
+
+  @Override
+  protected int run(NodeClient client) throws IOException {
+    try (packs) {
+      return super.run(client);
+    }
+  }
+
+  private void pack(NodeClient client, Variant own, Collection<SetFile.Builder> files)
+      throws IOException {
+    Map<String, SetFile> bases = bases(client, own);
+    for (SetFile.Builder file : Iterables.filter(files, one -> !one.getEmpty())) {
+      Path source = directory.resolve(file.getName());
+      require(
+          file.getSizeBytes() <= Packs.MAX_FILE_BYTES, "--packed: %s is larger than 1 TiB", source);
+      SetFile similar = bases.getOrDefault(file.getName(), SetFile.getDefaultInstance());
+      require(
+          snapshot || !similar.getSecret(),
+          "--base: its file \"%s\" is secret; add --snapshot",
+          file.getName());
+      Pack below = Manifests.nextBase(similar);
+      Optional<Packs.Base> bytes =
+          packs
+              .download(below.getBaseId(), below.getBaseChecksum(), client, progress, err())
+              .map(path -> new Packs.Base(path, below.getBaseChecksum(), below.getBasePacked()));
+      Path target = packs.newFile();
+      FileTime before = Files.getLastModifiedTime(source);
+      file.mergeFrom(Packs.write(source, bytes, target));
+      require(
+          before.equals(Files.getLastModifiedTime(source)),
+          "%s has changed while it was read; upload it when it is complete",
+          source);
+      if (!file.getPack().getBaseChecksum().isEmpty()) {
+        file.getPackBuilder().setBaseId(below.getBaseId());
+      }
+      packFiles.put(file.getName(), target);
+    }
+  }
+
+  private Path sent(String name) {
+    return packFiles.getOrDefault(name, directory.resolve(name));
   }
 
   private Map<String, SetFile.Builder> listed() throws IOException {
@@ -123,22 +189,27 @@ final class SetUploadCommand extends NewSetCommand {
 
   @Override
   void complete(NodeClient client, SetFile.Builder file) throws IOException {
-    file.setChecksum(UploadedFile.sha256(directory.resolve(file.getName())));
+    file.setChecksum(UploadedFile.sha256(sent(file.getName())));
   }
 
   @Override
-  Asset store(NodeClient client, CreateSetRequest request) {
+  Asset store(NodeClient client, CreateSetRequest request) throws IOException {
     Variant variant = request.getManifest().getVariants(0);
-    Map<String, String> bases = base.isEmpty() ? Map.of() : bases(client, variant);
+    Map<String, SetFile> bases = packed ? Map.of() : bases(client, variant);
+    long zeros = 0;
     List<SetUpload.NewFile> files = new ArrayList<>();
     long bytes = 0;
     for (SetFile file : variant.getFilesList()) {
       if (Manifests.isNew(file)) {
         String name = file.getName();
-        files.add(new SetUpload.NewFile(directory.resolve(name), bases.getOrDefault(name, "")));
-        bytes += file.getSizeBytes();
+        files.add(
+            new SetUpload.NewFile(
+                sent(name), bases.getOrDefault(name, SetFile.getDefaultInstance()).getAssetId()));
+        bytes += Manifests.storedBytes(file);
+        zeros += packed ? 0 : file.getSizeBytes() - SparseFiles.dataBytes(sent(name));
       }
     }
+    Packs.warningOfZeros(zeros).ifPresent(text -> err().println("warning: " + text));
     var method =
         snapshot ? SetServiceGrpc.getUploadSnapshotMethod() : SetServiceGrpc.getUploadSetMethod();
     try (Progress shown = progress.start(directory.toString(), bytes, err())) {
@@ -161,11 +232,14 @@ final class SetUploadCommand extends NewSetCommand {
     }
   }
 
-  /** Ids by file name. A variant with the same requirements is likely the most similar. */
-  private Map<String, String> bases(NodeClient client, Variant own) {
-    return SetCommands.get(client, base).getManifest().getVariantsList().stream()
-        .sorted(Comparator.comparing(each -> !each.getRequiresMap().equals(own.getRequiresMap())))
-        .flatMap(each -> each.getFilesList().stream())
-        .collect(Collectors.toMap(SetFile::getName, SetFile::getAssetId, (first, later) -> first));
+  /** By file name. A variant with the same requirements is likely the most similar. */
+  private Map<String, SetFile> bases(NodeClient client, Variant own) {
+    return base.isEmpty()
+        ? Map.of()
+        : SetCommands.get(client, base).getManifest().getVariantsList().stream()
+            .sorted(
+                Comparator.comparing(each -> !each.getRequiresMap().equals(own.getRequiresMap())))
+            .flatMap(each -> each.getFilesList().stream())
+            .collect(Collectors.toMap(SetFile::getName, file -> file, (first, later) -> first));
   }
 }

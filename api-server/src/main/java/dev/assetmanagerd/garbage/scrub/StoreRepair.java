@@ -2,6 +2,7 @@ package dev.assetmanagerd.garbage.scrub;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.host.files.LocalCopies;
@@ -18,6 +19,7 @@ import dev.assetmanagerd.storage.blob.SpooledFile;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.cache.LocalBlobs;
 import dev.assetmanagerd.storage.cache.WantedBlob;
+import dev.assetmanagerd.storage.file.FileModes;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -119,7 +121,9 @@ final class StoreRepair {
       return Replacement.none("the nodes have no caches");
     }
     try {
-      return fetch(copies.cache().get(), digest, assets.get(0).getSizeBytes());
+      boolean secret =
+          assets.stream().allMatch(asset -> asset.getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE);
+      return fetch(copies.cache().get(), digest, assets.get(0).getSizeBytes(), secret);
     } catch (BlobStoreUnavailableException e) {
       throw e;
     } catch (IOException e) {
@@ -127,15 +131,22 @@ final class StoreRepair {
     }
   }
 
-  private Replacement fetch(LocalBlobs cache, Sha256 digest, long sizeBytes) throws IOException {
+  private Replacement fetch(LocalBlobs cache, Sha256 digest, long sizeBytes, boolean secret)
+      throws IOException {
     // This node's copy may be damaged, too. Then another node's copy replaces it.
     var unused = cache.verify(digest);
-    WantedBlob wanted = new WantedBlob(digest, sizeBytes, copies.peers().apply(digest));
+    WantedBlob wanted =
+        new WantedBlob(digest, sizeBytes, copies.peers().apply(digest), List::of, "", null, secret);
     Spool spool = null;
     try (LocalBlob copy = cache.hold(wanted, timeout)) {
       spool = Spool.open(store, nodeId, sizeBytes, Runnable::run);
       SpooledFile staged = copy(copy.path(), spool);
       if (staged.digest().equals(digest) && staged.sizeBytes() == sizeBytes) {
+        if (secret) {
+          store
+              .steps()
+              .runAction("chmod", () -> FileModes.setPermissions(staged.path(), FileModes.SECRET));
+        }
         Replacement found = Replacement.of(staged.path(), spool);
         spool = null;
         return found;

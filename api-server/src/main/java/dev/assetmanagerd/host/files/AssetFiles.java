@@ -156,6 +156,10 @@ public final class AssetFiles {
     return sources;
   }
 
+  Optional<LocalBlobs> cache() {
+    return copies.cache();
+  }
+
   public SparseDigests digests() {
     return digests;
   }

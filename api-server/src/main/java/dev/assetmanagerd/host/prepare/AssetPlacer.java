@@ -7,10 +7,12 @@ import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.host.files.AssetFiles;
+import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.host.prepare.AssetSource.Found;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
+import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.place.PlacedFile;
 import dev.assetmanagerd.storage.place.Placement;
@@ -157,10 +159,21 @@ final class AssetPlacer {
             () -> placement.copies().map(ready -> ready.timeLeft(contents)).orElse(Duration.ZERO));
     List<PlacedFile> placed = directory.place(items, awaited);
     counters.placed(placed);
+    if (layout.chosen.isPresent()) {
+      cluster.placed(
+          new AssetSource.PlacedSet(
+              call.request(),
+              directory.owner(),
+              layout.chosen.get().getKey(),
+              layout.chosen.get().getValue(),
+              placed.get(0).method() != PlacementMethod.UNCHANGED,
+              items.subList(0, 1 + assets.size() + layout.emptyDisks.size())));
+    }
     int wanted = call.scope().prepare().ahead().orElse(options.ahead());
     for (int i = 0; i < assets.size(); i++) {
       PlacementMethod method = placed.get(layout.manifest.isPresent() ? i + 1 : i).method();
-      if (method == PlacementMethod.COPIED || method == PlacementMethod.READY) {
+      if (layout.entries.get(i).hasChecksum()
+          && (method == PlacementMethod.COPIED || method == PlacementMethod.READY)) {
         ahead.want(assets.get(i), directory.path(), wanted);
       }
     }
@@ -182,8 +195,19 @@ final class AssetPlacer {
   private LocalBlob hold(Layout layout, Asset asset, Duration timeout) throws IOException {
     List<Layout.Entry> uses =
         layout.entries.stream()
-            .filter(entry -> entry.asset().getId().equals(asset.getId()))
+            .filter(
+                entry ->
+                    entry.asset().getId().equals(asset.getId())
+                        && entry.asset().getChecksum().equals(asset.getChecksum()))
             .toList();
+    Found named = uses.get(0).named();
+    SetFile file = uses.get(0).file();
+    if (named.pending().isPresent()) {
+      return named.pending().get().hold(file.getName());
+    }
+    if (file.hasPack()) {
+      return new SetFiles(files).hold(file, checksum -> named.member(file, checksum), timeout);
+    }
     boolean signed =
         uses.stream().anyMatch(entry -> signatures.policy().covers(entry.named().asset(), asset));
     // A monitor that runs as root can write to a shared file. The cache notices that by itself.

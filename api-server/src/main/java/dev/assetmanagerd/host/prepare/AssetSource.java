@@ -3,13 +3,22 @@ package dev.assetmanagerd.host.prepare;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.host.files.SetFiles;
+import dev.assetmanagerd.set.Manifests;
 import dev.assetmanagerd.set.SetContent;
 import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.set.v1.Variant;
 import dev.assetmanagerd.signature.SignaturePolicy;
+import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.storage.place.FileOwner;
+import dev.assetmanagerd.storage.place.PlacementItem;
 import dev.assetmanagerd.storage.place.PlacementSource;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -27,13 +36,24 @@ public interface AssetSource {
    *     set, its manifest
    * @param refusal why the signature policy of the nodes refuses it; empty if it does not
    * @param members of a set. Offline, those of other variants may be missing
+   * @param pending of a snapshot that only this host has
    */
   record Found(
       Asset asset,
       List<ByteString> signatures,
       Optional<PlacementSource> metadata,
       String refusal,
-      List<Found> members) {
+      List<Found> members,
+      Optional<Unstored> pending) {
+    public Found(
+        Asset asset,
+        List<ByteString> signatures,
+        Optional<PlacementSource> metadata,
+        String refusal,
+        List<Found> members) {
+      this(asset, signatures, metadata, refusal, members, Optional.empty());
+    }
+
     public Found(Asset asset, List<ByteString> signatures) {
       this(asset, signatures, Optional.empty(), "", List.of());
     }
@@ -53,11 +73,26 @@ public interface AssetSource {
       return SetContent.idsOf(members.stream().map(Found::asset).toList());
     }
 
-    /** The member with the bytes of a file of this set. */
-    public Asset member(SetFile file) {
+    /**
+     * The asset with the plain bytes of a file of this set. For a pack or a pending file, it is
+     * made up.
+     */
+    Asset assetOf(SetFile file) {
+      if (pending.isEmpty() && !file.hasPack()) {
+        return member(file, file.getChecksum());
+      }
+      Sha256 name =
+          pending
+              .map(snapshot -> Unstored.nameOf(snapshot.token(), file))
+              .orElseGet(() -> SetFiles.nameOf(file));
+      return asset.toBuilder().setChecksum(name.hex()).setSizeBytes(file.getSizeBytes()).build();
+    }
+
+    /** One of the members that a file of this set is made of. */
+    Asset member(SetFile file, String checksum) {
       return members.stream()
           .map(Found::asset)
-          .filter(member -> member.getChecksum().equals(file.getChecksum()))
+          .filter(member -> member.getChecksum().equals(checksum))
           .findFirst()
           .orElseThrow(
               () ->
@@ -77,9 +112,51 @@ public interface AssetSource {
               .refusal(
                   asset,
                   signatures,
-                  members.stream().collect(Collectors.toMap(Found::asset, Found::signatures)))
+                  members.stream().collect(Collectors.toMap(Found::asset, Found::signatures)),
+                  member -> Manifests.proofsOf(content().manifest(), member))
               .orElse("");
     }
+  }
+
+  /** The files of a pending snapshot. They stay until the {@link Leases} are closed. */
+  interface Unstored {
+    static Sha256 nameOf(String token, SetFile file) {
+      return Sha256.madeUp(token + file.getName());
+    }
+
+    String token();
+
+    LocalBlob hold(String name) throws IOException;
+  }
+
+  /**
+   * A set in a VM's directory.
+   *
+   * @param isNew false if an earlier call has placed it
+   * @param items the files of the VM, without metadata
+   */
+  record PlacedSet(
+      PrepareAssetsRequest request,
+      Optional<FileOwner> owner,
+      Found set,
+      Variant variant,
+      boolean isNew,
+      List<PlacementItem> items) {}
+
+  /**
+   * The token and the files of the pending snapshot that was placed in a directory, if it has
+   * become this set.
+   */
+  default Optional<Map.Entry<String, Variant>> placedWhilePending(Path directory, Asset set) {
+    return Optional.empty();
+  }
+
+  /** Is called before the caller learns that a set is in place. */
+  default void placed(PlacedSet placed) {}
+
+  /** Returns the id of the snapshot that vm:NAME stands for. */
+  default String newest(CallScope scope, String reference) {
+    return resolve(scope, List.of(reference)).get(0).asset().getId();
   }
 
   /** Whether a file may lie beside the asset's blob in this host's store. */

@@ -33,10 +33,16 @@ final class Layout {
    * The file of an asset.
    *
    * @param named what the call has named: the asset itself, or its set
+   * @param placedAs the checksum that the VM's own copy is known by
    */
-  record Entry(Found named, Asset asset, SetFile file) {
+  record Entry(Found named, Asset asset, SetFile file, String placedAs) {
     boolean isMember() {
       return SetContent.isSet(named.asset());
+    }
+
+    /** Only then can copies be made ahead, because those are verified. */
+    boolean hasChecksum() {
+      return named.pending().isEmpty() && !file.hasPack();
     }
 
     PlacementItem item(Path source) {
@@ -44,7 +50,7 @@ final class Layout {
           file.getShared() || (!isMember() && file.getExtendToBytes() == 0)
               ? ""
               : "a copy of "
-                  + asset.getChecksum()
+                  + placedAs
                   + " with "
                   + Math.max(file.getSizeBytes(), file.getExtendToBytes())
                   + " bytes";
@@ -68,6 +74,9 @@ final class Layout {
   /** Is placed first, and keeps the files of other sets out of the directory. */
   Optional<PlacementItem> manifest = Optional.empty();
 
+  /** The set with the variant that fits. */
+  Optional<Map.Entry<Found, Variant>> chosen = Optional.empty();
+
   private final Map<String, String> channelAssets = new HashMap<>();
   private final Map<String, String> nameOfAsset = new HashMap<>();
   private final boolean hasDisks;
@@ -77,7 +86,8 @@ final class Layout {
       PrepareHeaders headers,
       List<Found> found,
       PrepareOptions options,
-      HostFacts host) {
+      HostFacts host,
+      AssetSource source) {
     this.found = found;
     this.hasDisks = request.getDisksCount() > 0;
     for (int i = 0; i < found.size(); i++) {
@@ -97,7 +107,10 @@ final class Layout {
             asset.getId(),
             "is a set, which names its files itself");
       } else {
-        addSet(named, named.content().variant(host, request.getMonitor()));
+        addSet(
+            named,
+            named.content().variant(host, request.getMonitor()),
+            source.placedWhilePending(Path.of(request.getTargetPath()), asset));
       }
     }
     request.getDisksList().forEach(this::addDisk);
@@ -116,16 +129,26 @@ final class Layout {
                 .setSizeBytes(asset.getSizeBytes())
                 .setShared(mode == PlacementMode.LINK)
                 .setSecret(asset.getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE)
-                .build()));
+                .build(),
+            asset.getChecksum()));
   }
 
-  private void addSet(Found set, Variant variant) {
+  /**
+   * A repeated call must recognise the files that the first has placed while the set was pending.
+   */
+  private void addSet(Found set, Variant variant, Optional<Map.Entry<String, Variant>> earlier) {
     String id = set.asset().getId();
     if (manifest.isPresent()) {
       throw ApiErrors.invalid("asset_ids", id, "is a second set; a directory holds only one");
     }
+    chosen = Optional.of(Map.entry(set, variant));
     nameOfAsset.put(id, names.claim(Manifests.FILE_NAME, set.asset()));
-    byte[] json = Manifests.write(Manifest.newBuilder().addVariants(variant).build()).toByteArray();
+    byte[] json =
+        Manifests.write(
+                Manifest.newBuilder()
+                    .addVariants(earlier.map(Map.Entry::getValue).orElse(variant))
+                    .build())
+            .toByteArray();
     manifest =
         Optional.of(
             new PlacementItem(
@@ -140,7 +163,15 @@ final class Layout {
       if (file.getEmpty()) {
         emptyDisks.put(file.getName(), file.getSizeBytes());
       } else {
-        entries.add(new Entry(set, set.member(file), file));
+        Asset asset = set.assetOf(file);
+        entries.add(
+            new Entry(
+                set,
+                asset,
+                file,
+                earlier
+                    .map(pending -> AssetSource.Unstored.nameOf(pending.getKey(), file).hex())
+                    .orElse(asset.getChecksum())));
       }
     }
   }
@@ -175,7 +206,7 @@ final class Layout {
             .setExtendToBytes(disk.getExtendToBytes())
             .build();
     Manifests.check("disks", file);
-    entries.set(at, new Entry(entry.named(), entry.asset(), file));
+    entries.set(at, new Entry(entry.named(), entry.asset(), file, entry.placedAs()));
   }
 
   /** In the order of the entries. */

@@ -5,6 +5,7 @@ import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.host.prepare.AssetPlacer.Call;
@@ -22,7 +23,9 @@ import io.grpc.stub.StreamObserver;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ScheduledExecutorService;
@@ -137,10 +140,23 @@ public final class Preparation {
     List<String> references = PrepareRequests.ids(request);
     VmDirectory directory = new VmDirectory(placement, options, scope, request.getTargetPath());
     PrepareRequests.checkNamed(scope.prepare(), references);
-    Call call = new Call(scope, request, directory, fetchDeadline());
+    Map<String, String> newest = new HashMap<>();
+    references.stream()
+        .filter(one -> Fields.vmOf(one).isPresent())
+        .forEach(vm -> newest.put(vm, cluster.newest(scope, vm)));
+    PrepareAssetsRequest byId =
+        newest.isEmpty()
+            ? request
+            : request.toBuilder()
+                .clearAssetIds()
+                .addAllAssetIds(
+                    references.stream().map(one -> newest.getOrDefault(one, one)).toList())
+                .build();
+    Call call = new Call(scope, byId, directory, fetchDeadline());
     Optional<PrepareAssetsResponse> quick =
         scope.wantsLeases() ? Optional.empty() : withoutLeases(call);
-    return quick.isPresent() ? quick.get() : underLeases(call, request);
+    PrepareAssetsResponse response = quick.isPresent() ? quick.get() : underLeases(call, byId);
+    return newest.isEmpty() ? response : response.toBuilder().putAllChannelAssets(newest).build();
   }
 
   /** Returns empty if nothing was placed, and the call needs leases. */
@@ -190,7 +206,7 @@ public final class Preparation {
   }
 
   private Layout layout(Call call, List<Found> found) {
-    return new Layout(call.request(), call.scope().prepare(), found, options, host);
+    return new Layout(call.request(), call.scope().prepare(), found, options, host, cluster);
   }
 
   /** Opens a VM's directory for a caller on this host, to read its files. */

@@ -72,7 +72,7 @@ public final class PrepareRequests {
     }
     Set<String> seen = new HashSet<>();
     for (String id : ids) {
-      Fields.idOrChannel("asset_ids", id);
+      Fields.idChannelOrVm("asset_ids", id);
       if (!seen.add(id)) {
         throw ApiErrors.invalid("asset_ids", id, "is named twice");
       }

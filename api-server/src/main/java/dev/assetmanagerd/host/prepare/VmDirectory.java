@@ -37,6 +37,10 @@ public final class VmDirectory {
     this.access = access(options, scope.prepare());
   }
 
+  Optional<FileOwner> owner() {
+    return access.owner();
+  }
+
   Path path() {
     return path;
   }

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.DeleteAssetRequest;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.AssetSettings;
@@ -15,7 +16,9 @@ import dev.assetmanagerd.garbage.DamagedStore;
 import dev.assetmanagerd.host.files.LocalCopies;
 import dev.assetmanagerd.image.ImageCheck;
 import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.MarkDeleting;
 import dev.assetmanagerd.log.v1.NoteBlobs;
+import dev.assetmanagerd.log.v1.RegisterAsset;
 import dev.assetmanagerd.log.v1.ReserveBlob;
 import dev.assetmanagerd.server.ServiceFixture;
 import dev.assetmanagerd.storage.blob.BlobStore;
@@ -133,6 +136,39 @@ class ScrubbingTest {
     assertThat(setAside()).hasSize(1);
     assertThat(status()).isEqualTo(AssetStatus.ASSET_STATUS_AVAILABLE);
     assertThat(staged()).isEmpty();
+  }
+
+  @Test
+  void restoredMemoryOfAVmStaysSecret() throws IOException {
+    fillCache();
+    service
+        .registry
+        .propose(
+            Command.newBuilder()
+                .setRegisterAsset(
+                    RegisterAsset.newBuilder()
+                        .setAsset(
+                            asset.toBuilder()
+                                .setId("memory")
+                                .setType(AssetType.ASSET_TYPE_SNAPSHOT_FILE)))
+                .build(),
+            Deadline.after(9, TimeUnit.SECONDS))
+        .join();
+    service
+        .registry
+        .propose(
+            Command.newBuilder()
+                .setMarkDeleting(MarkDeleting.newBuilder().addAssetIds("a"))
+                .build(),
+            Deadline.after(9, TimeUnit.SECONDS))
+        .join();
+    rot(file(asset));
+
+    scrub.roundOfStore(TERM);
+
+    assertThat(file(asset)).hasBinaryContent(bytes(SIZE, 1));
+    assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file(asset))))
+        .isEqualTo("r--------");
   }
 
   @Test

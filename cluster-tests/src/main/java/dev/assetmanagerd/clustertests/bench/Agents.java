@@ -174,4 +174,8 @@ final class Agents implements AutoCloseable {
     stop();
     network.close();
   }
+
+  Host get(int number) {
+    return number < REAL ? realHosts.get(number) : network.newHost("real-" + number);
+  }
 }

@@ -18,6 +18,7 @@ public final class Main {
           "fleet",
           "agent",
           "sets",
+          "pauses",
           "footprint");
 
   /** Parts of "cold" and "fleet". */
@@ -67,6 +68,7 @@ public final class Main {
       case "agent" -> new AgentBench(options, report, quick).run();
       case "fleet", "swarm" -> new FleetBench(options, report, quick).run(name);
       case "sets" -> new SetBench(report, options.directory().resolve("sets")).run();
+      case "pauses" -> new PauseBench(report, options.directory().resolve("pauses"), quick).run();
       case "footprint" -> new FootprintBench(options, report).run();
       case "failover" -> new FailoverBench(options, report).run();
       default -> throw new IllegalArgumentException(name);

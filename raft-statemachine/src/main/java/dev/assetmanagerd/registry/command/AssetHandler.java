@@ -25,6 +25,7 @@ import dev.assetmanagerd.registry.model.Outcomes;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.AssetRows;
 import dev.assetmanagerd.registry.table.AssetUse;
+import dev.assetmanagerd.registry.table.Availability;
 import dev.assetmanagerd.registry.table.BlobRows;
 import dev.assetmanagerd.registry.table.BlobRows.Reservation;
 import dev.assetmanagerd.registry.table.DeletedRows;
@@ -49,8 +50,9 @@ final class AssetHandler {
         created_by, created_at, last_accessed_at, lease_count, build_id, source_image)
       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, 0, ?, ?)
       """;
-  private static final String HEAL =
-      "UPDATE assets SET status = 2, location = ? WHERE id = ? AND status = 4";
+  private static final String HEAL = "UPDATE assets SET location = ? WHERE id = ? AND status = 4";
+  private static final String LOST =
+      "SELECT id FROM assets WHERE checksum = ? AND +status = 4 AND +backend = ? AND +size_bytes = ? ORDER BY +id";
   private static final String TOUCH =
       "UPDATE assets SET last_accessed_at = ?1 WHERE id = ?2 AND status = 2"
           + " AND last_accessed_at < ?1";
@@ -336,16 +338,25 @@ final class AssetHandler {
     if (!stored || sql.update(HEAL, wanted.getLocation(), holder.getId()) == 0) {
       return holder;
     }
-    tally.assetMoved(
-        holder.getTypeValue(),
-        holder.getStatusValue(),
-        AssetStatus.ASSET_STATUS_AVAILABLE_VALUE,
-        holder.getSizeBytes());
+    new Availability(sql, tally, time.formatLevel()).regain(holder.getId());
     keepLeft(holder, time);
-    return holder.toBuilder()
-        .setStatus(AssetStatus.ASSET_STATUS_AVAILABLE)
-        .setLocation(wanted.getLocation())
-        .build();
+    return AssetRows.find(sql, holder.getId()).orElseThrow().build();
+  }
+
+  /** Heals all assets that have lost the bytes which were just stored for a set's file. */
+  void healWith(RegisterAsset file, EntryTime time) {
+    Asset stored = file.getAsset();
+    Optional<Reservation> reservation =
+        blobs.reservation(file.getReservationId()).filter(held -> held.live(time.clockMillis()));
+    for (String id :
+        sql.list(
+            LOST,
+            row -> row.text(1),
+            stored.getChecksum(),
+            stored.getBackendValue(),
+            stored.getSizeBytes())) {
+      var unused = healed(AssetRows.find(sql, id).orElseThrow().build(), stored, reservation, time);
+    }
   }
 
   private static Outcome registered(Asset asset, boolean existed) {

@@ -161,6 +161,7 @@ public final class BackupHandler {
       return Outcomes.rejected(
           Rule.RULE_TOO_MANY_BACKUPS, "", BACKUPS_MAX + " backups are known; forget some first");
     }
+    new KeptBlobs(sql).listAll(time);
     sql.updateOne(
         BEGIN,
         sql.integer(NEXT_NUMBER),

@@ -19,6 +19,7 @@ import dev.assetmanagerd.registry.model.EntryTime;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.model.Outcomes;
 import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.Availability;
 import dev.assetmanagerd.registry.table.BlobRows;
 import dev.assetmanagerd.registry.table.KeptBlobs;
 import dev.assetmanagerd.registry.table.Tally;
@@ -66,10 +67,6 @@ final class BlobHandler {
   private static final String AVAILABLE_AT =
       "SELECT 1 FROM assets WHERE location = ? AND backend = ? AND status = 2 AND checksum = ?"
           + " AND size_bytes = ? LIMIT 1";
-  private static final String MISSING = "UPDATE assets SET status = 4 WHERE id = ? AND status = 2";
-  private static final String FOUND = "UPDATE assets SET status = 2 WHERE id = ? AND status = 4";
-
-  private static final String TYPE_AND_SIZE = "SELECT type, size_bytes FROM assets WHERE id = ?";
 
   private static final int AVAILABLE = 2;
   private static final int ERROR = 4;
@@ -165,29 +162,19 @@ final class BlobHandler {
   }
 
   /** An asset whose blob is missing keeps its leases until they end. */
-  Outcome note(NoteBlobs command) {
+  Outcome note(NoteBlobs command, EntryTime time) {
+    Availability availability = new Availability(sql, tally, time.formatLevel());
     int missing = 0;
     for (String id : command.getMissingAssetIdsList()) {
-      missing += move(MISSING, id, AVAILABLE, ERROR);
+      missing += availability.lose(id) ? 1 : 0;
     }
     int found = 0;
     for (String id : command.getFoundAssetIdsList()) {
-      found += move(FOUND, id, ERROR, AVAILABLE);
+      found += availability.regain(id) ? 1 : 0;
     }
     return Outcome.newBuilder()
         .setBlobsNoted(BlobsNoted.newBuilder().setBecameMissing(missing).setBecameAvailable(found))
         .build();
-  }
-
-  private int move(String update, String id, int fromStatus, int toStatus) {
-    int moved = sql.update(update, id);
-    if (moved > 0) {
-      sql.each(
-          TYPE_AND_SIZE,
-          row -> tally.assetMoved(row.small(1), fromStatus, toStatus, row.integer(2)),
-          id);
-    }
-    return moved;
   }
 
   private static @Nullable Outcome malformed(int backend, List<String> locations) {

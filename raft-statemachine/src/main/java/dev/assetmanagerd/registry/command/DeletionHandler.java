@@ -27,6 +27,7 @@ import dev.assetmanagerd.registry.table.ChannelRows;
 import dev.assetmanagerd.registry.table.KeptBlobs;
 import dev.assetmanagerd.registry.table.QuotaBook;
 import dev.assetmanagerd.registry.table.SetRows;
+import dev.assetmanagerd.registry.table.SnapshotRows;
 import dev.assetmanagerd.registry.table.Tally;
 import java.util.List;
 import java.util.Optional;
@@ -148,12 +149,18 @@ final class DeletionHandler {
       marked.addRefused(refusal(id, Why.WHY_IN_SET).setSetId(inSets.get(0)));
       return;
     }
+    SnapshotRows snapshots = new SnapshotRows(sql, time);
+    if (command.getReason() == MarkDeleting.Reason.REASON_GARBAGE
+        && snapshots.keeper(id).isPresent()) {
+      marked.addRefused(refusal(id, Why.WHY_KEPT_FOR_VM));
+      return;
+    }
     int holding = holding(asset, time);
     if (holding > 0 && !command.getEndLeases()) {
       marked.addRefused(refusal(id, Why.WHY_LEASED).setLeaseCount(holding));
       return;
     }
-    if (tooYoung(asset, command, time)) {
+    if (tooYoung(asset, command, time) || (command.getOnlyExpired() && !snapshots.hasExpired(id))) {
       marked.addRefused(refusal(id, Why.WHY_TOO_YOUNG));
       return;
     }
@@ -176,6 +183,7 @@ final class DeletionHandler {
       marked.setBytesFreed(Math.addExact(marked.getBytesFreed(), asset.getSizeBytes()));
     }
     marked.addMarked(asset.setStatus(AssetStatus.ASSET_STATUS_DELETING).setReferenceCount(0));
+    snapshots.remove(id);
     for (Asset member : sets.members(asset)) {
       sets.remove(id, member.getId());
       if (SetRows.isFile(member)) {
@@ -195,7 +203,7 @@ final class DeletionHandler {
     int refused = marked.getRefusedCount();
     mark(
         file.getId(),
-        ofSet.toBuilder().clearMinIdleSeconds().clearEndLeases().build(),
+        ofSet.toBuilder().clearMinIdleSeconds().clearEndLeases().clearOnlyExpired().build(),
         time.caller(),
         time,
         marked);

@@ -20,6 +20,7 @@ import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.ChangeCapture;
 import dev.assetmanagerd.registry.table.LeaseBook;
 import dev.assetmanagerd.registry.table.LeaseHosts;
+import dev.assetmanagerd.registry.table.PromisedLeases;
 import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -85,12 +86,13 @@ final class ReleaseHandler {
     } else {
       assetId = book.released(id, time.clockMillis());
     }
-    if (assetId.isEmpty()) {
+    PromisedLeases promised = new PromisedLeases(sql, time);
+    if (assetId.isEmpty() && !promised.end(id) && !promised.hasEnded(id)) {
       return Outcomes.rejected(
           Rule.RULE_LEASE_NOT_FOUND, "lease_id", "no lease has the id \"" + id + "\"");
     }
     LeaseReleased.Builder released = LeaseReleased.newBuilder();
-    changes.currentAsset(assetId.get()).ifPresent(released::setAsset);
+    assetId.flatMap(changes::currentAsset).ifPresent(released::setAsset);
     return Outcome.newBuilder().setLeaseReleased(released).build();
   }
 
@@ -100,8 +102,10 @@ final class ReleaseHandler {
       return malformed;
     }
     LeasesReleased.Builder released = LeasesReleased.newBuilder();
+    PromisedLeases promised = new PromisedLeases(sql, time);
     if (command.getAcquiredBy().isEmpty()) {
       for (String id : new LinkedHashSet<>(command.getLeaseIdsList())) {
+        promised.end(id);
         sql.first(ASSET_OF_LEASE, row -> row.text(1), id)
             .ifPresent(
                 assetId -> {
@@ -110,6 +114,9 @@ final class ReleaseHandler {
                 });
       }
     } else {
+      if (command.getSessionId().isEmpty()) {
+        promised.endAllOf(command.getAcquiredBy());
+      }
       List<Held> held = held(command, time.confinedTo());
       held.stream()
           .limit(command.getLimit())

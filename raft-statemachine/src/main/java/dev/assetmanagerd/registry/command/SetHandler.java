@@ -6,11 +6,15 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetOrBuilder;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.log.v1.ExpireVm;
+import dev.assetmanagerd.log.v1.LeasePromised;
 import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.PromiseLease;
 import dev.assetmanagerd.log.v1.RegisterAsset;
 import dev.assetmanagerd.log.v1.RegisterSet;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.SetMember;
+import dev.assetmanagerd.log.v1.VmExpired;
 import dev.assetmanagerd.registry.audit.Audit;
 import dev.assetmanagerd.registry.model.EntryTime;
 import dev.assetmanagerd.registry.model.Feature;
@@ -19,15 +23,20 @@ import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.AssetRows;
 import dev.assetmanagerd.registry.table.BlobRows;
 import dev.assetmanagerd.registry.table.DeletedRows;
+import dev.assetmanagerd.registry.table.KeptBlobs;
 import dev.assetmanagerd.registry.table.LeaseHosts;
 import dev.assetmanagerd.registry.table.LeaseRow;
+import dev.assetmanagerd.registry.table.PromisedLeases;
 import dev.assetmanagerd.registry.table.QuotaBook;
 import dev.assetmanagerd.registry.table.SetRows;
+import dev.assetmanagerd.registry.table.SnapshotRows;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Registers a set together with its new files, its channel and its lease. */
@@ -42,8 +51,19 @@ final class SetHandler {
                   Audit.id((RegisterSet command) -> command.getSet().getAsset().getId())
                       .onSuccess(
                           (command, outcome) -> AssetHandler.event(command.getSet(), outcome)),
-                  SetHandler::register)),
-          List.of(SetRows.TABLE, DeletedRows.MEMBERS));
+                  SetHandler::register),
+              command(PromiseLease.class, Feature.SNAPSHOTS, Audit.never(), SetHandler::promise),
+              command(
+                  ExpireVm.class,
+                  Feature.SNAPSHOTS,
+                  Audit.id(ExpireVm::getName),
+                  SetHandler::expire)),
+          List.of(
+              SetRows.TABLE,
+              DeletedRows.MEMBERS,
+              SnapshotRows.TABLE,
+              PromisedLeases.TABLE,
+              KeptBlobs.UNLISTED));
 
   private final Sql sql;
   private final AssetHandler assets;
@@ -64,6 +84,14 @@ final class SetHandler {
     if (refusal == null && isNew) {
       refusal = refusal(command, time);
     }
+    KeptBlobs kept = new KeptBlobs(sql);
+    List<Asset> unlisted =
+        !command.hasSnapshot()
+            ? List.of()
+            : Stream.concat(Stream.of(command.getSet()), command.getFilesList().stream())
+                .map(RegisterAsset::getAsset)
+                .filter(part -> kept.isNewToBackups(part, time))
+                .toList();
     // The set goes first, because only it can still be rejected.
     Outcome outcome = refusal == null ? assets.register(command.getSet(), time) : refusal;
     if (!outcome.hasAssetRegistered()) {
@@ -71,16 +99,48 @@ final class SetHandler {
     }
     if (isNew) {
       addMembers(id, command, time);
+      unlisted.forEach(kept::noteUnlisted);
+      if (command.hasSnapshot()) {
+        new SnapshotRows(sql, time).add(id, command.getSnapshot(), command.getKeep());
+      }
     }
+    if (time.has(Feature.SET_STATUS)) {
+      command.getFilesList().forEach(file -> assets.healWith(file, time));
+      Outcome.Builder healed = outcome.toBuilder();
+      healed
+          .getAssetRegisteredBuilder()
+          .getAssetBuilder()
+          .setStatus(AssetRows.find(sql, id).orElseThrow().getStatus());
+      outcome = healed.build();
+    }
+    PromisedLeases promised = new PromisedLeases(sql, time);
     command.getFilesList().forEach(file -> blobs.unreserve(file.getReservationId()));
     if (command.hasLease()
+        && !promised.hasEnded(command.getLease().getLeaseId())
         && leases
             .acquireOne(
                 command.getLease().toBuilder().setAssetId(id).clearSessionId().build(), time)
             .hasLeaseGranted()) {
       new LeaseHosts(sql).recordImported(command.getLease().getLeaseId(), time);
+      promised.end(command.getLease().getLeaseId());
     }
     return outcome;
+  }
+
+  private Outcome promise(PromiseLease command, EntryTime time) {
+    new PromisedLeases(sql, time).add(command.getLeaseId(), command.getAcquiredBy());
+    return Outcome.newBuilder().setLeasePromised(LeasePromised.getDefaultInstance()).build();
+  }
+
+  private Outcome expire(ExpireVm command, EntryTime time) {
+    if (command.getName().isEmpty()) {
+      return Outcomes.invalid("name", "the VM has no name");
+    }
+    SnapshotRows snapshots = new SnapshotRows(sql, time);
+    snapshots.expire(command.getName());
+    return Outcome.newBuilder()
+        .setVmExpired(VmExpired.newBuilder().addAllAssetIds(snapshots.of(command.getName())))
+        .build();
   }
 
   private void addMembers(String id, RegisterSet command, EntryTime time) {
@@ -116,6 +176,12 @@ final class SetHandler {
   }
 
   private @Nullable Outcome refusal(RegisterSet command, EntryTime time) {
+    Optional<String> conflict =
+        new SnapshotRows(sql, time)
+            .conflict(command.getSnapshot().getVm(), command.getAncestorsList());
+    if (conflict.isPresent()) {
+      return Outcomes.rejected(Rule.RULE_CHANGED, "vm", conflict.get());
+    }
     for (SetMember member : command.getMembersList()) {
       if (AssetRows.find(sql, member.getAssetId())
           .filter(

@@ -75,7 +75,7 @@ final class StoreHandler {
           return Outcomes.rejected(
               Rejection.Rule.RULE_STORE_MOVE, "finish", "some bytes are not in the next store yet");
         }
-        noteWhatStaysBehind();
+        noteWhatStaysBehind(time);
         rewrite(state.getRunning().getSourceValue(), state.getRunning().getTargetValue());
         end(state.setStoreId(id).setFinished(state.getRunning()));
       }
@@ -94,12 +94,12 @@ final class StoreHandler {
     sql.update("DELETE FROM store_copies");
   }
 
-  private void noteWhatStaysBehind() {
+  private void noteWhatStaysBehind(EntryTime time) {
     List<String> lost =
         sql.list(
             "SELECT id FROM store_copies JOIN assets USING (location, checksum) WHERE damaged ORDER BY id",
             row -> row.text(1));
-    var unused = blobs.note(NoteBlobs.newBuilder().addAllMissingAssetIds(lost).build());
+    var unused = blobs.note(NoteBlobs.newBuilder().addAllMissingAssetIds(lost).build(), time);
     for (long number :
         sql.list(
             "SELECT number FROM store_copies JOIN deleted_assets USING (location, checksum) WHERE damaged",

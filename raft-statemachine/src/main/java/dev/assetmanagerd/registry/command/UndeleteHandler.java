@@ -5,6 +5,7 @@ import static dev.assetmanagerd.registry.table.Table.table;
 
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.log.v1.AssetUndeleted;
 import dev.assetmanagerd.log.v1.DeletedPurged;
 import dev.assetmanagerd.log.v1.DeletedRecord;
@@ -20,6 +21,7 @@ import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.model.Outcomes;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.AssetRows;
+import dev.assetmanagerd.registry.table.Availability;
 import dev.assetmanagerd.registry.table.DeletedRows;
 import dev.assetmanagerd.registry.table.DigestRows;
 import dev.assetmanagerd.registry.table.KeptBlobs;
@@ -27,7 +29,9 @@ import dev.assetmanagerd.registry.table.LabelRows;
 import dev.assetmanagerd.registry.table.PullRows;
 import dev.assetmanagerd.registry.table.QuotaBook;
 import dev.assetmanagerd.registry.table.SetRows;
+import dev.assetmanagerd.registry.table.SnapshotRows;
 import dev.assetmanagerd.registry.table.Table;
+import dev.assetmanagerd.registry.table.Tally;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -94,6 +98,7 @@ final class UndeleteHandler {
           TABLES);
 
   private final Sql sql;
+  private final Tally tally;
   private final AssetHandler assets;
   private final QuotaBook quotas;
   private final KeptBlobs kept;
@@ -101,6 +106,7 @@ final class UndeleteHandler {
 
   UndeleteHandler(HandlerContext context) {
     this.sql = context.sql();
+    this.tally = context.tally();
     this.assets = new AssetHandler(context);
     this.quotas = new QuotaBook(sql);
     this.kept = new KeptBlobs(sql);
@@ -109,7 +115,7 @@ final class UndeleteHandler {
 
   /** Records all that is needed to bring back an asset that is about to be purged. */
   void keep(Asset asset, MarkDeleting command, String caller, EntryTime time) {
-    DeletedRecord record =
+    DeletedRecord.Builder record =
         DeletedRecord.newBuilder()
             .setAsset(asset.toBuilder().clearReferenceCount())
             .setOwner(quotas.owner(asset.getId()))
@@ -131,9 +137,9 @@ final class UndeleteHandler {
             .setDeletedAt(time.wallSeconds())
             .setDeletedBy(caller)
             .setCollected(command.getReason() == MarkDeleting.Reason.REASON_GARBAGE)
-            .setCollection(command.getCollection())
-            .build();
-    new DeletedRows(sql, time).add(record, time.after(command.getUndeleteMillis()));
+            .setCollection(command.getCollection());
+    new SnapshotRows(sql, time).find(asset.getId()).ifPresent(record::setSnapshot);
+    new DeletedRows(sql, time).add(record.build(), time.after(command.getUndeleteMillis()));
   }
 
   /**
@@ -201,6 +207,13 @@ final class UndeleteHandler {
     record
         .getMembersList()
         .forEach(member -> new SetRows(sql, time.formatLevel()).add(id, member.getAssetId()));
+    if (record.hasSnapshot()) {
+      new SnapshotRows(sql, time).restore(id, record.getSnapshot());
+    }
+    if (new SetRows(sql, time.formatLevel()).lacksMember(id)) {
+      new Availability(sql, tally, time.formatLevel()).lose(id);
+      return asset.toBuilder().setStatus(AssetStatus.ASSET_STATUS_ERROR).build();
+    }
     return asset;
   }
 

@@ -51,7 +51,12 @@ public enum Feature {
   /** Blobs have a digest that skips zeros. */
   SPARSE_DIGESTS(6),
   SETS(6),
-  STORE_MOVES(6);
+  STORE_MOVES(6),
+
+  /** A set is available only with all its members, and uploading their bytes heals it. */
+  SET_STATUS(7),
+  /** Snapshots can have packs, proofs, a VM, and a lease that is announced ahead. */
+  SNAPSHOTS(7);
 
   private final int level;
 

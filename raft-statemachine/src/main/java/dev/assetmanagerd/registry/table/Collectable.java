@@ -35,6 +35,10 @@ public final class Collectable {
   private static final String NO_SET =
       " AND NOT EXISTS (SELECT 1 FROM set_members WHERE asset_id = a.id)";
 
+  /** The snapshots of VMs go when they expire, however long they were idle. */
+  private static final String NO_VM =
+      " AND NOT EXISTS (SELECT 1 FROM snapshots AS v WHERE v.id = a.id AND vm <> '')";
+
   private Collectable() {}
 
   public static List<Asset> page(
@@ -53,7 +57,8 @@ public final class Collectable {
                 PAGE.formatted(
                     AssetUse.IDLE
                         + (Feature.CHANNELS.isIn(formatLevel) ? NO_CHANNEL : "")
-                        + (Feature.SETS.isIn(formatLevel) ? NO_SET : "")),
+                        + (Feature.SETS.isIn(formatLevel) ? NO_SET : "")
+                        + (Feature.SNAPSHOTS.isIn(formatLevel) ? NO_VM : "")),
                 AssetRows::fromRow,
                 afterId,
                 AssetUse.fully(idle, clockMillis),

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.registry.table;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.registry.model.EntryTime;
 import dev.assetmanagerd.registry.model.Feature;
@@ -15,6 +16,17 @@ import java.util.List;
  */
 public final class KeptBlobs {
   /** Backups in progress count as well. */
+  /**
+   * The blobs of snapshots that have come since the last backup. They go without waiting for it.
+   */
+  public static final Table UNLISTED =
+      Table.table(
+          Feature.SNAPSHOTS,
+          "unlisted_blobs",
+          "SELECT location FROM unlisted_blobs ORDER BY location",
+          "T",
+          "CREATE TABLE unlisted_blobs (location TEXT NOT NULL PRIMARY KEY) STRICT, WITHOUT ROWID");
+
   private static final String LAST_BACKUP =
       "SELECT number FROM backups WHERE state IN (1, 2) ORDER BY number DESC LIMIT 1";
 
@@ -55,6 +67,10 @@ public final class KeptBlobs {
   @CanIgnoreReturnValue
   public boolean keepForBackups(int backend, String location, int formatLevel) {
     if (!Feature.BACKUPS.isIn(formatLevel)) {
+      return false;
+    }
+    if (Feature.SNAPSHOTS.isIn(formatLevel)
+        && sql.update("DELETE FROM unlisted_blobs WHERE location = ?", location) > 0) {
       return false;
     }
     long last = sql.first(LAST_BACKUP, row -> row.integer(1)).orElse(0L);
@@ -134,5 +150,24 @@ public final class KeptBlobs {
     return !blobs.needed(blob.backend(), blob.location(), time.clockMillis())
         && !blobs.condemned(blob.backend(), blob.location())
         && !isKept(blob.backend(), blob.location(), time.formatLevel());
+  }
+
+  /** Whether there are backups, and none can list the blob of a new asset. A running one might. */
+  public boolean isNewToBackups(Asset asset, EntryTime time) {
+    return anyBackup(time.formatLevel())
+        && sql.integer("SELECT count(*) FROM backups WHERE state = ?", 1) == 0
+        && !isOfOthers(asset.getBackendValue(), asset.getLocation())
+        && !isKept(asset.getBackendValue(), asset.getLocation(), time.formatLevel());
+  }
+
+  public void noteUnlisted(Asset asset) {
+    sql.update("INSERT OR IGNORE INTO unlisted_blobs VALUES (?)", asset.getLocation());
+  }
+
+  /** Call it when a backup begins. */
+  public void listAll(EntryTime time) {
+    if (time.has(Feature.SNAPSHOTS)) {
+      sql.update("DELETE FROM unlisted_blobs");
+    }
   }
 }

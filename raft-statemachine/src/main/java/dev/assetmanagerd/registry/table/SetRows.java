@@ -6,6 +6,7 @@ import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.sql.Sql;
 import java.util.List;
+import java.util.stream.Stream;
 
 /**
  * The members of sets. A set loses them when it is marked for deletion. Below their format level,
@@ -54,10 +55,41 @@ public record SetRows(Sql sql, int formatLevel) {
         limit);
   }
 
-  /** Whether a leased set has these bytes. */
+  /** Whether a set counts as unavailable, because one of its members is. */
+  public boolean lacksMember(String setId) {
+    return Feature.SET_STATUS.isIn(formatLevel)
+        && !ids(
+                "SELECT id FROM set_members CROSS JOIN assets ON id = asset_id WHERE set_id = ? AND status = 4 LIMIT 1",
+                setId)
+            .isEmpty();
+  }
+
+  /**
+   * The bytes that count for a set. A blob counts for its first asset, and a file for its first
+   * set.
+   */
+  public long storedBytes(Asset set) {
+    return Stream.concat(
+            Stream.of(set),
+            files(set).stream().filter(file -> holders(file.getId(), 1).contains(set.getId())))
+        .filter(
+            part ->
+                ids(
+                        "SELECT id FROM assets INDEXED BY assets_by_location WHERE location = ? AND status <> 3 AND id < ? LIMIT 1",
+                        part.getLocation(),
+                        part.getId())
+                    .isEmpty())
+        .mapToLong(Asset::getSizeBytes)
+        .sum();
+  }
+
+  /**
+   * Whether a leased set has these bytes. The files of snapshots do not count: paused VMs are
+   * leased, too.
+   */
   public boolean isLeased(String checksum) {
     return !ids(
-            "SELECT s.id FROM assets AS a CROSS JOIN set_members ON asset_id = a.id CROSS JOIN assets AS s ON s.id = set_id WHERE a.checksum = ? AND s.lease_count > 0 LIMIT 1",
+            "SELECT s.id FROM assets AS a CROSS JOIN set_members ON asset_id = a.id CROSS JOIN assets AS s ON s.id = set_id WHERE a.checksum = ? AND a.type <> 7 AND s.lease_count > 0 LIMIT 1",
             checksum)
         .isEmpty();
   }

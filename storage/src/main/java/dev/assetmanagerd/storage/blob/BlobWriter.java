@@ -1,8 +1,10 @@
 package dev.assetmanagerd.storage.blob;
 
+import dev.assetmanagerd.storage.file.ByteSink;
 import dev.assetmanagerd.storage.file.IoSteps;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Optional;
 
 /** Write access to content-addressed blobs. Thread-safe; blocks for I/O. */
 public interface BlobWriter {
@@ -37,5 +39,17 @@ public interface BlobWriter {
   default void putAt(Path staged, String location, Sha256 digest, long sizeBytes)
       throws IOException {
     throw new InvalidLocationException(location, "cannot be written in this store");
+  }
+
+  /** Sees the bytes of a staged file while they arrive. */
+  interface Preview extends ByteSink {
+    void finish(Sha256 digest);
+  }
+
+  /**
+   * For a store that would otherwise read a staged file once more, to compute its own checksums.
+   */
+  default Optional<Preview> preview() {
+    return Optional.empty();
   }
 }

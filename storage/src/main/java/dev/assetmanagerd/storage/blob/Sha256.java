@@ -1,5 +1,8 @@
 package dev.assetmanagerd.storage.blob;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.assetmanagerd.storage.stream.Digests;
 import java.util.HexFormat;
 import java.util.Optional;
 import java.util.regex.Pattern;
@@ -10,6 +13,7 @@ import java.util.regex.Pattern;
  * @param hex 64 lower-case hexadecimal digits
  */
 public record Sha256(String hex) {
+  private static final String MADE_UP = "e".repeat(16);
   private static final Pattern SYNTAX = Pattern.compile("[0-9a-f]{64}");
 
   /** A blob's first location has no number; the next one has 2. */
@@ -83,5 +87,19 @@ public record Sha256(String hex) {
   @Override
   public String toString() {
     return hex;
+  }
+
+  /**
+   * Makes up a name for bytes whose SHA-256 is unknown. It is not the digest of the description, or
+   * anybody could upload a blob of this name.
+   */
+  public static Sha256 madeUp(String description) {
+    String digest =
+        HexFormat.of().formatHex(Digests.newSha256().digest(description.getBytes(UTF_8)));
+    return new Sha256(MADE_UP + digest.substring(MADE_UP.length()));
+  }
+
+  public static boolean isMadeUp(String checksum) {
+    return checksum.startsWith(MADE_UP);
   }
 }

@@ -13,6 +13,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Executor;
+import java.util.stream.Stream;
 
 /**
  * Receives an upload: counts, hashes and writes its bytes to a staged file, through a {@link
@@ -25,6 +26,7 @@ public final class Spool implements ByteSink, AutoCloseable {
   private final SparseDigest sparse = new SparseDigest();
   private final StagedIndex index;
   private final Pipeline pipeline;
+  private final Optional<BlobWriter.Preview> preview;
   private long sizeBytes;
   private boolean finished;
 
@@ -34,14 +36,21 @@ public final class Spool implements ByteSink, AutoCloseable {
       String nodeId,
       long limitBytes,
       Executor executor,
-      boolean hashed)
+      boolean hashed,
+      Optional<BlobWriter.Preview> preview)
       throws IOException {
+    this.preview = preview;
     this.limitBytes = limitBytes;
     this.index = new StagedIndex(steps, directory.resolve(StagedName.next(nodeId)));
     this.file = SteppedFile.create(steps, directory.resolve(StagedName.next(nodeId)));
     this.pipeline =
         new Pipeline(
-            executor, hashed ? List.of(file, sha256, sparse.andThen(index.sink())) : List.of(file));
+            executor,
+            hashed
+                ? Stream.concat(
+                        Stream.of(file, sha256, sparse.andThen(index.sink())), preview.stream())
+                    .toList()
+                : List.of(file));
   }
 
   /**
@@ -53,19 +62,34 @@ public final class Spool implements ByteSink, AutoCloseable {
    */
   public static Spool open(BlobWriter store, String nodeId, long limitBytes, Executor executor)
       throws IOException {
-    return new Spool(store.steps(), store.stagingDirectory(), nodeId, limitBytes, executor, true);
+    return new Spool(
+        store.steps(),
+        store.stagingDirectory(),
+        nodeId,
+        limitBytes,
+        executor,
+        true,
+        store.preview());
   }
 
   /** Opens a spool in an existing directory on a local disk. */
   public static Spool open(Path directory, String nodeId, long limitBytes, Executor executor)
       throws IOException {
-    return new Spool(IoSteps.DIRECT, directory, nodeId, limitBytes, executor, true);
+    return new Spool(
+        IoSteps.DIRECT, directory, nodeId, limitBytes, executor, true, Optional.empty());
   }
 
   /** Opens a spool that hashes nothing. End it with {@link #finishFile}. */
   public static Spool openPart(BlobWriter store, String nodeId, long limitBytes, Executor executor)
       throws IOException {
-    return new Spool(store.steps(), store.stagingDirectory(), nodeId, limitBytes, executor, false);
+    return new Spool(
+        store.steps(),
+        store.stagingDirectory(),
+        nodeId,
+        limitBytes,
+        executor,
+        false,
+        Optional.empty());
   }
 
   @Override
@@ -116,10 +140,12 @@ public final class Spool implements ByteSink, AutoCloseable {
   /** Like {@link #finishFile}, with the digests and the block index. */
   public SpooledFile finish() throws IOException {
     Path path = finishFile();
+    Sha256 digest = new Sha256(sha256.finish().sha256());
+    preview.ifPresent(store -> store.finish(digest));
     return new SpooledFile(
         path,
         sizeBytes,
-        new Sha256(sha256.finish().sha256()),
+        digest,
         sizeBytes < SparseDigest.MIN_BLOB_BYTES ? "" : sparse.finish(),
         sizeBytes < BlockIndex.MIN_BLOB_BYTES ? Optional.empty() : Optional.of(index.finish()));
   }

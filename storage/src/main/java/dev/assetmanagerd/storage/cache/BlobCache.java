@@ -273,15 +273,9 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     }
   }
 
-  /** Deletes spare files, and then evicts others, if the disk has no room for an incoming blob. */
-  public void makeRoomOnDisk(long bytes) {
-    LongSupplier missing = () -> bytes - files.directory().toFile().getUsableSpace();
-    if (missing.getAsLong() > 0) {
-      var unused = space.deleteSpares(files.directory());
-    }
-    if (missing.getAsLong() > 0 && missing.getAsLong() <= bytesHeld()) {
-      var unused = space.giveWay(null, missing.getAsLong());
-    }
+  @Override
+  public CacheRoom room() {
+    return new CacheRoom(files, contents, space, this::held);
   }
 
   /** Returns the digests of all files in the cache, in no particular order. */

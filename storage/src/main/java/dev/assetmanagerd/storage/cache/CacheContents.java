@@ -52,6 +52,7 @@ final class CacheContents {
   private final Map<Sha256, Integer> holders = new HashMap<>();
 
   private final Set<Reservation> reservations = new HashSet<>();
+  private final Object indexLock = new Object();
   private long entryBytes;
   private long reservedBytes;
 
@@ -245,6 +246,15 @@ final class CacheContents {
     return true;
   }
 
+  /** Replaces reservations by one for bytes that are on the disk already, even beyond the limit. */
+  synchronized Reservation exchange(List<Reservation> former, long bytes) {
+    former.forEach(this::giveBack);
+    Reservation reservation = new Reservation(null, bytes);
+    reservations.add(reservation);
+    reservedBytes += bytes;
+    return reservation;
+  }
+
   /** Returns how many bytes must be freed to make space for this many more. */
   synchronized long missing(long bytes) {
     return entryBytes + reservedBytes + quarantine.bytes() + bytes - maxBytes;
@@ -384,6 +394,12 @@ final class CacheContents {
 
   /** Saves the index if it has changed. */
   void saveIndex() throws IOException {
+    synchronized (indexLock) {
+      writeIndex();
+    }
+  }
+
+  private void writeIndex() throws IOException {
     List<CacheIndex.Line> lines = new ArrayList<>();
     synchronized (this) {
       if (!changed) {

@@ -36,6 +36,7 @@ import org.slf4j.LoggerFactory;
  *   ab/abcd…            verified blobs, mode 0444, or 0400 if they are secret
  *   blocks/             their block indexes, see {@link IndexFiles}
  *   partial/            files that are being fetched or deleted; the next start deletes them
+ *   pending/            an agent's snapshots that are not uploaded yet, see {@link CacheRoom}
  *   quarantine/         damaged files, for people to look at
  *   index               see {@link CacheIndex}
  *   lock                held by the one process that uses the directory

@@ -74,7 +74,12 @@ final class CacheSpace {
       }
       List<Occupant> all = contents.occupants();
       long missing = bytes(all) + quarantine.bytes() + reservation.bytes - contents.maxBytes();
-      Choice choice = choose(all, missing, worthOf(reservation.digest), stuck);
+      Choice choice =
+          choose(
+              all,
+              missing,
+              reservation.urgent ? Worth.AWAITED : worthOf(reservation.digest),
+              stuck);
       long stillMissing = missing - bytes(choice.victims());
       if (stillMissing > 0) {
         if (bytes(choice.busy()) >= stillMissing
@@ -190,7 +195,7 @@ final class CacheSpace {
     }
   }
 
-  private boolean evict(long bytes, Worth newcomer) {
+  boolean evict(long bytes, Worth newcomer) {
     Set<Sha256> stuck = new HashSet<>();
     List<Occupant> files = contents.occupants().stream().filter(one -> !one.isArriving()).toList();
     List<Occupant> victims = choose(files, bytes, newcomer, stuck).victims();

@@ -20,13 +20,6 @@ public interface IncomingBlob extends AutoCloseable {
    */
   void adopt(Sha256 digest) throws IOException;
 
-  /**
-   * Adds a file that other users must not read. Its holes need no reserved space.
-   *
-   * @param sparseDigest by which the caller has verified it; empty for the SHA-256
-   */
-  void adoptSecret(Sha256 digest, String sparseDigest) throws IOException;
-
   @Override
   void close();
 }

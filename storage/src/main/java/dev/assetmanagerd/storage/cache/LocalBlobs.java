@@ -81,4 +81,7 @@ public interface LocalBlobs {
 
   /** Opens the block index of a blob that is here or is being fetched, if there is one. */
   Optional<ReadableByteChannel> openIndex(Sha256 digest) throws IOException;
+
+  /** Returns room of no size yet. */
+  CacheRoom room();
 }

@@ -14,7 +14,15 @@ final class Reservation {
   /** Whether the owner was interrupted, because a VM needs the space. */
   volatile boolean revoked;
 
+  /** Whether a VM waits for it, although it has no digest. */
+  final boolean urgent;
+
   Reservation(@Nullable Sha256 digest, long bytes) {
+    this(digest, bytes, false);
+  }
+
+  Reservation(@Nullable Sha256 digest, long bytes, boolean urgent) {
+    this.urgent = urgent;
     this.digest = digest;
     this.bytes = bytes;
   }

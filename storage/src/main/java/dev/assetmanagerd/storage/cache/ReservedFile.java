@@ -34,17 +34,8 @@ final class ReservedFile implements IncomingBlob {
     if (sizeBytes != reservation.bytes) {
       throw new IOException(file + " has " + sizeBytes + " bytes and not " + reservation.bytes);
     }
-    adopt(digest, "", false);
-  }
-
-  @Override
-  public void adoptSecret(Sha256 digest, String sparseDigest) throws IOException {
-    adopt(digest, sparseDigest, true);
-  }
-
-  private void adopt(Sha256 digest, String sparseDigest, boolean secret) throws IOException {
-    files.seal(file, secret);
-    CacheEntry entry = contents.publish(file, digest, sparseDigest, reservation);
+    files.seal(file, false);
+    CacheEntry entry = contents.publish(file, digest, "", reservation);
     ended = true;
     contents.release(entry);
   }

@@ -13,6 +13,8 @@ public interface LibC extends Library {
   /** Null if the library cannot be called. */
   @Nullable LibC INSTANCE = load();
 
+  int AT_FDCWD = -100;
+  int AT_SYMLINK_FOLLOW = 0x400;
   int ENXIO = 6;
   int SEEK_DATA = 3;
   int SEEK_HOLE = 4;
@@ -37,6 +39,10 @@ public interface LibC extends Library {
   int mincore(long address, long length, byte[] pages);
 
   int munmap(long address, long length);
+
+  int linkat(int fromDirectory, String from, int toDirectory, String to, int flags);
+
+  int name_to_handle_at(int directory, String path, byte[] handle, int[] mount, int flags);
 
   int statfs(String path, long[] result);
 

@@ -91,7 +91,7 @@ public final class SparseFiles {
     bytes.position(end);
   }
 
-  static void writeAll(FileChannel file, ByteBuffer bytes, long origin) throws IOException {
+  public static void writeAll(FileChannel file, ByteBuffer bytes, long origin) throws IOException {
     while (bytes.hasRemaining()) {
       file.write(bytes, origin + bytes.position());
     }

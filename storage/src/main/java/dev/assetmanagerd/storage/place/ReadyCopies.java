@@ -2,6 +2,7 @@ package dev.assetmanagerd.storage.place;
 
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.file.Reflink;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import java.io.IOException;
@@ -107,7 +108,9 @@ public final class ReadyCopies implements AutoCloseable {
   }
 
   static boolean isLarge(PlacementSource.OfFile source) throws IOException {
-    return !source.content().isEmpty() && SparseFiles.dataBytes(source.path()) >= LARGE_BYTES;
+    return !source.content().isEmpty()
+        && !Sha256.isMadeUp(source.content())
+        && SparseFiles.dataBytes(source.path()) >= LARGE_BYTES;
   }
 
   /** Estimates when the copies of these contents that are being made will be finished. */

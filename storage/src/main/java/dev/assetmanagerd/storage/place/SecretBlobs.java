@@ -8,14 +8,17 @@ import java.nio.ByteOrder;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
+import java.util.OptionalInt;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 
 /**
  * Lets VMs of different users share a blob that nobody else may read. Each user gets an entry in
  * its POSIX ACL.
  */
-final class SecretBlobs {
+public final class SecretBlobs {
   static final Set<PosixFilePermission> OWNER_READS =
       PosixFilePermissions.fromString(FileModes.SECRET);
   static final Set<PosixFilePermission> OWNER_WRITES = PosixFilePermissions.fromString("rw-------");
@@ -66,9 +69,49 @@ final class SecretBlobs {
         users.add(acl.getInt(at + Integer.BYTES));
       }
     }
-    if (!users.add(uid)) {
-      return true;
+    return !users.add(uid) || allow(libC, link, users);
+  }
+
+  /** A VM's file that may be a link to a secret blob, and the VM's user. */
+  public record Reader(Path link, OptionalInt uid) {}
+
+  /**
+   * Takes the right from all users but those whose links still exist. Returns false, and changes
+   * nothing, while the file has other links: a VM is being prepared, or its directory was renamed.
+   *
+   * @param blob its name in the cache, which may be gone
+   * @param identity of the file
+   */
+  public static synchronized boolean keepOnly(Path blob, String identity, List<Reader> readers)
+      throws IOException {
+    LibC libC = LibC.INSTANCE;
+    try (HeldPaths held = new HeldPaths()) {
+      HeldPath file = null;
+      int unknownLinks = 0;
+      Set<Integer> users = new TreeSet<>();
+      for (Reader reader :
+          Stream.concat(Stream.of(new Reader(blob, OptionalInt.empty())), readers.stream())
+              .toList()) {
+        HeldPath link = HeldPath.ofAny(reader.link(), reader.link());
+        if (link != null && VmFiles.identity(held.add(link)).equals(identity)) {
+          if (file == null) {
+            file = link;
+            unknownLinks = link.inode().links();
+          }
+          unknownLinks--;
+          reader.uid().ifPresent(users::add);
+        }
+      }
+      return libC == null
+          || file == null
+          || !isSecret(file.inode())
+          || (unknownLinks <= 0 && allow(libC, file.path(), users));
     }
+  }
+
+  private static boolean allow(LibC libC, Path link, Set<Integer> users) {
+    byte[] bytes = new byte[Integer.BYTES + (users.size() + 4) * ENTRY_BYTES];
+    ByteBuffer acl = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
     acl.putInt(VERSION).putShort(OWNER).putShort(READ).putInt(-1);
     users.forEach(user -> acl.putShort(USER).putShort(READ).putInt(user));
     acl.putShort(GROUP).putShort(NOTHING).putInt(-1);

@@ -1,23 +1,26 @@
 package dev.assetmanagerd.storage.place;
 
-import dev.assetmanagerd.storage.file.Buffers;
+import dev.assetmanagerd.storage.file.BlockSink;
+import dev.assetmanagerd.storage.file.LibC;
 import dev.assetmanagerd.storage.file.PageCache;
 import dev.assetmanagerd.storage.file.Reflink;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.file.SparseFiles.Data;
 import dev.assetmanagerd.storage.file.SparseReader;
 import dev.assetmanagerd.storage.place.PlacementException.Reason;
+import java.io.EOFException;
 import java.io.IOException;
-import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
 
 /** A file of a paused VM, as it was when {@link VmFiles} opened it. */
 public final class VmFile {
@@ -27,13 +30,12 @@ public final class VmFile {
   private final HeldPath held;
   private final Inode inode;
   private final Object changed;
-  private List<Data> data;
+  private @Nullable List<Data> data;
 
   VmFile(HeldPath held) throws IOException {
     this.held = held;
     this.changed = changeTime();
     this.inode = held.inode();
-    this.data = SparseFiles.findData(held.path());
   }
 
   private Object changeTime() throws IOException {
@@ -44,8 +46,44 @@ public final class VmFile {
     return inode.size();
   }
 
-  public long dataBytes() {
-    return data.stream().mapToLong(Data::bytes).sum();
+  /** Differs for every other file, also for one that gets the inode of this one later. */
+  public String identity() throws IOException {
+    return VmFiles.identity(held);
+  }
+
+  public long modifiedNanos() {
+    return inode.attributes().lastModifiedTime().to(TimeUnit.NANOSECONDS);
+  }
+
+  /** The parts that are no holes. */
+  public List<Data> data() throws IOException {
+    if (data == null) {
+      data = SparseFiles.findData(held.path());
+    }
+    return data;
+  }
+
+  /** Reads the file, and counts the bytes of its blocks that are not zeros. */
+  public long nonZeroBytes() throws IOException {
+    AtomicLong bytes = new AtomicLong();
+    SparseReader.copy(
+        held.path(),
+        0,
+        sizeBytes(),
+        new BlockSink() {
+          @Override
+          protected void dataBlock(ByteBuffer block) {
+            bytes.addAndGet(block.remaining());
+          }
+
+          @Override
+          protected void zeroBlocks(long count) {}
+        });
+    return bytes.get() + sizeBytes() % SparseFiles.BLOCK_BYTES;
+  }
+
+  public long dataBytes() throws IOException {
+    return data().stream().mapToLong(Data::bytes).sum();
   }
 
   public boolean hasOtherLinks() {
@@ -72,18 +110,43 @@ public final class VmFile {
     data = SparseFiles.findData(held.path());
   }
 
-  /** Replaces a file with a copy that only this process's user can read. */
-  public void copyTo(Path target) throws IOException {
+  /**
+   * Gives a read-only file of this process's user another name. Returns false if that is not
+   * possible.
+   */
+  public boolean linkTo(Path target) {
+    LibC libC = LibC.INSTANCE;
+    return libC != null
+        && (LinkedBlobs.isLinkable(inode) || SecretBlobs.isSecret(inode))
+        && libC.linkat(
+                LibC.AT_FDCWD,
+                held.path().toString(),
+                LibC.AT_FDCWD,
+                target.toString(),
+                LibC.AT_SYMLINK_FOLLOW)
+            == 0;
+  }
+
+  public void requireNoOtherLinks() throws PlacementException {
     if (hasOtherLinks()) {
       throw refused(
           "has other hard links, so it may belong to somebody else; if it is a shared file of a set, name that set as the parent");
     }
-    Files.delete(target);
-    if (Reflink.ofPlatform().tryClone(held.path(), target)) {
-      return;
-    }
+  }
+
+  /** Creates a reflink. Returns false if the file system cannot. */
+  public boolean cloneTo(Path target) throws IOException {
+    return Reflink.ofPlatform().tryClone(held.path(), target);
+  }
+
+  /** Creates a copy without zeros that only this process's user can read. */
+  public void copyTo(Path target) throws IOException {
     Files.createFile(target, PosixFilePermissions.asFileAttribute(SecretBlobs.OWNER_WRITES));
-    copy(held.path(), data, target);
+    try {
+      Diffs.copy(held.path(), data(), target, sizeBytes());
+    } catch (EOFException e) {
+      throw changed();
+    }
     // Writes through a mapping may leave the times as they are.
     if (!SparseFiles.haveSameBytes(held.path(), target)) {
       throw changed();
@@ -94,43 +157,6 @@ public final class VmFile {
   public void requireUnchanged() throws IOException {
     if (!changed.equals(changeTime())) {
       throw changed();
-    }
-  }
-
-  /**
-   * Completes the copy of a diff with the parent's bytes. Works after the directory is closed, too.
-   */
-  public void fillHoles(Path copy, Path parent) throws IOException {
-    List<Data> holes = new ArrayList<>();
-    long at = 0;
-    for (Data written : data) {
-      holes.add(new Data(at, written.start()));
-      at = written.end();
-    }
-    holes.add(new Data(at, sizeBytes()));
-    copy(parent, holes, copy);
-  }
-
-  private void copy(Path source, List<Data> ranges, Path target) throws IOException {
-    try (SparseReader in = SparseReader.open(source, 0);
-        RandomAccessFile out = new RandomAccessFile(target.toFile(), "rw")) {
-      out.setLength(sizeBytes());
-      ByteBuffer buffer = Buffers.take();
-      for (Data range : ranges) {
-        in.seek(range.start());
-        for (long at = range.start() + in.skipZeros(range.bytes());
-            at < range.end();
-            at += in.skipZeros(range.end() - at)) {
-          int count =
-              in.read(buffer.clear().limit((int) Math.min(buffer.capacity(), range.end() - at)));
-          if (count < 0) {
-            throw changed();
-          }
-          SparseFiles.write(out.getChannel(), buffer.flip(), at);
-          at += count;
-        }
-      }
-      Buffers.giveBack(buffer);
     }
   }
 

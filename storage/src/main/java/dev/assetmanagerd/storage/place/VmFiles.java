@@ -1,8 +1,15 @@
 package dev.assetmanagerd.storage.place;
 
+import dev.assetmanagerd.storage.file.LibC;
 import dev.assetmanagerd.storage.place.PlacementException.Reason;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.HexFormat;
+import java.util.Optional;
 
 /**
  * A VM's directory, opened to read its files. The VM's user may put links there, so everything is
@@ -22,6 +29,40 @@ public final class VmFiles implements AutoCloseable {
     } catch (IOException | RuntimeException e) {
       held.close();
       throw e;
+    }
+  }
+
+  /** Differs for a directory that is made at the same path later. */
+  public String identity() throws IOException {
+    return identity(directory);
+  }
+
+  /**
+   * ext4 gives the number of a deleted inode to the next file. A handle also has its generation.
+   */
+  static String identity(HeldPath file) throws IOException {
+    // struct file_handle has a length, a type and up to 128 bytes.
+    byte[] handle = new byte[8 + 128];
+    ByteBuffer fields = ByteBuffer.wrap(handle).order(ByteOrder.nativeOrder()).putInt(128);
+    LibC libC = LibC.INSTANCE;
+    return libC != null
+            && libC.name_to_handle_at(
+                    LibC.AT_FDCWD,
+                    file.path().toString(),
+                    handle,
+                    new int[1],
+                    LibC.AT_SYMLINK_FOLLOW)
+                == 0
+        ? HexFormat.of().formatHex(handle, 8, 8 + fields.getInt(0))
+        : Files.getAttribute(file.path(), "unix:ino").toString();
+  }
+
+  /** Like {@link #file}, but empty if there is no regular file of this name. */
+  public Optional<VmFile> find(String name) throws IOException {
+    try {
+      return Optional.of(file(name));
+    } catch (NoSuchFileException | PlacementException e) {
+      return Optional.empty();
     }
   }
 

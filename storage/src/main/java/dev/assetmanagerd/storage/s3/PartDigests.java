@@ -10,6 +10,7 @@ import java.nio.channels.FileChannel;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.Base64;
+import java.util.List;
 
 /**
  * Reads a file once, part by part, and digests each part and the whole file. If the digest of the
@@ -27,14 +28,31 @@ final class PartDigests {
   private final ByteBuffer buffer = ByteBuffer.allocate(BUFFER_BYTES);
   private int parts;
 
-  PartDigests(FileChannel file, S3Checksums kind) {
+  private final List<byte[]> known;
+
+  /**
+   * @param known the checksums of all parts, or none. With them, the file is not read
+   */
+  PartDigests(FileChannel file, S3Checksums kind, List<byte[]> known) {
+    this.known = known;
     this.file = file;
     this.kind = kind;
   }
 
   /** Reads the next part and returns its SHA-256 or MD5 in base64. */
   String next(long size) throws IOException {
-    MessageDigest part = kind == S3Checksums.WHEN_SUPPORTED ? Digests.newSha256() : newMd5();
+    byte[] digest = known.isEmpty() ? read(size) : known.get(parts);
+    composite.update(digest);
+    parts++;
+    return Base64.getEncoder().encodeToString(digest);
+  }
+
+  static MessageDigest newDigest(S3Checksums kind) {
+    return kind == S3Checksums.WHEN_SUPPORTED ? Digests.newSha256() : newMd5();
+  }
+
+  private byte[] read(long size) throws IOException {
+    MessageDigest part = newDigest(kind);
     long left = size;
     while (left > 0) {
       buffer.clear().limit((int) Math.min(BUFFER_BYTES, left));
@@ -46,10 +64,7 @@ final class PartDigests {
       whole.update(buffer.array(), 0, n);
       left -= n;
     }
-    byte[] digest = part.digest();
-    composite.update(digest);
-    parts++;
-    return Base64.getEncoder().encodeToString(digest);
+    return part.digest();
   }
 
   /** Returns the digest of everything read so far. */

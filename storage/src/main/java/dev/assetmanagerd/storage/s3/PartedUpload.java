@@ -43,11 +43,13 @@ final class PartedUpload {
   private record Part(
       int number, long sizeBytes, String checksum, CompletableFuture<UploadPartResponse> answer) {}
 
+  final SpooledParts spooled;
   private final S3Calls calls;
   private final boolean sha256;
 
   PartedUpload(S3Calls calls) {
     this.calls = calls;
+    this.spooled = new SpooledParts(calls.options());
     this.sha256 = calls.options().checksums() == S3Checksums.WHEN_SUPPORTED;
   }
 
@@ -61,9 +63,12 @@ final class PartedUpload {
       throws IOException {
     boolean completed = false;
     try (FileChannel file = FileChannel.open(source.file(), StandardOpenOption.READ)) {
-      PartDigests digests = new PartDigests(file, calls.options().checksums());
+      List<byte[]> known = spooled.take(source);
+      PartDigests digests = new PartDigests(file, calls.options().checksums(), known);
       List<CompletedPart> parts = putParts(key, uploadId, source, digests);
-      S3Upload.requireSame(digests.whole(), source);
+      if (known.isEmpty()) {
+        S3Upload.requireSame(digests.whole(), source);
+      }
       complete(key, uploadId, parts, source.sizeBytes(), ifAbsent);
       completed = true;
       return sha256 ? Optional.of(digests.composite()) : Optional.empty();

@@ -315,4 +315,9 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
           "spool directory " + options.spoolDirectory(), e.toString(), e);
     }
   }
+
+  @Override
+  public Optional<Preview> preview() {
+    return Optional.of(uploads.preview());
+  }
 }

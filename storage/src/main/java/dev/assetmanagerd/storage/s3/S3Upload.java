@@ -5,12 +5,14 @@ import static java.net.HttpURLConnection.HTTP_NOT_FOUND;
 import static java.net.HttpURLConnection.HTTP_PRECON_FAILED;
 
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
+import dev.assetmanagerd.storage.blob.BlobWriter;
 import dev.assetmanagerd.storage.blob.Sha256;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Base64;
+import java.util.List;
 import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -191,7 +193,7 @@ final class S3Upload {
 
   private static String md5(Source source) throws IOException {
     try (FileChannel file = FileChannel.open(source.file(), StandardOpenOption.READ)) {
-      PartDigests digests = new PartDigests(file, S3Checksums.WHEN_REQUIRED);
+      PartDigests digests = new PartDigests(file, S3Checksums.WHEN_REQUIRED, List.of());
       String md5 = digests.next(source.sizeBytes());
       requireSame(digests.whole(), source);
       return md5;
@@ -204,5 +206,9 @@ final class S3Upload {
           "the staged file %s has the SHA-256 %s instead of %s"
               .formatted(source.file(), found, source.digest()));
     }
+  }
+
+  BlobWriter.Preview preview() {
+    return multipart.spooled.preview();
   }
 }

@@ -22,12 +22,14 @@ import java.util.List;
 import java.util.UUID;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import software.amazon.awssdk.services.s3.model.S3Object;
 
 @Timeout(120)
+@Tag("slow")
 class S3BlobStoreTest extends BlobStoreContract {
   private static final int IN_PARTS = (int) (S3TestOptions.PART_BYTES + 12_345);
 

@@ -8,6 +8,7 @@ import dev.assetmanagerd.clustertests.ChildProcess;
 import dev.assetmanagerd.clustertests.Node;
 import dev.assetmanagerd.clustertests.ProductProgram;
 import dev.assetmanagerd.clustertests.TestCluster;
+import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.s3server.FreePorts;
 import java.io.IOException;
 import java.net.URI;
@@ -36,16 +37,21 @@ public final class AgentProcess implements AutoCloseable {
   /** The agent is told of one node, and has to learn the others. */
   public AgentProcess(TestCluster cluster, Path directory, Map<String, String> options)
       throws IOException {
-    this(cluster, directory, options, true);
+    this(cluster, directory, options, ProductProgram.command(List.of("agent")), true);
   }
 
   /** Starts an agent that needs neither Python nor a class archive. It cannot be restarted. */
   public static AgentProcess unsupervised(TestCluster cluster, Path directory) throws IOException {
-    return new AgentProcess(cluster, directory, Map.of(), false);
+    return new AgentProcess(
+        cluster, directory, Map.of(), ProductProgram.command(List.of(), List.of("agent")), false);
   }
 
-  private AgentProcess(
-      TestCluster cluster, Path directory, Map<String, String> options, boolean supervised)
+  AgentProcess(
+      TestCluster cluster,
+      Path directory,
+      Map<String, String> options,
+      List<String> program,
+      boolean supervised)
       throws IOException {
     Node seed = cluster.nodes().get(0);
     Map<String, String> environment = new TreeMap<>();
@@ -76,11 +82,11 @@ public final class AgentProcess implements AutoCloseable {
     if (supervised) {
       String script = Resources.toString(Resources.getResource("hold-socket.py"), UTF_8);
       command.addAll(List.of("python3", "-c", script, "" + port));
-      command.addAll(ProductProgram.command(List.of("agent")));
+
     } else {
       environment.put(PREFIX + "AGENT_PORT", Integer.toString(port));
-      command.addAll(ProductProgram.command(List.of(), List.of("agent")));
     }
+    command.addAll(program);
     log = directory.resolveSibling(directory.getFileName() + ".log");
     supervisor = ChildProcess.start("agent", command, environment, log);
   }
@@ -103,6 +109,22 @@ public final class AgentProcess implements AutoCloseable {
   /** Sends SIGKILL, and returns when the process is gone. */
   void kill() {
     end(ProcessHandle::destroyForcibly, -9);
+  }
+
+  /** Waits until the agent has ended at a fail point, which it has the given directory for. */
+  void haltAt(FailPoint point, Path failPoints) throws IOException {
+    ProcessHandle agent = awaitProcess();
+    Path order =
+        Files.move(
+            Files.writeString(failPoints.resolveSibling("order"), "halt"),
+            failPoints.resolve(point.id()));
+    await("the agent reaches " + point.id())
+        .atMost(WAIT_MAX)
+        .pollInterval(POLL)
+        .until(() -> !agent.isAlive());
+    expectedExits.add("exit code 137");
+    Files.delete(order);
+    Files.delete(failPoints.resolve(point.id() + ".hit"));
   }
 
   private void end(Consumer<ProcessHandle> signal, int exitCode) {

@@ -3,6 +3,7 @@ package dev.assetmanagerd.clustertests.chaos.planted;
 import com.google.common.collect.ImmutableList;
 import com.google.common.collect.ImmutableSet;
 import com.google.errorprone.annotations.Immutable;
+import dev.assetmanagerd.clustertests.chaos.agent.PauseRun;
 import dev.assetmanagerd.clustertests.chaos.check.CheckNames;
 import java.util.Arrays;
 import java.util.Collection;
@@ -28,6 +29,24 @@ public enum PlantedBug {
                 saveProgress(last);
               }
           """)),
+  /** An agent that starts deletes the files of its pending snapshots. */
+  PENDING_SNAPSHOT_LOST(
+      PauseRun.ID,
+      ImmutableSet.of(PauseRun.DURABLE),
+      new Edit(
+          "api-server/src/main/java/dev/assetmanagerd/agent/SnapshotJournal.java",
+          "!files.containsKey(token) && !damaged.contains(token)",
+          "true")),
+
+  /** Each diff is merged onto the snapshot that the VM was resumed from. */
+  DIFF_ON_WRONG_PARENT(
+      PauseRun.ID,
+      ImmutableSet.of(PauseRun.EXACT),
+      new Edit(
+          "api-server/src/main/java/dev/assetmanagerd/agent/SnapshotCopy.java",
+          "link(history.parent, name,",
+          "link(KnownSets.file(history.origin, name).isPresent() ? history.origin : history.parent, name,")),
+
   /** Assets are deleted although they were leased after the last look at them. */
   DELETE_WITHOUT_RECHECK(
       "transfer-storm",

@@ -27,7 +27,7 @@ record ChaosOptions(
     Path directory,
     Optional<PlantedBug> bug) {
   /** Returns the root directory of the project. */
-  Path root() {
+  static Path root() {
     return Path.of(System.getProperty("chaos.root", "..")).toAbsolutePath().normalize();
   }
 

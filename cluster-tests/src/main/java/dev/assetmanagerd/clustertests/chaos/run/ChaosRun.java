@@ -88,7 +88,7 @@ final class ChaosRun {
             .with("UNDELETE_WINDOW", Workload.UNDELETE_WINDOW.toSeconds() + "s");
     if (options.bug().isPresent()) {
       Path classes = options.directory().resolve("planted");
-      PlantedClasses.compile(options.bug().get(), options.root(), classes);
+      PlantedClasses.compile(options.bug().get(), ChaosOptions.root(), classes);
       plain = plain.withPlanted(classes);
     }
     ChaosResult result;

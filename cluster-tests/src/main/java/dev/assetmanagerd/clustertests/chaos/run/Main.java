@@ -2,13 +2,16 @@ package dev.assetmanagerd.clustertests.chaos.run;
 
 import dev.assetmanagerd.clustertests.chaos.agent.AgentRuns;
 import dev.assetmanagerd.clustertests.chaos.agent.AgentScenario;
+import dev.assetmanagerd.clustertests.chaos.agent.PauseRun;
 import dev.assetmanagerd.clustertests.chaos.check.Verdict;
 import dev.assetmanagerd.clustertests.chaos.nemesis.Nemeses;
 import dev.assetmanagerd.clustertests.chaos.planted.PlantedBug;
+import dev.assetmanagerd.clustertests.chaos.planted.PlantedClasses;
 import dev.assetmanagerd.clustertests.chaos.report.Recap;
 import dev.assetmanagerd.clustertests.chaos.report.RunFigures;
 import dev.assetmanagerd.clustertests.chaos.report.RunsReport;
 import dev.assetmanagerd.clustertests.chaos.workload.WorkloadOptions;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -57,6 +60,9 @@ public final class Main implements Callable<Integer> {
       names = "--faults",
       description = "Ends each run after so many faults, instead of by time.")
   private int faults;
+
+  @Option(names = "--pauses", description = "The scenario 'pauses' makes at least so many.")
+  private int pauses;
 
   @Option(
       names = "--seed",
@@ -112,6 +118,9 @@ public final class Main implements Callable<Integer> {
     if (names.isEmpty() || names.contains("list")) {
       Nemeses.all().forEach(n -> System.out.printf("%-20s %s%n", n.id(), n.does()));
       AgentScenario.named("agent").forEach(n -> System.out.printf("%-20s %s%n", n.id(), n.does()));
+      System.out.printf(
+          "%-20s %s%n",
+          PauseRun.ID, "pauses and resumes VMs, while agents and nodes die at every step");
       return 0;
     }
     if (names.contains("ci")) {
@@ -158,6 +167,28 @@ public final class Main implements Callable<Integer> {
     return ended;
   }
 
+  private Ended pauses(long seed, Optional<PlantedBug> planted) {
+    String name = planted.map(one -> one.id() + " in ").orElse("") + PauseRun.ID + ", seed " + seed;
+    return caught(
+        name,
+        () -> {
+          Path directory = Files.createTempDirectory(Files.createDirectories(target()), "pauses-");
+          if (planted.isEmpty()) {
+            return ended(name, PauseRun.run(directory, pauses, seed, Optional.empty()));
+          }
+          Path classes = directory.resolve("planted");
+          PlantedClasses.compile(planted.get(), ChaosOptions.root(), classes);
+          AgentRuns.Result result = PauseRun.run(directory, pauses, seed, Optional.of(classes));
+          boolean found =
+              planted.get().isSeenIn(result.notKept().stream().map(Verdict::check).toList());
+          return new Ended(
+              found,
+              new RunsReport.Run(
+                  found ? "FOUND" : "MISSED", name, Optional.empty(), result.remark()),
+              result.notKept());
+        });
+  }
+
   private static Ended ended(String name, AgentRuns.Result result) {
     var run = new RunsReport.Run(result.word(), name, Optional.empty(), result.remark());
     return new Ended(result.notKept().isEmpty(), run, result.notKept());
@@ -171,6 +202,9 @@ public final class Main implements Callable<Integer> {
     List<Callable<Ended>> runs = new ArrayList<>();
     long first = chosenSeed.orElse(anySeed);
     for (long s : LongStream.range(first, first + seeds).toArray()) {
+      if (names.contains(PauseRun.ID) || names.contains("all")) {
+        runs.add(() -> pauses(s, Optional.empty()));
+      }
       for (Scenario scenario : scenarios()) {
         String name = "%s, %d nodes, seed %d".formatted(scenario.id(), nodes, s);
         runs.add(() -> orFailure(name, scenario, () -> judge(name, scenario, s)));
@@ -288,8 +322,12 @@ public final class Main implements Callable<Integer> {
     List<PlantedBug> wanted =
         bug.isEmpty() ? List.of(PlantedBug.values()) : List.of(PlantedBug.named(bug));
     for (PlantedBug planted : wanted) {
-      Scenario scenario = Scenario.named(planted.scenario());
       long its = chosenSeed.orElse(PlantedBug.SEED);
+      if (planted.scenario().equals(PauseRun.ID)) {
+        runs.add(() -> pauses(its, Optional.of(planted)));
+        continue;
+      }
+      Scenario scenario = Scenario.named(planted.scenario());
       String name = "%s in %s, seed %d".formatted(planted.id(), scenario.id(), its);
       runs.add(() -> orFailure(name, scenario, () -> find(name, planted, scenario, its)));
     }
@@ -322,6 +360,7 @@ public final class Main implements Callable<Integer> {
         .flatMap(
             name ->
                 switch (name) {
+                  case PauseRun.ID -> Stream.<Scenario>empty();
                   case "all" -> Nemeses.all().stream().map(Scenario::of);
                   default ->
                       AgentScenario.named(name).isEmpty()

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.clustertests.chaos.run;
 
 import dev.assetmanagerd.clustertests.chaos.agent.AgentScenario;
+import dev.assetmanagerd.clustertests.chaos.agent.PauseRun;
 import dev.assetmanagerd.clustertests.chaos.nemesis.Nemeses;
 import dev.assetmanagerd.clustertests.chaos.nemesis.Nemesis;
 import java.util.ArrayList;
@@ -8,12 +9,16 @@ import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** Chooses the scenarios of CI: kills, partitions and an outage, and some others by the seed. */
+/**
+ * Chooses the scenarios of CI: kills, partitions, an outage and pauses of VMs, and some others by
+ * the seed.
+ */
 final class Rotation {
   private static final List<String> ALWAYS =
       List.of(
           "agent-kill-leader",
           "agent-offline",
+          PauseRun.ID,
           "kill-one+kill-all",
           "partition-leader+one-way-leader");
   private static final int MORE_WITH_AGENT = 2;

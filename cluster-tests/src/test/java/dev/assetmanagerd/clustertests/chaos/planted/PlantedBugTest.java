@@ -3,18 +3,22 @@ package dev.assetmanagerd.clustertests.chaos.planted;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.assetmanagerd.clustertests.chaos.agent.PauseRun;
 import dev.assetmanagerd.clustertests.chaos.check.CheckNames;
 import dev.assetmanagerd.clustertests.chaos.nemesis.Nemeses;
+import dev.assetmanagerd.clustertests.chaos.nemesis.Nemesis;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
+@Tag("slow")
 class PlantedBugTest {
   private static final Path ROOT = Path.of("..").toAbsolutePath().normalize();
 
@@ -32,7 +36,8 @@ class PlantedBugTest {
     try (Stream<Path> files = Files.walk(classes)) {
       assertThat(files.map(Path::toString)).anyMatch(file -> file.endsWith(".class"));
     }
-    assertThat(Nemeses.named(bug.scenario()).id()).isEqualTo(bug.scenario());
+    assertThat(Stream.concat(Stream.of(PauseRun.ID), Nemeses.all().stream().map(Nemesis::id)))
+        .contains(bug.scenario());
   }
 
   /** A failed run alone does not prove that the bug was found. */

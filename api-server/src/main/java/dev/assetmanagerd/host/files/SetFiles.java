@@ -1,0 +1,117 @@
+package dev.assetmanagerd.host.files;
+
+import com.google.common.util.concurrent.Striped;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.packing.BadPackException;
+import dev.assetmanagerd.packing.Packs;
+import dev.assetmanagerd.set.Manifests;
+import dev.assetmanagerd.set.v1.Pack;
+import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.cache.CacheFullException;
+import dev.assetmanagerd.storage.cache.CacheRoom;
+import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.storage.cache.LocalBlobs;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.locks.Lock;
+import java.util.function.Function;
+
+/**
+ * Provides the files of sets on this host. It expands packs into the cache. Thread-safe; blocks.
+ */
+public record SetFiles(AssetFiles files) {
+
+  private static final Striped<Lock> EXPANDING = Striped.lazyWeakLock(4096);
+
+  /** The name of an expanded file in the cache. It covers all that the manifest claims. */
+  public static Sha256 nameOf(SetFile file) {
+    Pack pack = file.getPack();
+    return Sha256.madeUp(
+        List.of(
+                file.getChecksum(),
+                file.getSizeBytes(),
+                pack.getSparseDigest(),
+                pack.getBaseChecksum(),
+                pack.getBasePacked())
+            .toString());
+  }
+
+  /** Returns the plain bytes of a file if the cache has them. */
+  public Optional<LocalBlob> cached(SetFile file) throws IOException {
+    Optional<LocalBlobs> cache = files.cache();
+    return cache.isEmpty() || file.getChecksum().isEmpty()
+        ? Optional.empty()
+        : cache
+            .get()
+            .holdCached(
+                file.hasPack() ? nameOf(file) : new Sha256(file.getChecksum()),
+                file.getSizeBytes());
+  }
+
+  /**
+   * Returns the plain bytes of a file. An expansion goes on if the caller gives up.
+   *
+   * @param members finds a member by its checksum
+   */
+  public LocalBlob hold(SetFile file, Function<String, Asset> members, Duration timeout)
+      throws IOException {
+    if (!file.hasPack()) {
+      return files.hold(members.apply(file.getChecksum()), timeout);
+    }
+    Lock lock = EXPANDING.get(nameOf(file));
+    lock.lock();
+    try {
+      Optional<LocalBlob> cached = cached(file);
+      return cached.isPresent() ? cached.get() : expand(file, members, timeout);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  private LocalBlob expand(SetFile file, Function<String, Asset> members, Duration timeout)
+      throws IOException {
+    String about = "file " + ApiErrors.quoted(file.getName());
+    LocalBlobs cache =
+        files
+            .cache()
+            .orElseThrow(
+                () ->
+                    ApiErrors.failedPrecondition(
+                        about
+                            + " is packed, and this node has no cache to expand it in; call the host's agent"));
+    Pack pack = file.getPack();
+    Asset member = members.apply(file.getChecksum());
+    try (LocalBlob base =
+            pack.getBaseChecksum().isEmpty()
+                ? null
+                : files.hold(members.apply(pack.getBaseChecksum()), timeout);
+        LocalBlob packed = files.hold(member, timeout);
+        CacheRoom room = cache.room()) {
+      room.grow(pack.getDataBytes(), timeout);
+      Path target = room.newFile();
+      try {
+        Packs.expand(file, packed.path(), Optional.ofNullable(base).map(LocalBlob::path), target);
+        LocalBlob expanded =
+            room.adopt(target, nameOf(file), pack.getSparseDigest(), file.getSecret());
+        room.saveIndex();
+        return expanded;
+      } finally {
+        DurableFiles.discard(target);
+      }
+    } catch (BadPackException e) {
+      // The cache sets a damaged copy aside, so the next call fetches it again.
+      for (String checksum : Manifests.checksums(file)) {
+        var unused = cache.verify(new Sha256(checksum));
+      }
+      throw ApiErrors.dataLoss(about + ": " + e.getMessage());
+    } catch (CacheFullException e) {
+      throw AssetErrors.explained(member, e, true);
+    }
+  }
+}

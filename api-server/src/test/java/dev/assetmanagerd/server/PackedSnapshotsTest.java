@@ -1,0 +1,161 @@
+package dev.assetmanagerd.server;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import dev.assetmanagerd.cli.CliCommands;
+import dev.assetmanagerd.storage.file.SparseFiles;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import picocli.CommandLine;
+
+/** A pause stores what has changed, and a VM's name keeps its newest snapshot. */
+@Tag("slow")
+class PackedSnapshotsTest extends SnapshotFixture {
+  private List<JsonObject> listed(String vm) throws Exception {
+    JsonObject all = ok(sets(node, "ListSets", "{'vm': '" + vm + "'}"));
+    return all.has("sets")
+        ? all.getAsJsonArray("sets").asList().stream().map(JsonElement::getAsJsonObject).toList()
+        : List.of();
+  }
+
+  private List<String> ids(String vm) {
+    return node.run("set", "list", "--vm=" + vm, "-o", "name").lines().toList();
+  }
+
+  @Test
+  void pausesStoreTheirChangesAndExpandEverywhere() throws Exception {
+    TestAgent agent = agent("packs", ROOMY);
+    byte[] memory = Arrays.copyOf(bytes(1, 6 * MIB), 12 * MIB);
+    memory(agent, memory);
+    write(vm(agent, "vm/disk"), 100L << 30, bytes(2, 512));
+    String files =
+        "'vm': {'name': 'big', 'keep': 2}, 'files': [{'name': 'memory', 'shared': true}, {'name': 'disk'}]";
+    store(agent, "big1", files);
+    dirty(agent, memory, 7);
+    memory(agent, memory);
+    store(agent, "big2", files);
+
+    assertThat(listed("big").get(0).toString())
+        .contains("newest", "\"parent\":\"big1\"", "" + ((100L << 30) + 512 + memory.length));
+    assertThat(listed("big").get(0).get("storedBytes").getAsLong()).isBetween(4096L, 8192L);
+    assertThat(node.run("gc", "explain", "vm:big")).contains("the VM big keeps it");
+    TestAgent other = agent("packs2", ROOMY);
+    assertThat(resume(other, "vm:big")).isEqualTo(memory);
+    assertThat(SparseFiles.haveSameBytes(other.lastVm().resolve("disk"), vm(agent, "vm/disk")))
+        .isTrue();
+    soon(
+        () ->
+            assertThat(
+                    node.call(
+                            "assetmanagerd.prefetch.v1.PrefetchService/LocateAsset",
+                            "{\"assetId\": \"vm:big\", \"hosts\": \"packs2\"}")
+                        .body())
+                .contains("STATE_PRESENT"));
+    assertThat(
+            node.call(
+                    "assetmanagerd.agent.v1.AgentService/ResolveAssets",
+                    "{\"assetIds\": [\"big2\"], \"knowsSets\": true}")
+                .body())
+        .contains("packed set", "upgrade");
+
+    node.run("set", "download", "vm:big", "--to=" + directory.resolve("plain"));
+    assertThat(directory.resolve("plain/memory")).hasBinaryContent(memory);
+    assertThat(directory.resolve("plain").toFile().list())
+        .containsOnly("memory", "disk", "set.json");
+    CommandLine root = new CommandLine(CommandLine.Model.CommandSpec.create());
+    CliCommands.addTo(root);
+    assertThat(
+            CliCommands.configure(root)
+                .execute(
+                    "set",
+                    "expand",
+                    blob(member("big2")).toString(),
+                    "--base=" + blob(member("big1")),
+                    "--to=" + directory.resolve("expanded")))
+        .isZero();
+    assertThat(directory.resolve("expanded")).hasBinaryContent(memory);
+
+    Path first = other.lastVm().resolve("memory");
+    soon(() -> assertThat(other.savedIds()).contains("big2"));
+    cutOff(other);
+    assertThat(resume(other.start(), "big2")).isEqualTo(memory);
+    assertThat(Files.isSameFile(first, other.lastVm().resolve("memory"))).isTrue();
+    assertThat(first.toFile().setWritable(true)).isTrue();
+    write(first, 0, new byte[10]);
+    assertThat(resume(other, "big2")).isEqualTo(memory);
+  }
+
+  @Test
+  void vmKeepsItsNewestSnapshotsUntilItExpiresOrIsDeleted() throws Exception {
+    TestAgent agent = agent("keep");
+    for (int i = 1; i <= 3; i++) {
+      memory(agent, bytes(10 + i, PAGE));
+      store(agent, "keep" + i, "'vm': {'name': 'keep', 'keep': 2}, " + MEMORY);
+    }
+    soon(() -> assertThat(ids("keep")).containsExactly("keep3", "keep2"));
+
+    String lease = acquire(agent, "keep2", "a clone");
+    agent.api.run("set", "delete-vm", "keep");
+    assertThat(agent.prepare("vm:keep").body()).contains("not_found");
+    soon(() -> assertThat(ids("keep")).containsExactly("keep2"));
+    ok(release(agent, lease));
+    node.run("asset", "undelete", "keep3");
+    assertThat(resume(agent, "vm:keep")).isEqualTo(bytes(13, PAGE));
+
+    store(agent, "keep4", "'vm': {'name': 'keep', 'keep': 2, 'ttlSeconds': 1}, " + MEMORY);
+    soon(() -> assertThat(ids("keep")).isEmpty());
+  }
+
+  @Test
+  void secondHostThatPublishesFromTheSameParentIsToldAndKeepsItsCopy() throws Exception {
+    String vm = "'vm': {'name': 'split'}, ";
+    TestAgent first = agent("split1");
+    TestAgent second = agent("split2");
+    byte[] one = bytes(20, 8 * PAGE);
+    byte[] two = one.clone();
+    memory(first, one);
+    store(first, "common", vm + MEMORY);
+    start(second, "vm:split", "");
+    dirty(first, one, 1);
+    dirty(second, two, 2);
+    store(first, "winner", vm + DIFF);
+
+    assertThat(ok(publish(second, "loser", vm + DIFF)).toString()).contains("winner");
+    assertThat(outcome(second, "loser").body()).contains("aborted", "winner");
+    assertThat(resume(second, "vm:split")).isEqualTo(one);
+
+    start(second, "loser", "");
+    store(second, "rescued", "'vm': {'name': 'fork'}, " + MEMORY);
+    second.api.run("set", "discard", "loser");
+    assertThat(resume(first, "vm:fork")).isEqualTo(two);
+  }
+
+  @Test
+  void quotaCountsThePackAndRefusesItBeforeTheAnswer() throws Exception {
+    node.run("quota", "set", "--label=team=packed", "--max-bytes=100000");
+    String fields = "'packed': true, 'labels': {'team': 'packed'}, " + MEMORY;
+    TestAgent agent = agent("counted");
+    memory(agent, "text".repeat(MIB).getBytes(UTF_8));
+    store(agent, "shrinks", fields);
+
+    memory(agent, bytes(30, MIB));
+    assertThat(publish(agent, "random", fields).body()).contains("resource_exhausted");
+  }
+
+  @Test
+  void gigabytesOfZerosWithoutPacksGetAWarning() throws Exception {
+    TestAgent agent = agent("zeros");
+    resize(memory(agent, bytes(31, 10)), 3L << 30);
+    cutOff(agent);
+
+    assertThat(publish(agent, "", MEMORY).body()).contains("3 GiB of zeros");
+    agent.close();
+  }
+}

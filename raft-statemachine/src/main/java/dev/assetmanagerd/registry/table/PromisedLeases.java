@@ -1,0 +1,62 @@
+package dev.assetmanagerd.registry.table;
+
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.registry.model.EntryTime;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.sql.Sql;
+
+/**
+ * The leases of snapshots that are still on their way. A caller has their ids already, and may
+ * release them anywhere. A promise ends when its lease is released or taken.
+ */
+public record PromisedLeases(Sql sql, EntryTime time) {
+  public static final Table TABLE =
+      Table.table(
+          Feature.SNAPSHOTS,
+          "promised_leases",
+          "SELECT id, holder, ended, forget_at FROM promised_leases ORDER BY id",
+          "TTII",
+          """
+      CREATE TABLE promised_leases (
+        id TEXT NOT NULL PRIMARY KEY,
+        holder TEXT NOT NULL,
+        ended INTEGER NOT NULL,
+        forget_at INTEGER NOT NULL
+      ) STRICT, WITHOUT ROWID
+      """,
+          "CREATE INDEX promised_leases_by_holder ON promised_leases (holder, ended, id)",
+          "CREATE INDEX promised_leases_by_time ON promised_leases (forget_at, id)");
+
+  /** Each attempt to upload the snapshot renews the promise. */
+  private static final long KEPT_MILLIS = 7 * 24 * 3_600_000L;
+
+  public void add(String id, String holder) {
+    sql.update(
+        "INSERT INTO promised_leases VALUES (?1, ?2, 0, ?3) ON CONFLICT DO UPDATE SET forget_at = ?3",
+        id,
+        holder,
+        time.after(KEPT_MILLIS));
+    sql.update(
+        "DELETE FROM promised_leases WHERE id IN (SELECT id FROM promised_leases WHERE forget_at <= ? ORDER BY forget_at, id LIMIT 2)",
+        time.clockMillis());
+  }
+
+  public boolean hasEnded(String id) {
+    return time.has(Feature.SNAPSHOTS)
+        && sql.first("SELECT 1 FROM promised_leases WHERE id = ? AND ended", row -> true, id)
+            .isPresent();
+  }
+
+  /** Returns whether there was such a promise, and it had not ended. */
+  @CanIgnoreReturnValue
+  public boolean end(String id) {
+    return time.has(Feature.SNAPSHOTS)
+        && sql.update("UPDATE promised_leases SET ended = 1 WHERE id = ? AND NOT ended", id) > 0;
+  }
+
+  public void endAllOf(String holder) {
+    if (time.has(Feature.SNAPSHOTS)) {
+      sql.update("UPDATE promised_leases SET ended = 1 WHERE holder = ? AND ended = 0", holder);
+    }
+  }
+}
