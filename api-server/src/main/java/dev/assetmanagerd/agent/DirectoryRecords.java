@@ -20,6 +20,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.Collection;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
@@ -177,7 +178,7 @@ final class DirectoryRecords {
    * users.
    */
   synchronized void sweep() {
-    for (DirectoryRecord record : records.values()) {
+    for (DirectoryRecord record : List.copyOf(records.values())) {
       if (isGone(record) && records.remove(record.getIdentity(), record)) {
         noteSecrets(record);
         DurableFiles.discard(root.resolve(record.getIdentity()));

@@ -9,7 +9,7 @@ import dev.assetmanagerd.set.Manifests;
 import dev.assetmanagerd.storage.cache.CacheRoom;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.file.SparseFiles;
-import dev.assetmanagerd.storage.place.Diffs;
+import dev.assetmanagerd.storage.place.DiffCopy;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -85,9 +85,20 @@ final class PendingFiles {
     }
   }
 
+  DiffCopy diff(Publication entry, String name) {
+    return new DiffCopy(
+        path(name, Form.DIFF),
+        KnownSets.ranges(entry.getDiffsOrThrow(name)),
+        KnownSets.file(entry.getContent(), name).orElseThrow().getSizeBytes());
+  }
+
+  /** Whether nobody has written to the file that the snapshot has a link to. */
+  boolean isIntact(Publication entry, String name) throws IOException {
+    return modifiedNanos(path(name, Form.LINK)) == entry.getLinkedNanosOrThrow(name);
+  }
+
   private LocalBlob linked(Publication entry, String name, Original original) throws IOException {
-    Path link = path(name, Form.LINK);
-    return modifiedNanos(link) == entry.getLinkedNanosOrThrow(name) ? held(link) : original.hold();
+    return isIntact(entry, name) ? held(path(name, Form.LINK)) : original.hold();
   }
 
   private synchronized void merge(Publication entry, String name, Original original)
@@ -100,11 +111,7 @@ final class PendingFiles {
     try (LocalBlob base = linked(entry, name, original)) {
       long before = modifiedNanos(base.path());
       room.freeDisk(SparseFiles.dataBytes(base.path()));
-      Diffs.merge(
-          path(name, Form.DIFF),
-          KnownSets.ranges(entry.getDiffsOrThrow(name)),
-          base.path(),
-          merging);
+      diff(entry, name).merge(base.path(), merging);
       if (before != modifiedNanos(base.path())) {
         throw new IOException("somebody has written to the parent's " + name);
       }
@@ -113,8 +120,7 @@ final class PendingFiles {
     } finally {
       DurableFiles.discard(merging);
     }
-    DurableFiles.discard(path(name, Form.DIFF));
-    DurableFiles.discard(path(name, Form.LINK));
+
     recount();
   }
 

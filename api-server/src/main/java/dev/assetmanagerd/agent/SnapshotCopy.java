@@ -16,6 +16,7 @@ import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.SnapshotFile;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.file.SparseFiles;
+import dev.assetmanagerd.storage.place.Diffs;
 import dev.assetmanagerd.storage.place.VmFile;
 import dev.assetmanagerd.storage.place.VmFiles;
 import io.grpc.Status;
@@ -39,6 +40,9 @@ import java.util.Set;
 final class SnapshotCopy {
   /** How long a paused VM waits for room that fetches or uploads have. */
   private static final Duration ROOM_TIMEOUT = Duration.ofSeconds(3);
+
+  /** The journal keeps the ranges of a diff in memory. */
+  private static final int MAX_RANGES = 50_000;
 
   private final SnapshotJournal journal;
   private final VmFiles directory;
@@ -275,9 +279,7 @@ final class SnapshotCopy {
   void copy() throws IOException {
     for (var file : toCopy.entrySet()) {
       Answers.checkAwaited();
-      copy(
-          file.getValue(),
-          files.path(file.getKey(), entry.containsDiffs(file.getKey()) ? Form.DIFF : Form.PLAIN));
+      copy(file.getKey(), file.getValue());
       files.recount();
     }
     for (VmFile file : toCopy.values()) {
@@ -290,14 +292,52 @@ final class SnapshotCopy {
   }
 
   /** Monitors write the zeros of unused memory. Those must not displace anything that VMs need. */
-  private void copy(VmFile source, Path target) throws IOException {
+  private void copy(String name, VmFile source) throws IOException {
+    Path target = files.path(name, entry.containsDiffs(name) ? Form.DIFF : Form.PLAIN);
     if (source.cloneTo(target) && files.room.tryGrow(source.dataBytes())) {
       return;
     }
     Files.deleteIfExists(target);
+    if (SnapshotUpload.isPacked(entry) && !entry.containsDiffs(name) && copyAsDiff(name, source)) {
+      return;
+    }
     files.room.grow(
         files.room.isFree(source.dataBytes()) ? source.dataBytes() : source.nonZeroBytes(),
         ROOM_TIMEOUT);
-    source.copyTo(target);
+    if (entry.containsDiffs(name)) {
+      source.copyDiffTo(target);
+    } else {
+      source.copyTo(target);
+    }
+  }
+
+  /** Comparing is quicker than writing and flushing. Returns false if the parent does not help. */
+  private boolean copyAsDiff(String name, VmFile source) throws IOException {
+    if (KnownSets.file(history.parent, name)
+            .filter(old -> old.getSizeBytes() == source.sizeBytes())
+            .isEmpty()
+        || !history.parent.getPublication().isEmpty()) {
+      return false;
+    }
+    try (LocalBlob old = journal.holdIfHere(history.parent, name).orElse(null)) {
+      if (old == null) {
+        return false;
+      }
+      long modified = PendingFiles.modifiedNanos(old.path());
+      List<SparseFiles.Data> changes = source.changesSince(old.path());
+      long changed = Diffs.bytes(changes);
+      long before = SparseFiles.dataBytes(old.path());
+      if (changed > before / 2
+          || changes.size() > MAX_RANGES
+          || !files.room.tryGrow(before + 2 * changed)) {
+        return false;
+      }
+      files.room.freeDisk(changed);
+      source.copyChangesTo(files.path(name, Form.DIFF), old.path(), changes);
+      Files.createLink(files.path(name, Form.LINK), old.path());
+      entry.putLinkedNanos(name, modified).putDiffs(name, KnownSets.diff(changes).build());
+      dataBytes.put(name, Math.min(source.sizeBytes(), before + changed));
+      return true;
+    }
   }
 }

@@ -4,14 +4,18 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
+import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.BlobCache;
+import dev.assetmanagerd.storage.cache.CacheRoom;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -39,6 +43,10 @@ final class SnapshotJournal {
   private static final Logger log = LoggerFactory.getLogger(SnapshotJournal.class);
   private static final int MAX_PENDING = 256;
   private static final int MAX_ENDED = 2048;
+
+  // Uploads must not wait long for room in the cache, because only they may be able to free it.
+  private static final Duration ROOM_TIMEOUT = Duration.ofSeconds(1);
+  private static final Duration BASE_TIMEOUT = Duration.ofMinutes(1);
 
   private final Path root;
   private final Path filesRoot;
@@ -186,9 +194,32 @@ final class SnapshotJournal {
         fetchTimeout);
   }
 
-  /** Returns the raw bytes of a member. */
-  LocalBlob holdMember(KnownSet set, String checksum) throws IOException {
-    return stored.files().hold(KnownSets.member(set, checksum), fetchTimeout);
+  /**
+   * Returns the raw bytes of a member that a pack builds on. A plain one is read once more: if the
+   * VM has got a damaged copy of it, the pack would not fit the right bytes.
+   */
+  LocalBlob holdBase(KnownSet set, Pack base, long dataBytes) throws IOException {
+    Asset member = KnownSets.member(set, base.getBaseChecksum());
+    if (!base.getBasePacked()) {
+      var unused = cache.verify(new Sha256(base.getBaseChecksum()));
+    }
+    if (!stored.files().needsNoFetch(member)) {
+      try (CacheRoom room = cache.room()) {
+        room.grow(Math.min(dataBytes, member.getSizeBytes()), ROOM_TIMEOUT);
+      }
+    }
+    return stored.files().hold(member, BASE_TIMEOUT);
+  }
+
+  /** Brings the plain bytes of a durable set's file into the cache. */
+  void expand(KnownSet accepted, String name) throws IOException {
+    KnownSet set = current(accepted);
+    stored
+        .hold(
+            KnownSets.file(set, name).orElseThrow(),
+            checksum -> KnownSets.member(set, checksum),
+            ROOM_TIMEOUT)
+        .close();
   }
 
   /** The names in the cache that the next diffs of this host's VMs may be merged onto. */
@@ -288,7 +319,7 @@ final class SnapshotJournal {
                 needed.addAll(
                     List.of(
                         record.getPrepared().getPublication(), record.getLast().getPublication())));
-    for (Publication entry : entries.values()) {
+    for (Publication entry : List.copyOf(entries.values())) {
       long age = needed.contains(entry.getToken()) ? 0 : lastNumber - entry.getNumber();
       if (age > MAX_ENDED) {
         entries.remove(entry.getToken());

@@ -27,9 +27,9 @@ import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.set.v1.Variant;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.cache.CacheFullException;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.file.ByteSink;
-import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.index.ByteCounts;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
@@ -94,7 +94,7 @@ final class SnapshotUpload implements AutoCloseable {
     return (entry.getLeaseReleased() ? set.clearLease() : set).build();
   }
 
-  /** Needs no cluster. */
+  /** After this, the snapshot does not depend on its parent's files. Needs no cluster. */
   void mergeDiffs() throws IOException {
     for (String name : entry.getDiffsMap().keySet()) {
       var unused = plain(name);
@@ -171,19 +171,35 @@ final class SnapshotUpload implements AutoCloseable {
     return plan.build();
   }
 
+  /** A diff is packed without merging it. */
   private Pack pack(String name) throws IOException {
+    if (entry.containsDiffs(name)
+        && Files.exists(files.path(name, Form.LINK))
+        && files.isIntact(entry, name)) {
+      Pack pack =
+          pack(
+              name,
+              new Packs.Source(files.diff(entry, name), Optional.of(files.path(name, Form.LINK))));
+      if (files.isIntact(entry, name)) {
+        return pack;
+      }
+    }
+    return pack(name, Packs.Source.of(plain(name)));
+  }
+
+  private Pack pack(String name, Packs.Source source) throws IOException {
     Path target = files.path(name, Form.PACK);
     Files.deleteIfExists(target);
     Files.createFile(target);
-    files.room.freeDisk(SparseFiles.dataBytes(plain(name)));
+    files.room.freeDisk(source.dataBytes());
     Pack base =
         KnownSets.file(parent, name).map(Manifests::nextBase).orElse(Pack.getDefaultInstance());
     if (!base.getBaseId().isEmpty() && hasMembers(SetFile.newBuilder().setPack(base).build())) {
-      try (LocalBlob bytes = journal.holdMember(parent, base.getBaseChecksum())) {
+      try (LocalBlob bytes = journal.holdBase(parent, base, source.dataBytes())) {
         long before = PendingFiles.modifiedNanos(bytes.path());
         Pack pack =
             Packs.write(
-                    plain(name),
+                    source,
                     Optional.of(
                         new Packs.Base(bytes.path(), base.getBaseChecksum(), base.getBasePacked())),
                     target)
@@ -193,7 +209,7 @@ final class SnapshotUpload implements AutoCloseable {
               ? pack
               : pack.toBuilder().setBaseId(base.getBaseId()).build();
         }
-      } catch (BadPackException | StatusRuntimeException e) {
+      } catch (BadPackException | CacheFullException | StatusRuntimeException e) {
         log.warn(
             "{} of snapshot {} is packed without its base: {}",
             name,
@@ -201,7 +217,7 @@ final class SnapshotUpload implements AutoCloseable {
             e.getMessage());
       }
     }
-    return Packs.write(plain(name), Optional.empty(), target).getPack();
+    return Packs.write(source, Optional.empty(), target).getPack();
   }
 
   /** Blocks until the set is durable. */
@@ -308,7 +324,7 @@ final class SnapshotUpload implements AutoCloseable {
   private void adopt(SetFile file) throws IOException {
     String digest = sparseDigests.get(file.getName());
     Path plain = files.path(file.getName(), Form.PLAIN);
-    if (digest == null || !Files.exists(plain)) {
+    if (digest == null || !(file.hasPack() || Files.exists(plain))) {
       return; // VMs have links to an inherited file, so its mode must stay
     }
     files
@@ -319,7 +335,7 @@ final class SnapshotUpload implements AutoCloseable {
             digest,
             true)
         .close();
-    if (file.hasPack()) {
+    if (file.hasPack() && Files.exists(plain)) {
       files
           .room
           .adopt(plain, SetFiles.nameOf(file), file.getPack().getSparseDigest(), true)

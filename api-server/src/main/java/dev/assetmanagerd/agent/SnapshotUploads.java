@@ -65,8 +65,9 @@ final class SnapshotUploads implements AutoCloseable {
     boolean waitsFor(Job earlier) {
       CreateSetRequest own = accepted.getSet();
       CreateSetRequest other = earlier.accepted.getSet();
+      boolean sameVm = own.hasVm() && own.getVm().getName().equals(other.getVm().getName());
       return earlier.accepted.getNumber() < accepted.getNumber()
-          && (own.hasVm() && own.getVm().getName().equals(other.getVm().getName())
+          && (sameVm
               ? own.getAncestorsList().contains(other.getId())
               : !earlier.refused
                   && earlier.accepted.getToken().equals(accepted.getParent().getPublication()));
@@ -137,6 +138,7 @@ final class SnapshotUploads implements AutoCloseable {
                 try {
                   Asset set = upload(job);
                   ended(job).complete(set);
+                  expandDiffs(job.accepted);
                 } catch (IOException | RuntimeException e) {
                   failed(job, e);
                 }
@@ -167,7 +169,9 @@ final class SnapshotUploads implements AutoCloseable {
     Publication entry = journal.find(job.accepted.getToken()).orElseThrow();
     try (SnapshotUpload upload =
         new SnapshotUpload(assets, journal, entry, journal.files(entry).orElseThrow())) {
-      upload.mergeDiffs();
+      if (!problem(entry).isEmpty()) {
+        upload.mergeDiffs(); // it may stay for long
+      }
       Optional<String> outage = assets.cluster().nodes().outage();
       if (outage.isPresent()) {
         throw ApiErrors.unavailable(outage.get());
@@ -188,6 +192,21 @@ final class SnapshotUploads implements AutoCloseable {
       KnownSet stored = upload.keep(set);
       journal.end(entry, ended -> releaseLease(ended.setDurable(set).setContent(stored)));
       return set;
+    }
+  }
+
+  /** The VM's next pause or resume needs the plain files, but nobody waits for them yet. */
+  private void expandDiffs(Publication entry) {
+    for (String name : entry.getDiffsMap().keySet()) {
+      try {
+        journal.expand(entry.getContent(), name);
+      } catch (IOException | RuntimeException e) {
+        log.warn(
+            "snapshot {} is durable, but its file {} does not stay in the cache: {}",
+            entry.getSet().getId(),
+            name,
+            e.toString());
+      }
     }
   }
 

@@ -126,7 +126,7 @@ final class VmHistory {
   }
 
   boolean isWritable(SetFile file) {
-    return record.hasPrepared() && record.containsPlaced(file.getName())
+    return (record.hasPrepared() && record.containsPlaced(file.getName()))
         ? record.getPlacedOrThrow(file.getName()).getWritable()
         : !file.getShared();
   }
@@ -192,8 +192,8 @@ final class VmHistory {
   void checkHoles(SnapshotFile wanted, VmFile source, Optional<List<Data>> ofParent)
       throws IOException {
     List<Data> data = ofParent.orElse(List.of(new Data(0, source.sizeBytes())));
-    long hidden = bytes(Diffs.without(data, source.data()));
-    boolean most = ofParent.isPresent() && hidden > bytes(data) / 2;
+    long hidden = Diffs.bytes(Diffs.without(data, source.data()));
+    boolean most = ofParent.isPresent() && hidden > Diffs.bytes(data) / 2;
     boolean isMemory = isFirecracker() && wanted.getShared();
     String problem =
         "%s has holes where its parent has data, as a diff has; set diff, or full if the holes are zeros";
@@ -203,10 +203,6 @@ final class VmHistory {
     if (most || (isMemory && hidden > 0)) {
       warn(problem, wanted.getName());
     }
-  }
-
-  private static long bytes(List<Data> ranges) {
-    return ranges.stream().mapToLong(Data::bytes).sum();
   }
 
   private boolean isFirecracker() {

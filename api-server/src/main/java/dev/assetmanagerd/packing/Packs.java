@@ -5,7 +5,10 @@ import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.storage.file.EarlyFlush;
 import dev.assetmanagerd.storage.file.SparseFiles;
+import dev.assetmanagerd.storage.place.DiffCopy;
+import dev.assetmanagerd.storage.place.Diffs;
 import dev.assetmanagerd.storage.stream.SparseDigest;
 import java.io.BufferedOutputStream;
 import java.io.ByteArrayOutputStream;
@@ -23,7 +26,6 @@ import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.Optional;
 import java.util.concurrent.FutureTask;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Packs a file, and expands it again. A pack has the pages in which a file differs from at most one
@@ -42,6 +44,32 @@ public final class Packs {
    */
   public record Base(Path path, String checksum, boolean packed) {}
 
+  /**
+   * The bytes to pack.
+   *
+   * @param parent has the bytes between the ranges of the file; without one, those are zeros
+   */
+  public record Source(DiffCopy file, Optional<Path> parent) {
+    public static Source of(Path file) throws IOException {
+      return new Source(DiffCopy.whole(file), Optional.empty());
+    }
+
+    /** At least the bytes that are not zeros. */
+    public long dataBytes() throws IOException {
+      return Diffs.bytes(file.ranges())
+          + (parent.isEmpty() ? 0 : SparseFiles.dataBytes(parent.get()));
+    }
+
+    private Segments open() throws IOException {
+      return Segments.over(
+          parent.isEmpty() ? Segments.none() : Segments.ofPlain(parent.get()), file);
+    }
+  }
+
+  private interface Output {
+    void write(ByteBuffer bytes, long position) throws IOException;
+  }
+
   private record Measured(String sparseDigest, long dataBytes) {}
 
   private Packs() {}
@@ -58,23 +86,23 @@ public final class Packs {
    * Writes a pack into an existing file, and describes it like {@link #describe}. If the file
    * differs from the base in more than half of its data, the pack gets no base.
    */
-  public static SetFile write(Path file, Optional<Base> base, Path target) throws IOException {
-    long size = Files.size(file);
+  public static SetFile write(Source source, Optional<Base> base, Path target) throws IOException {
+    long size = source.file().sizeBytes();
     FutureTask<Measured> measuring =
         new FutureTask<>(
             () -> {
-              try (Segments plain = Segments.ofPlain(file)) {
-                return measure(plain, size, Long.MAX_VALUE, null);
+              try (Segments plain = source.open()) {
+                return measure(plain, size, Long.MAX_VALUE, (bytes, at) -> {});
               }
             });
     Threads.start("pack-digest", measuring);
     try (FileChannel out = FileChannel.open(target, StandardOpenOption.WRITE)) {
-      long limit = base.isEmpty() ? Long.MAX_VALUE : SparseFiles.dataBytes(file) / 2;
-      long changed = writeRecords(file, size, base, out, limit);
+      long limit = base.isEmpty() ? Long.MAX_VALUE : source.dataBytes() / 2;
+      long changed = writeRecords(source, size, base, out, limit);
       Measured whole = Await.result(measuring, Await.FOREVER, Await::asIo);
       Optional<Base> used = base.filter(any -> changed <= Math.min(limit, whole.dataBytes() / 2));
       if (!used.equals(base)) {
-        var unused = writeRecords(file, size, used, out, Long.MAX_VALUE);
+        var unused = writeRecords(source, size, used, out, Long.MAX_VALUE);
       }
       ByteBuffer header =
           ByteBuffer.allocate(HEADER_BYTES)
@@ -96,7 +124,7 @@ public final class Packs {
 
   /** Returns the bytes of the stored pages. Gives up once they exceed the limit. */
   private static long writeRecords(
-      Path file, long size, Optional<Base> base, FileChannel target, long limit)
+      Source source, long size, Optional<Base> base, FileChannel target, long limit)
       throws IOException {
     DataOutputStream out =
         new DataOutputStream(
@@ -108,7 +136,7 @@ public final class Packs {
     byte[] after = new byte[Segments.BYTES];
     long changed = 0;
     try (Segments old = open(base);
-        Segments now = Segments.ofPlain(file)) {
+        Segments now = source.open()) {
       for (long number = Math.min(old.next(0), now.next(0));
           number < Segments.count(size) && changed <= limit;
           number = Math.min(old.next(number + 1), now.next(number + 1))) {
@@ -121,7 +149,8 @@ public final class Packs {
           // The pack may become the only copy, so each record is expanded once.
           records.apply(ByteStreams.newDataInput(bytes), before);
           if (!Arrays.equals(before, after)) {
-            throw new IOException("the pack of " + file + " does not expand to its bytes");
+            throw new IOException(
+                "the pack of " + source.file().path() + " does not expand to its bytes");
           }
           out.writeLong(number);
           out.write(bytes);
@@ -186,9 +215,17 @@ public final class Packs {
                 base.map(
                     path -> new Base(path, wanted.getBaseChecksum(), wanted.getBasePacked())));
         Segments in = new PackReader(pack, header.getSizeBytes(), below);
-        RandomAccessFile out = new RandomAccessFile(target.toFile(), "rw")) {
+        RandomAccessFile out = new RandomAccessFile(target.toFile(), "rw");
+        EarlyFlush flush = new EarlyFlush(target)) {
       out.setLength(header.getSizeBytes());
-      if (!measure(in, header.getSizeBytes(), wanted.getDataBytes(), out.getChannel())
+      if (!measure(
+              in,
+              header.getSizeBytes(),
+              wanted.getDataBytes(),
+              (bytes, at) -> {
+                SparseFiles.write(out.getChannel(), bytes, at);
+                flush.wrote(at, bytes.limit());
+              })
           .sparseDigest()
           .equals(wanted.getSparseDigest())) {
         throw new BadPackException("the expanded file does not have its digest");
@@ -211,8 +248,8 @@ public final class Packs {
     return new PackReader(path, header.getSizeBytes(), Segments.none());
   }
 
-  private static Measured measure(
-      Segments in, long size, long maxDataBytes, @Nullable FileChannel copy) throws IOException {
+  private static Measured measure(Segments in, long size, long maxDataBytes, Output copy)
+      throws IOException {
     SparseDigest digest = new SparseDigest();
     byte[] segment = new byte[Segments.BYTES];
     long dataBytes = 0;
@@ -230,9 +267,7 @@ public final class Packs {
       }
       digest.writeZeros(start - position);
       digest.write(ByteBuffer.wrap(segment, 0, length));
-      if (copy != null) {
-        SparseFiles.write(copy, ByteBuffer.wrap(segment, 0, length), start);
-      }
+      copy.write(ByteBuffer.wrap(segment, 0, length), start);
       position = start + length;
     }
     digest.writeZeros(size - position);

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.packing;
 
 import dev.assetmanagerd.storage.file.SparseFiles;
+import dev.assetmanagerd.storage.place.DiffCopy;
 import java.io.Closeable;
 import java.io.EOFException;
 import java.io.IOException;
@@ -49,11 +50,20 @@ interface Segments extends Closeable {
   }
 
   static Segments ofPlain(Path file) throws IOException {
-    Deque<SparseFiles.Data> data = new ArrayDeque<>(SparseFiles.findData(file));
-    FileChannel in = FileChannel.open(file);
+    return over(none(), DiffCopy.whole(file));
+  }
+
+  /** Lays ranges of a file over other segments, which are closed with the result. */
+  static Segments over(Segments below, DiffCopy file) throws IOException {
+    Deque<DiffCopy.Part> data = new ArrayDeque<>(file.parts());
+    FileChannel in = FileChannel.open(file.path());
     return new Segments() {
       @Override
-      public long next(long from) {
+      public long next(long from) throws IOException {
+        return Math.min(below.next(from), nextOwn(from));
+      }
+
+      private long nextOwn(long from) {
         while (!data.isEmpty() && data.getFirst().end() <= from * BYTES) {
           data.removeFirst();
         }
@@ -62,12 +72,12 @@ interface Segments extends Closeable {
 
       @Override
       public void read(long number, byte[] segment) throws IOException {
-        Arrays.fill(segment, (byte) 0);
+        below.read(number, segment);
         long start = number * BYTES;
-        if (next(number) != number) {
+        if (nextOwn(number) != number) {
           return;
         }
-        for (SparseFiles.Data range : data) {
+        for (DiffCopy.Part range : data) {
           if (range.start() >= start + BYTES) {
             break;
           }
@@ -76,8 +86,8 @@ interface Segments extends Closeable {
                   .limit((int) Math.min(BYTES, range.end() - start))
                   .position((int) Math.max(0, range.start() - start));
           while (part.hasRemaining()) {
-            if (in.read(part, start + part.position()) < 0) {
-              throw new EOFException(file + " has shrunk");
+            if (in.read(part, range.offset() + start + part.position() - range.start()) < 0) {
+              throw new EOFException(file.path() + " has shrunk");
             }
           }
         }
@@ -85,7 +95,9 @@ interface Segments extends Closeable {
 
       @Override
       public void close() throws IOException {
-        in.close();
+        try (below) {
+          in.close();
+        }
       }
     };
   }

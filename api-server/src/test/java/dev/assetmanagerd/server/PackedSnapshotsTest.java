@@ -150,6 +150,22 @@ class PackedSnapshotsTest extends SnapshotFixture {
   }
 
   @Test
+  void pendingSnapshotsThatFillTheCacheAreUploadedWithoutTheirBase() throws Exception {
+    TestAgent agent = agent("tight");
+    memory(agent, bytes(40, 4 * MIB));
+    store(agent, "tight0", "'packed': true, " + MEMORY);
+    cutOff(agent);
+    for (int i = 1; i <= 2; i++) {
+      memory(agent, bytes(40 + i, 4 * MIB));
+      ok(publish(agent, "tight" + i, "'packed': true, " + MEMORY));
+    }
+    network.heal();
+
+    ok(outcome(agent, "tight2"));
+    assertThat(resume(agent, "tight2")).isEqualTo(bytes(42, 4 * MIB));
+  }
+
+  @Test
   void gigabytesOfZerosWithoutPacksGetAWarning() throws Exception {
     TestAgent agent = agent("zeros");
     resize(memory(agent, bytes(31, 10)), 3L << 30);

@@ -152,7 +152,7 @@ class PendingSnapshotsTest extends SnapshotFixture {
   }
 
   private Path fillTheStore() throws Exception {
-    Path filler = node.blobs().resolve("filler");
+    Path filler = store.directory().resolve("filler");
     assertThat(
             exec(
                 "fallocate",

@@ -136,7 +136,7 @@ final class SetUploadCommand extends NewSetCommand {
               .map(path -> new Packs.Base(path, below.getBaseChecksum(), below.getBasePacked()));
       Path target = packs.newFile();
       FileTime before = Files.getLastModifiedTime(source);
-      file.mergeFrom(Packs.write(source, bytes, target));
+      file.mergeFrom(Packs.write(Packs.Source.of(source), bytes, target));
       require(
           before.equals(Files.getLastModifiedTime(source)),
           "%s has changed while it was read; upload it when it is complete",

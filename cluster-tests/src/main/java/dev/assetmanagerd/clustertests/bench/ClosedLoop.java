@@ -1,11 +1,8 @@
 package dev.assetmanagerd.clustertests.bench;
 
 import java.time.Duration;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
 import org.HdrHistogram.Histogram;
 import org.HdrHistogram.Recorder;
@@ -90,18 +87,6 @@ final class ClosedLoop {
       drained.countDown();
     } else {
       issue(slot);
-    }
-  }
-
-  private static void await(CompletableFuture<?> end, Duration atMost) {
-    try {
-      var unused =
-          end.handle((result, failure) -> true).get(atMost.toNanos(), TimeUnit.NANOSECONDS);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new IllegalStateException(e);
-    } catch (ExecutionException | TimeoutException e) {
-      throw new IllegalStateException("not over after " + atMost, e);
     }
   }
 

@@ -80,7 +80,7 @@ final class PauseBench {
         Agents agents = new Agents(cluster, directory.resolve("agents"), 4);
         VmHost source = start(agents, 0)) {
       try (VmHost target = start(agents, 1)) {
-        for (int round = 0; round < (quick ? 3 : 5); round++) {
+        for (int round = 0; round < (quick ? 1 : 3); round++) {
           compare(source, target, 10);
           compare(source, target, 100);
         }
@@ -118,6 +118,7 @@ final class PauseBench {
       shell("sync");
       double paused = publish(source, vm);
       double ours = paused + awaitDurable(source);
+      figures.put(disk + which + ": s more until it resumes on its host", resume(source, vm));
       double bytes = (double) (stored() - before);
       shell("rm -rf theirs; mkdir theirs; sync");
       double theirResume = shell(archive + " | zstd -d | tar -x -C theirs");

@@ -9,9 +9,8 @@ import java.io.EOFException;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
-import java.nio.file.Files;
+import java.nio.channels.ReadableByteChannel;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -19,13 +18,49 @@ import java.util.List;
 public final class Diffs {
   private Diffs() {}
 
-  /** Writes a new file with the ranges of a diff, and the parent's bytes between them. */
-  public static void merge(Path diff, List<Data> written, Path parent, Path target)
-      throws IOException {
-    long size = Files.size(diff);
-    Files.createFile(target, PosixFilePermissions.asFileAttribute(SecretBlobs.OWNER_WRITES));
-    copy(parent, without(List.of(new Data(0, size)), written), target, size);
-    copy(diff, written, target, size);
+  public static long bytes(List<Data> ranges) {
+    return ranges.stream().mapToLong(Data::bytes).sum();
+  }
+
+  /** Returns the pages within some ranges in which two files of one size differ. */
+  static List<Data> changes(Path first, Path second, List<Data> ranges) throws IOException {
+    List<Data> changed = new ArrayList<>();
+    ByteBuffer one = Buffers.take();
+    ByteBuffer other = Buffers.take();
+    try (SparseReader in = SparseReader.open(first, 0);
+        SparseReader old = SparseReader.open(second, 0)) {
+      for (Data range : ranges) {
+        in.seek(range.start());
+        old.seek(range.start());
+        for (long start = range.start(); start < range.end(); start += one.capacity()) {
+          int length = (int) Math.min(one.capacity(), range.end() - start);
+          fill(in, one.clear().limit(length));
+          fill(old, other.clear().limit(length));
+          for (int at = 0; at < length; at += SparseFiles.BLOCK_BYTES) {
+            int page = Math.min(SparseFiles.BLOCK_BYTES, length - at);
+            if (!one.slice(at, page).equals(other.slice(at, page))) {
+              boolean joins =
+                  !changed.isEmpty() && changed.get(changed.size() - 1).end() == start + at;
+              changed.add(
+                  new Data(
+                      joins ? changed.remove(changed.size() - 1).start() : start + at,
+                      start + at + page));
+            }
+          }
+        }
+      }
+    }
+    Buffers.giveBack(one);
+    Buffers.giveBack(other);
+    return changed;
+  }
+
+  static void fill(ReadableByteChannel in, ByteBuffer buffer) throws IOException {
+    while (buffer.hasRemaining()) {
+      if (in.read(buffer) < 0) {
+        throw new EOFException("a file has shrunk while it was read");
+      }
+    }
   }
 
   /** Returns the parts of some ranges that lie outside of others. */
@@ -45,8 +80,13 @@ public final class Diffs {
     return left;
   }
 
-  /** Copies ranges into holes of the target, except blocks of zeros. */
-  static void copy(Path source, List<Data> ranges, Path target, long sizeBytes) throws IOException {
+  /**
+   * Copies ranges into holes of the target, except blocks of zeros.
+   *
+   * @param whole whether the holes stay. Otherwise an early flush would fragment the file
+   */
+  static void copy(Path source, List<Data> ranges, Path target, long sizeBytes, boolean whole)
+      throws IOException {
     try (SparseReader in = SparseReader.open(source, 0);
         RandomAccessFile out = new RandomAccessFile(target.toFile(), "rw");
         EarlyFlush flush = new EarlyFlush(target)) {
@@ -63,7 +103,9 @@ public final class Diffs {
             throw new EOFException(source + " is shorter than " + range.end() + " bytes");
           }
           SparseFiles.write(out.getChannel(), buffer.flip(), at);
-          flush.wrote(at, count);
+          if (whole) {
+            flush.wrote(at, count);
+          }
           at += count;
         }
       }

@@ -16,10 +16,12 @@ import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** A file of a paused VM, as it was when {@link VmFiles} opened it. */
@@ -143,12 +145,36 @@ public final class VmFile {
   public void copyTo(Path target) throws IOException {
     Files.createFile(target, PosixFilePermissions.asFileAttribute(SecretBlobs.OWNER_WRITES));
     try {
-      Diffs.copy(held.path(), data(), target, sizeBytes());
+      Diffs.copy(held.path(), data(), target, sizeBytes(), true);
     } catch (EOFException e) {
       throw changed();
     }
     // Writes through a mapping may leave the times as they are.
     if (!SparseFiles.haveSameBytes(held.path(), target)) {
+      throw changed();
+    }
+  }
+
+  /** Returns the ranges in which this file may differ from another of its size. */
+  public List<Data> changesSince(Path parent) throws IOException {
+    return Stream.concat(
+            Diffs.changes(held.path(), parent, data()).stream(),
+            Diffs.without(SparseFiles.findData(parent), data()).stream())
+        .sorted(Comparator.comparingLong(Data::start))
+        .toList();
+  }
+
+  /** Creates a {@link DiffCopy} of the parts that are no holes. */
+  public void copyDiffTo(Path target) throws IOException {
+    if (!new DiffCopy(target, data(), sizeBytes()).createFrom(held.path())) {
+      throw changed();
+    }
+  }
+
+  /** Creates a {@link DiffCopy} of the {@link #changesSince} a parent. */
+  public void copyChangesTo(Path target, Path parent, List<Data> changes) throws IOException {
+    if (!new DiffCopy(target, changes, sizeBytes()).createFrom(held.path())
+        || !changesSince(parent).equals(changes)) {
       throw changed();
     }
   }

@@ -64,7 +64,7 @@ final class SpooledParts {
 
       @Override
       public void writeZeros(long count) throws IOException {
-        Digests.hashZeros(count, this::write);
+        Digests.hashZeros(count, this);
       }
 
       @Override
