@@ -1,9 +1,7 @@
 package dev.assetmanagerd.agent;
 
-import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
-import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
@@ -25,6 +23,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -134,38 +133,42 @@ record HostAssets(
   @Override
   public String newest(CallScope scope, String reference) {
     List<Publication> own =
-        Lists.reverse(journal.pending()).stream()
-            .filter(
-                entry ->
-                    Fields.vmOf(reference).equals(Optional.of(entry.getSet().getVm().getName())))
-            .toList();
-    if (own.isEmpty()) {
-      return cluster.newest(scope, reference);
+        new ArrayList<>(journal.pendingOf(Fields.vmOf(reference).orElseThrow()));
+    Optional<Asset> stored = own.isEmpty() ? Optional.empty() : stored(reference);
+    if (stored.isPresent()) {
+      List<String> names =
+          List.of(stored.get().getId(), stored.get().getId() + "@" + stored.get().getChecksum());
+      own.removeIf(entry -> Collections.disjoint(names, journal.ancestry(entry.getContent())));
+    } else {
+      List<Publication> losers = own.stream().filter(Publication::getConflict).toList();
+      own.removeIf(
+          entry -> losers.stream().anyMatch(loser -> SnapshotJournal.comesFrom(entry, loser)));
     }
-    if (cluster.cluster().nodes().outage().isEmpty()) {
-      try {
-        String stored =
-            cluster
-                .cluster()
-                .ask(
-                    SetServiceGrpc.getGetSetMethod(),
-                    GetSetRequest.newBuilder().setId(reference).build())
-                .getAsset()
-                .getId();
-        return own.stream()
-            .map(Publication::getContent)
-            .filter(set -> set.getHistoryList().contains(stored))
-            .map(KnownSet::getId)
-            .findFirst()
-            .orElse(stored);
-      } catch (StatusRuntimeException e) {
-        if (e.getStatus().getCode() != Status.Code.NOT_FOUND
-            && !CallFailure.of(e).isNodeFailure()) {
-          throw e;
-        }
+    // They are uploaded in this order, so the first of two siblings wins.
+    return own.stream()
+        .reduce((newest, next) -> SnapshotJournal.comesFrom(next, newest) ? next : newest)
+        .map(entry -> entry.getSet().getId())
+        .orElseGet(() -> cluster.newest(scope, reference));
+  }
+
+  /** Empty if the cluster has none, or is away. */
+  private Optional<Asset> stored(String reference) {
+    try {
+      return cluster.cluster().nodes().outage().isPresent()
+          ? Optional.empty()
+          : Optional.of(
+              cluster
+                  .cluster()
+                  .ask(
+                      SetServiceGrpc.getGetSetMethod(),
+                      GetSetRequest.newBuilder().setId(reference).build())
+                  .getAsset());
+    } catch (StatusRuntimeException e) {
+      if (e.getStatus().getCode() != Status.Code.NOT_FOUND && !CallFailure.of(e).isNodeFailure()) {
+        throw e;
       }
+      return Optional.empty();
     }
-    return own.get(0).getSet().getId();
   }
 
   @Override

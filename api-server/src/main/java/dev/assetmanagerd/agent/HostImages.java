@@ -281,7 +281,10 @@ final class HostImages
   private void tidy(Plan now) {
     catalog.forgetAbsent(
         ABSENT_KEPT,
-        asset -> now.worthByChecksum().containsKey(asset.getChecksum()) || isHereOrComing(asset));
+        asset ->
+            now.worthByChecksum().containsKey(asset.getChecksum())
+                || isHereOrComing(asset)
+                || namesInCache(asset).map(Sha256::new).anyMatch(cache::has));
     dataBytes.keySet().retainAll(now.worthByChecksum().keySet());
     // A file that is held now goes in a later round.
     purged.removeIf(checksum -> exist(checksum) || !cache.has(new Sha256(checksum)));

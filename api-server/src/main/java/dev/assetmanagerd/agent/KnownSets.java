@@ -28,6 +28,7 @@ final class KnownSets {
         KnownSet.newBuilder()
             .setId(set.asset().getId())
             .addHistory(set.asset().getId())
+            .addMarks(set.asset().getChecksum())
             .addAllProofs(content.manifest().getProofsList());
     known.getVariantBuilder().putAllRequires(variant.getRequiresMap());
     variant

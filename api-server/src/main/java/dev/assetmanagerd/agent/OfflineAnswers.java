@@ -12,6 +12,7 @@ import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.cluster.peer.ForwardedCall;
 import dev.assetmanagerd.host.files.AssetFiles;
+import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.registry.model.AssetQuery;
 import dev.assetmanagerd.set.SetContent;
 import dev.assetmanagerd.set.v1.Variant;
@@ -251,6 +252,7 @@ final class OfflineAnswers {
 
   private boolean isHere(SetContent set, Variant variant) {
     return variant.getFilesList().stream()
+        .filter(member -> !new SetFiles(files).isExpanded(member))
         .flatMap(member -> set.idsOf(member).stream())
         .allMatch(
             id ->

@@ -94,9 +94,11 @@ final class SnapshotCopy {
         .addAllProofs(history.origin.getProofsList())
         .addAllHistory(
             Iterables.limit(history.parent.getHistoryList(), SnapshotRequests.MAX_ANCESTORS - 1))
+        .addAllMarks(
+            Iterables.limit(history.parent.getMarksList(), SnapshotRequests.MAX_ANCESTORS - 1))
         .getVariantBuilder()
         .addAllFiles(taken.values());
-    entry.getSetBuilder().addAllAncestors(history.parent.getHistoryList());
+
     long zeros =
         toCopy.keySet().stream()
             .mapToLong(name -> file(name).getSizeBytes() - dataBytes(name))

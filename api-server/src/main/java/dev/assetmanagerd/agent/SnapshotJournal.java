@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.PublicationOrBuilder;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.call.Answers;
@@ -158,6 +159,30 @@ final class SnapshotJournal {
         .orElse(set);
   }
 
+  /** Names a set and those that it comes from, as {@code CreateSetRequest.ancestors} does. */
+  List<String> ancestry(KnownSet set) {
+    List<String> names = new ArrayList<>();
+    for (int i = 0; i < set.getMarksCount(); i++) {
+      String mark = set.getMarks(i);
+      String checksum = find(mark).map(entry -> entry.getDurable().getChecksum()).orElse(mark);
+      if (checksum.isEmpty() || Sha256.isDigest(checksum)) {
+        names.add(set.getHistory(i) + (checksum.isEmpty() ? "" : "@" + checksum));
+      }
+    }
+    return names;
+  }
+
+  /** The pending snapshots of a VM, the oldest first. */
+  List<Publication> pendingOf(String vm) {
+    return pending().stream()
+        .filter(entry -> entry.getSet().hasVm() && entry.getSet().getVm().getName().equals(vm))
+        .toList();
+  }
+
+  static boolean comesFrom(PublicationOrBuilder later, Publication earlier) {
+    return later.getContent().getMarksList().contains(earlier.getToken());
+  }
+
   /** Returns the plain bytes of a set's file if they need neither a fetch nor an expansion. */
   Optional<LocalBlob> holdIfHere(KnownSet set, String name) throws IOException {
     Publication entry = entries.get(set.getPublication());
@@ -294,16 +319,7 @@ final class SnapshotJournal {
   void end(Publication entry, Consumer<Publication.Builder> end) throws IOException {
     directories.flush(entry.getDirectory());
     update(
-        entry,
-        end.andThen(
-            ended ->
-                ended
-                    .clearParent()
-                    .clearDiffs()
-                    .clearDirectory()
-                    .clearPlan()
-                    .getSetBuilder()
-                    .clearAncestors()));
+        entry, end.andThen(ended -> ended.clearParent().clearDiffs().clearDirectory().clearPlan()));
     failPoints.hit(FailPoint.PUBLISH_AFTER_END);
     Optional.ofNullable(files.remove(entry.getToken())).ifPresent(PendingFiles::release);
   }

@@ -34,6 +34,7 @@ import io.grpc.Metadata;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.NoSuchFileException;
 import java.security.SecureRandom;
 import java.time.Clock;
@@ -43,6 +44,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.locks.Lock;
+import java.util.function.Consumer;
 import java.util.function.ToLongFunction;
 
 /**
@@ -154,6 +156,7 @@ final class SnapshotPublisher {
             .getContentBuilder()
             .setId(id)
             .addHistory(id)
+            .addMarks(token)
             .setPublication(token)
             .getVariantBuilder()
             .putAllRequires(requires)
@@ -161,6 +164,9 @@ final class SnapshotPublisher {
     for (SnapshotFile file : request.getFilesList()) {
       if (file.getDiff() && file.getFull()) {
         throw ApiErrors.invalid("files", file.getName(), "cannot be both diff and full");
+      }
+      if (request.getOmitList().contains(file.getName())) {
+        throw ApiErrors.invalid("omit", file.getName(), "is among the files to publish");
       }
       named.addFilesBuilder().setName(file.getName());
     }
@@ -204,6 +210,10 @@ final class SnapshotPublisher {
       }
     } catch (PlacementException e) {
       throw VmDirectory.refused("directory", e);
+    } catch (AccessDeniedException e) {
+      throw ApiErrors.failedPrecondition(
+          "files: this agent may not read or copy them; for those of another user, it needs CAP_DAC_OVERRIDE: "
+              + FileText.describe(e));
     } catch (NoSuchFileException e) {
       throw ApiErrors.notFound("directory: " + e.getFile() + " does not exist");
     } catch (IOException e) {
@@ -216,18 +226,32 @@ final class SnapshotPublisher {
       SnapshotCopy copy, Publication.Builder entry, PendingFiles files, VmHistory history)
       throws IOException {
     copy.choose();
+    Consumer<String> conflict =
+        text -> {
+          entry.setConflict(true);
+          history.warnings.add(text + ", so it stays pending");
+        };
+    journal.pendingOf(entry.getSet().getVm().getName()).stream()
+        .filter(other -> !other.getConflict() && !SnapshotJournal.comesFrom(entry, other))
+        .findFirst()
+        .map(
+            other ->
+                "the VM has the pending snapshot "
+                    + ApiErrors.quoted(other.getSet().getId())
+                    + ", and this one does not come from it")
+        .ifPresent(conflict);
     boolean mayNotFit = false;
     try {
       // Records and their headers make a pack of random bytes slightly larger than its data.
       check(
               entry,
               announced(entry, name -> copy.dataBytes(name) + copy.dataBytes(name) / 32 + 4096))
-          .ifPresent(history.warnings::add);
+          .ifPresent(conflict);
     } catch (StatusRuntimeException e) {
       if (!SnapshotUpload.isPacked(entry)) {
         throw e;
       }
-      check(entry, announced(entry, name -> 0)).ifPresent(history.warnings::add);
+      check(entry, announced(entry, name -> 0)).ifPresent(conflict);
       mayNotFit = true;
     }
     copy.copy();
@@ -258,7 +282,7 @@ final class SnapshotPublisher {
    * for that.
    */
   private Optional<String> check(Publication.Builder entry, Variant variant) {
-    CreateSetRequest request = SnapshotUpload.request(entry, variant);
+    CreateSetRequest request = SnapshotUpload.request(journal, entry, variant);
     Manifests.check(request.getManifest());
     if (assets.cluster().nodes().outage().isEmpty()) {
       var call =
@@ -272,8 +296,7 @@ final class SnapshotPublisher {
       try {
         if (!call.cancel(false)) {
           return Optional.of(Cluster.await(call).message().getConflict())
-              .filter(text -> !text.isEmpty())
-              .map(text -> text + ", so it stays pending");
+              .filter(text -> !text.isEmpty());
         }
       } catch (StatusRuntimeException e) {
         if (SnapshotUploads.isRefusal(e.getStatus())) {

@@ -2,6 +2,7 @@ package dev.assetmanagerd.agent;
 
 import com.google.common.collect.Iterables;
 import com.google.common.collect.Lists;
+import com.google.common.collect.Sets;
 import dev.assetmanagerd.agent.PendingFiles.Form;
 import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
 import dev.assetmanagerd.agent.v1.DescribeAssetsRequest;
@@ -88,8 +89,10 @@ final class SnapshotUpload implements AutoCloseable {
     return entry.getRequest().getPacked() || entry.getRequest().hasVm();
   }
 
-  static CreateSetRequest request(PublicationOrBuilder entry, Variant variant) {
-    CreateSetRequest.Builder set = entry.getSet().toBuilder();
+  static CreateSetRequest request(
+      SnapshotJournal journal, PublicationOrBuilder entry, Variant variant) {
+    CreateSetRequest.Builder set =
+        entry.getSet().toBuilder().addAllAncestors(journal.ancestry(entry.getParent()));
     set.getManifestBuilder().addVariants(variant).addAllProofs(entry.getContent().getProofsList());
     return (entry.getLeaseReleased() ? set.clearLease() : set).build();
   }
@@ -146,7 +149,11 @@ final class SnapshotUpload implements AutoCloseable {
   }
 
   private boolean hasMembers(SetFile file) {
-    return Manifests.hasMembers(file, id -> Optional.ofNullable(existing.get(id)));
+    return Manifests.hasMembers(
+        file,
+        id ->
+            Optional.ofNullable(existing.get(id))
+                .filter(any -> !entry.getLostIdsList().contains(id)));
   }
 
   /** Writes the packs. Inherited files that the cluster has lost become new ones. */
@@ -236,7 +243,7 @@ final class SnapshotUpload implements AutoCloseable {
                       .map(SetFile::getAssetId)
                       .orElse("")));
     }
-    CreateSetRequest request = request(entry, plan);
+    CreateSetRequest request = request(journal, entry, plan);
     Metadata headers =
         LeaseQueue.headers(entry.getHeadersMap(), Manifests.checksum(request.toByteString()));
     SetUpload upload =
@@ -259,6 +266,18 @@ final class SnapshotUpload implements AutoCloseable {
           || ErrorReason.of(e) == ErrorReason.TOO_MANY_STREAMS) {
         assets.cluster().nodes().avoid(node);
         throw e;
+      }
+      if (ErrorReason.of(e) == ErrorReason.BASE_UNREADABLE) {
+        String problem = String.valueOf(e.getStatus().getDescription());
+        journal.update(
+            entry,
+            next ->
+                next.addAllLostIds(
+                    Sets.filter(existing.keySet(), id -> problem.contains('"' + id + '"'))));
+        throw ApiErrors.unavailable(problem);
+      }
+      if (e.getStatus().getCode() == Status.Code.ABORTED && !entry.getConflict()) {
+        journal.update(entry, next -> next.setConflict(true));
       }
       askCluster();
       throw plan.getFilesList().stream().allMatch(this::hasMembers)

@@ -68,7 +68,7 @@ final class SnapshotUploads implements AutoCloseable {
       boolean sameVm = own.hasVm() && own.getVm().getName().equals(other.getVm().getName());
       return earlier.accepted.getNumber() < accepted.getNumber()
           && (sameVm
-              ? own.getAncestorsList().contains(other.getId())
+              ? !earlier.refused || SnapshotJournal.comesFrom(accepted, earlier.accepted)
               : !earlier.refused
                   && earlier.accepted.getToken().equals(accepted.getParent().getPublication()));
     }

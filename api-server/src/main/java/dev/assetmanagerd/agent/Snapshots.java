@@ -3,6 +3,9 @@ package dev.assetmanagerd.agent;
 import com.google.common.base.Ascii;
 import com.google.common.collect.Lists;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
+import dev.assetmanagerd.agent.v1.DescribeAssetsRequest;
+import dev.assetmanagerd.agent.v1.KnownAsset;
 import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.call.Answers;
@@ -51,8 +54,57 @@ record Snapshots(
                 .map(text -> " (" + text + ")")
                 .orElse(""));
     return Answers.inTime(
-            own.map(uploads::outcome).orElseGet(() -> stored(id)), cluster.timer(), "id")
+            own.map(entry -> entry.hasDurable() ? confirmed(entry) : uploads.outcome(entry))
+                .orElseGet(() -> stored(id)),
+            cluster.timer(),
+            "id")
         .thenApply(set -> CreateSetResponse.newBuilder().setAsset(set).build());
+  }
+
+  /**
+   * A restore may have lost a durable snapshot. One that a later snapshot of its VM has replaced
+   * still counts.
+   */
+  private CompletableFuture<Asset> confirmed(Publication entry) {
+    Asset set = entry.getDurable();
+    Predicate<Publication> replaces =
+        later ->
+            entry.getSet().hasVm()
+                && (SnapshotJournal.comesFrom(later, entry)
+                    || later.getContent().getMarksList().contains(set.getChecksum()));
+    Asset last =
+        journal
+            .latest(later -> later.hasDurable() && replaces.test(later))
+            .orElse(entry)
+            .getDurable();
+    var request =
+        DescribeAssetsRequest.newBuilder()
+            .addAssetIds(set.getId())
+            .addAssetIds(last.getId())
+            .build();
+    return cluster
+        .call(AgentServiceGrpc.getDescribeAssetsMethod(), request, new Metadata())
+        .thenApply(
+            reply -> {
+              List<Asset> found =
+                  reply.message().getAssetsList().stream().map(KnownAsset::getAsset).toList();
+              Optional<Asset> same =
+                  found.stream()
+                      .filter(
+                          one ->
+                              one.getId().equals(set.getId())
+                                  && one.getChecksum().equals(set.getChecksum()))
+                      .findAny();
+              if (same.isEmpty()
+                  && found.stream().noneMatch(one -> one.getChecksum().equals(last.getChecksum()))
+                  && journal.pending().stream().noneMatch(replaces)) {
+                throw ApiErrors.notFound(
+                    "id: snapshot "
+                        + ApiErrors.quoted(set.getId())
+                        + " was durable, but has been deleted, or lost in a restore");
+              }
+              return same.orElse(set);
+            });
   }
 
   private Optional<Publication> latest(String id) {
@@ -115,10 +167,7 @@ record Snapshots(
   DeleteVmResponse deleteVm(DeleteVmRequest request, Metadata received) throws IOException {
     String name = Fields.id("name", request.getName());
     var method = SetServiceGrpc.getDeleteVmMethod();
-    List<Publication> pending =
-        journal.pending().stream()
-            .filter(entry -> entry.getSet().getVm().getName().equals(name))
-            .toList();
+    List<Publication> pending = journal.pendingOf(name);
     // The cluster goes first: if it is away or refuses, the VM keeps all its snapshots.
     var reply = Cluster.await(cluster.call(method, request, Cluster.passedOn(method, received)));
     boolean byCaller =

@@ -141,11 +141,12 @@ final class VmHistory {
         || request.getFilesList().stream().anyMatch(file -> file.getName().equals(name));
   }
 
-  /** Checks the prepared files that the snapshot does not have. */
+  /** Checks the prepared and the published files that the snapshot does not have. */
   void checkLeftOut(Collection<String> taken) throws IOException {
     Set<String> names =
         new TreeSet<>(Maps.filterValues(record.getPlacedMap(), Placed::getWritable).keySet());
     origin.getVariant().getFilesList().forEach(file -> names.add(file.getName()));
+    parent.getVariant().getFilesList().forEach(file -> names.add(file.getName()));
     request.getFilesList().forEach(file -> names.remove(source(file)));
     names.removeIf(name -> taken.contains(name) || isMentioned(name));
     for (String name : names) {

@@ -19,7 +19,7 @@ public final class SnapshotRequests {
     if (request.getAncestorsCount() > MAX_ANCESTORS) {
       throw ApiErrors.invalid("ancestors", "may have at most " + MAX_ANCESTORS + " entries");
     }
-    request.getAncestorsList().forEach(id -> Fields.id("ancestors", id));
+    request.getAncestorsList().forEach(ancestor -> Fields.id("ancestors", idOf(ancestor)));
     request
         .getManifest()
         .getProofsList()
@@ -38,5 +38,10 @@ public final class SnapshotRequests {
           "lease.acquired_by", request.getLease().getAcquiredBy(), Fields.MAX_NAME_CHARS);
       Fields.seconds("lease.ttl_seconds", request.getLease().getTtlSeconds());
     }
+  }
+
+  /** Returns an ancestor without its checksum. */
+  public static String idOf(String ancestor) {
+    return ancestor.replaceFirst("@[0-9a-f]{64}$", "");
   }
 }

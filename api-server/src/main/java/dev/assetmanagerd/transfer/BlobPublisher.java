@@ -414,7 +414,7 @@ final class BlobPublisher {
     }
   }
 
-  private boolean isThere(String location, long sizeBytes) throws IOException {
+  boolean isThere(String location, long sizeBytes) throws IOException {
     Optional<BlobStat> stat = reader.stat(location);
     return stat.isPresent() && stat.get().sizeBytes() == sizeBytes;
   }

@@ -16,6 +16,7 @@ import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.lease.LeaseLimits;
 import dev.assetmanagerd.log.v1.AssetRegistered;
@@ -135,7 +136,22 @@ final class SetDraft implements AutoCloseable {
    * already.
    */
   @CanIgnoreReturnValue
-  SetDraft reserve() {
+  SetDraft reserve() throws IOException {
+    // The registry learns of a lost blob only with the next sweep, and the host is about to drop
+    // its copy.
+    if (snapshot
+        && node.registry().<Boolean>readLocal(view -> view.asset(wanted.getId()).isEmpty())) {
+      for (Asset member : members.keySet()) {
+        if (member.getBackend() == wanted.getBackend()
+            && !node.publisher().isThere(member.getLocation(), member.getSizeBytes())) {
+          throw ErrorReason.BASE_UNREADABLE.addTo(
+              ApiErrors.failedPrecondition(
+                  "manifest: the store has lost the bytes of the member \""
+                      + member.getId()
+                      + '"'));
+        }
+      }
+    }
     String id =
         request.getPublication().isEmpty()
             ? node.ids().get()
@@ -233,7 +249,11 @@ final class SetDraft implements AutoCloseable {
           .setKeep(request.getVm().getKeep())
           .getSnapshotBuilder()
           .setVm(request.getVm().getName())
-          .setParent(request.getAncestorsList().stream().findFirst().orElse(""))
+          .setParent(
+              request.getAncestorsList().stream()
+                  .findFirst()
+                  .map(SnapshotRequests::idOf)
+                  .orElse(""))
           .setTtlMillis(request.getVm().getTtlSeconds() * 1000);
     }
     return Manifests.map(request.getManifest(), file -> resolveBase(view, resolve(view, file)));

@@ -109,4 +109,14 @@ class PacksTest {
             () -> Packs.expand(Packs.describe(lying), lying, Optional.empty(), file(new byte[0])))
         .hasMessageContaining("more than its 4096 bytes");
   }
+
+  @Test
+  void packThatAnotherProgramHasMadeByTheManualExpands() throws IOException {
+    Path pack = Path.of("src/test/resources/fuzz/PackFuzzer/one-page");
+    Path target = file(new byte[0]);
+
+    Packs.expand(Packs.describe(pack), pack, Optional.empty(), target);
+
+    assertThat(Files.readString(target)).isEqualTo("a".repeat(4096) + "\0".repeat(4096));
+  }
 }

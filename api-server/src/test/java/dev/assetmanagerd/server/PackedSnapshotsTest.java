@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.cli.CliCommands;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import java.nio.file.Files;
@@ -131,6 +132,11 @@ class PackedSnapshotsTest extends SnapshotFixture {
     assertThat(outcome(second, "loser").body()).contains("aborted", "winner");
     assertThat(resume(second, "vm:split")).isEqualTo(one);
 
+    cutOff(second);
+    assertThat(second.prepare("vm:split", "Connect-Timeout-Ms", "500").statusCode())
+        .isNotEqualTo(200);
+    network.heal();
+
     start(second, "loser", "");
     store(second, "rescued", "'vm': {'name': 'fork'}, " + MEMORY);
     second.api.run("set", "discard", "loser");
@@ -163,6 +169,89 @@ class PackedSnapshotsTest extends SnapshotFixture {
 
     ok(outcome(agent, "tight2"));
     assertThat(resume(agent, "tight2")).isEqualTo(bytes(42, 4 * MIB));
+  }
+
+  @Test
+  void backupKeepsOnlyTheBlobsThatItLists() throws Exception {
+    TestAgent agent = agent("backup");
+    memory(agent, bytes(50, PAGE));
+    store(agent, "listed", MEMORY);
+    node.run("backup", "create", "--to=" + directory.resolve("backup.tar.gz"));
+    memory(agent, bytes(51, PAGE));
+    store(agent, "unlisted", MEMORY);
+    Path listed = blob(member("listed"));
+    Path unlisted = blob(member("unlisted"));
+
+    purge("listed");
+    purge("unlisted");
+
+    soon(() -> assertThat(unlisted).doesNotExist());
+    assertThat(listed).exists();
+  }
+
+  @Test
+  void pauseDoesNotBuildOnABaseThatTheStoreHasLost() throws Exception {
+    TestAgent agent = agent("baseless");
+    byte[] memory = bytes(60, 8 * PAGE);
+    memory(agent, memory);
+    store(agent, "base", "'packed': true, " + MEMORY);
+    Files.delete(blob(member("base")));
+    dirty(agent, memory, 1);
+
+    store(agent, "whole", "'packed': true, " + DIFF);
+
+    assertThat(resume(agent("baseless2", "CACHE_PEERS=false"), "whole")).isEqualTo(memory);
+    purge("whole");
+    assertThat(outcome(agent, "whole").body()).contains("not_found", "was durable");
+  }
+
+  @Test
+  void idThatIsUsedAgainHidesNoConflict() throws Exception {
+    String vm = "'vm': {'name': 'turns'}, " + MEMORY;
+    TestAgent agent = agent("turns");
+    TestAgent stale = agent("stale");
+    memory(agent, bytes(61, PAGE));
+    store(agent, "ping", vm);
+    start(stale, "ping", "");
+    memory(agent, bytes(62, PAGE));
+    store(agent, "pong", vm);
+    soon(() -> assertThat(ids("turns")).containsExactly("pong"));
+    ok(outcome(agent, "ping"));
+    store(agent, "ping", vm);
+
+    ok(publish(stale, "stale", vm));
+
+    assertThat(outcome(stale, "stale").body()).contains("aborted");
+  }
+
+  @Test
+  void firstOfTwoPendingSiblingsWinsWithAndWithoutTheCluster() throws Exception {
+    String vm = "'vm': {'name': 'twins'}, " + MEMORY;
+    TestAgent agent = agent("twins");
+    cutOff(agent);
+    memory(agent, bytes(63, MIB));
+    ok(publish(agent, "elder", vm));
+    DurableFiles.deleteRecursively(vm(agent, "vm"));
+    memory(agent, bytes(64, PAGE));
+
+    assertThat(publish(agent, "younger", vm).body()).contains("elder");
+    assertThat(resume(agent, "vm:twins")).isEqualTo(bytes(63, MIB));
+    network.heal();
+    assertThat(outcome(agent, "younger").body()).contains("aborted");
+  }
+
+  @Test
+  void cacheNeedsRoomOnlyForTheExpandedFile() throws Exception {
+    TestAgent agent = agent("large", ROOMY);
+    byte[] memory = bytes(65, 7 * MIB);
+    memory(agent, memory);
+    store(agent, "large", "'packed': true, " + MEMORY);
+    TestAgent small = agent("small");
+
+    assertThat(resume(small, "large")).isEqualTo(memory);
+    soon(() -> assertThat(small.savedIds()).contains("large"));
+    cutOff(small);
+    assertThat(resume(small, "large")).isEqualTo(memory);
   }
 
   @Test

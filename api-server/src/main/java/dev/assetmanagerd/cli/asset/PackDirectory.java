@@ -11,22 +11,23 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** A private directory for the packs and bases of one command. Closing it deletes them. */
 final class PackDirectory implements AutoCloseable {
-  private final Path parent;
+  private final Supplier<Path> parent;
   private final Thread cleaner = new Thread(this::delete);
   private volatile @Nullable Path directory;
 
   /** Creates nothing until a file is needed. */
-  PackDirectory(Path parent) {
+  PackDirectory(Supplier<Path> parent) {
     this.parent = parent;
   }
 
   Path newFile() throws IOException {
     if (directory == null) {
-      directory = Files.createTempDirectory(parent, ".packs");
+      directory = Files.createTempDirectory(parent.get(), ".packs");
       Runtime.getRuntime().addShutdownHook(cleaner);
     }
     return Files.createTempFile(directory, "", "");

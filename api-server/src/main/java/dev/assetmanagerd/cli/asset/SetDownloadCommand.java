@@ -107,7 +107,7 @@ final class SetDownloadCommand extends RemoteCommand {
       new Download(file.getAssetId(), 0, 0, file.getChecksum(), progress, err()).to(target, client);
       return;
     }
-    try (PackDirectory packs = new PackDirectory(directory)) {
+    try (PackDirectory packs = new PackDirectory(() -> directory)) {
       Path pack =
           packs
               .download(file.getAssetId(), file.getChecksum(), client, progress, err())

@@ -5,7 +5,6 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.cli.base.Progress;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
-import dev.assetmanagerd.config.ProcessEnvironment;
 import dev.assetmanagerd.packing.Packs;
 import dev.assetmanagerd.set.Manifests;
 import dev.assetmanagerd.set.SetUpload;
@@ -68,12 +67,17 @@ final class SetUploadCommand extends NewSetCommand {
 
   @Option(
       names = "--packed",
-      description =
-          "Stores the files compressed, without zeros and the pages that --base has. The packs need room in TMPDIR.")
+      description = "Stores the files compressed, without zeros and the pages that --base has.")
   private boolean packed;
 
-  private final PackDirectory packs =
-      new PackDirectory(Path.of(ProcessEnvironment.variables().getOrDefault("TMPDIR", "/tmp")));
+  @Option(
+      names = "--temp-dir",
+      paramLabel = "DIR",
+      defaultValue = "${env:TMPDIR:-/var/tmp}",
+      description = "Holds the packs and their bases. Default: TMPDIR, else /var/tmp.")
+  private Path temporary = Path.of("");
+
+  private final PackDirectory packs = new PackDirectory(() -> temporary);
 
   /** What is sent instead of the files, by their names. */
   private final Map<String, Path> packFiles = new HashMap<>();

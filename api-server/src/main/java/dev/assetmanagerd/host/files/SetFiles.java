@@ -15,8 +15,10 @@ import dev.assetmanagerd.storage.cache.CacheRoom;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.cache.LocalBlobs;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.locks.Lock;
@@ -40,6 +42,10 @@ public record SetFiles(AssetFiles files) {
                 pack.getBaseChecksum(),
                 pack.getBasePacked())
             .toString());
+  }
+
+  public boolean isExpanded(SetFile file) {
+    return file.hasPack() && files.cache().filter(cache -> cache.has(nameOf(file))).isPresent();
   }
 
   /** Returns the plain bytes of a file if the cache has them. */
@@ -87,23 +93,30 @@ public record SetFiles(AssetFiles files) {
                             + " is packed, and this node has no cache to expand it in; call the host's agent"));
     Pack pack = file.getPack();
     Asset member = members.apply(file.getChecksum());
-    try (LocalBlob base =
-            pack.getBaseChecksum().isEmpty()
-                ? null
-                : files.hold(members.apply(pack.getBaseChecksum()), timeout);
-        LocalBlob packed = files.hold(member, timeout);
-        CacheRoom room = cache.room()) {
+    List<Path> temporary = new ArrayList<>();
+    try (CacheRoom room = cache.room()) {
+      // Links instead of holds, so that a small cache can evict the pack for the file.
+      for (String checksum : Manifests.checksums(file)) {
+        try (LocalBlob blob = files.hold(members.apply(checksum), timeout)) {
+          Path link = room.newFile();
+          temporary.add(link);
+          Files.delete(link);
+          if (files.isCached(members.apply(checksum))) {
+            Files.createLink(link, blob.path());
+          } else {
+            Files.createSymbolicLink(link, blob.path());
+          }
+        }
+      }
+      Optional<Path> base = temporary.stream().skip(1).findAny();
       room.grow(pack.getDataBytes(), timeout);
       Path target = room.newFile();
-      try {
-        Packs.expand(file, packed.path(), Optional.ofNullable(base).map(LocalBlob::path), target);
-        LocalBlob expanded =
-            room.adopt(target, nameOf(file), pack.getSparseDigest(), file.getSecret());
-        room.saveIndex();
-        return expanded;
-      } finally {
-        DurableFiles.discard(target);
-      }
+      temporary.add(target);
+      Packs.expand(file, temporary.get(0), base, target);
+      LocalBlob expanded =
+          room.adopt(target, nameOf(file), pack.getSparseDigest(), file.getSecret());
+      room.saveIndex();
+      return expanded;
     } catch (BadPackException e) {
       // The cache sets a damaged copy aside, so the next call fetches it again.
       for (String checksum : Manifests.checksums(file)) {
@@ -112,6 +125,8 @@ public record SetFiles(AssetFiles files) {
       throw ApiErrors.dataLoss(about + ": " + e.getMessage());
     } catch (CacheFullException e) {
       throw AssetErrors.explained(member, e, true);
+    } finally {
+      temporary.forEach(DurableFiles::discard);
     }
   }
 }

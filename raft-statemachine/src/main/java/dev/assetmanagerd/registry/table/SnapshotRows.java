@@ -104,7 +104,11 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
   /** Says why a snapshot with these ancestors would replace the work of another host. */
   public Optional<String> conflict(String vm, List<String> ancestors) {
     return newest(vm)
-        .filter(id -> !ancestors.contains(id))
+        .filter(
+            id ->
+                !ancestors.contains(id)
+                    && !ancestors.contains(
+                        id + "@" + AssetRows.find(sql, id).orElseThrow().getChecksum()))
         .map(
             id ->
                 "the newest snapshot of the VM \"%s\" is \"%s\", and this one does not come from it"
