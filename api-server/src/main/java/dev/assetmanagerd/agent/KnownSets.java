@@ -64,11 +64,6 @@ final class KnownSets {
                     "snapshot " + ApiErrors.quoted(set.getId()) + " was discarded or deleted"));
   }
 
-  /** Whether the snapshots of a VM have this file without being told. */
-  static boolean isInherited(SetFile file) {
-    return file.getShared() && (!file.getSecret() || file.getInherited());
-  }
-
   static DirectoryRecord.Diff.Builder diff(List<Data> ranges) {
     DirectoryRecord.Diff.Builder diff = DirectoryRecord.Diff.newBuilder();
     ranges.forEach(range -> diff.addRanges(range.start()).addRanges(range.end()));

@@ -82,7 +82,7 @@ final class SnapshotCopy {
     checkMemory();
     for (SetFile file : history.origin.getVariant().getFilesList()) {
       boolean readOnlyDisk = !file.getShared() && !history.isWritable(file);
-      if (!history.isMentioned(file.getName()) && (KnownSets.isInherited(file) || readOnlyDisk)) {
+      if (!history.isMentioned(file.getName()) && (Manifests.isInherited(file) || readOnlyDisk)) {
         inherit(file);
       }
     }
@@ -209,7 +209,7 @@ final class SnapshotCopy {
       hasGoneOn |= !unchanged;
       if (unchanged
           && KnownSets.file(history.origin, wanted.getName())
-              .filter(file -> file.getShared() && !KnownSets.isInherited(file))
+              .filter(file -> file.getShared() && !Manifests.isInherited(file))
               .isPresent()) {
         old = Optional.of(wanted.getName());
       }

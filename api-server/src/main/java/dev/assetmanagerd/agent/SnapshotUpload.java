@@ -169,7 +169,7 @@ final class SnapshotUpload implements AutoCloseable {
                 .clearChecksum()
                 .clearPack()
                 .setSecret(true)
-                .setInherited(KnownSets.isInherited(file));
+                .setInherited(Manifests.isInherited(file));
         plan.addFiles(isPacked(entry) ? own.setPack(pack(file.getName())) : own);
       }
     }

@@ -194,6 +194,11 @@ public final class Manifests {
         && has.test(file.getPack().getBaseId(), file.getPack().getBaseChecksum());
   }
 
+  /** Whether the snapshots of a VM have this file without being told. */
+  public static boolean isInherited(SetFile file) {
+    return file.getShared() && (!file.getSecret() || file.getInherited());
+  }
+
   /** The size of a file's own member. */
   public static long storedBytes(SetFile file) {
     return file.hasPack() ? file.getPack().getSizeBytes() : file.getSizeBytes();

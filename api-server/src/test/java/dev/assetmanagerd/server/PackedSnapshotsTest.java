@@ -255,6 +255,27 @@ class PackedSnapshotsTest extends SnapshotFixture {
   }
 
   @Test
+  void snapshotThatWasDownloadedAndUploadedAgainStillPassesItsKernelOn() throws Exception {
+    byte[] kernel = upload("kernel", 100);
+    ok(create("boot", "{'name': 'vmlinux', 'assetId': 'kernel', 'shared': true}"));
+    TestAgent agent = agent("recovery");
+    start(agent, "boot", "");
+    byte[] memory = bytes(70, 8 * PAGE);
+    memory(agent, memory);
+    store(agent, "saved", MEMORY);
+    String files = directory.resolve("saved").toString();
+    node.run("set", "download", "saved", "--to=" + files);
+    node.run("set", "upload", files, "--snapshot", "--packed", "--id=recovered");
+    start(agent, "recovered", "");
+    dirty(agent, memory, 1);
+
+    store(agent, "later", DIFF);
+
+    assertThat(resume(agent, "later")).isEqualTo(memory);
+    assertThat(agent.lastVm().resolve("vmlinux")).hasBinaryContent(kernel);
+  }
+
+  @Test
   void gigabytesOfZerosWithoutPacksGetAWarning() throws Exception {
     TestAgent agent = agent("zeros");
     resize(memory(agent, bytes(31, 10)), 3L << 30);

@@ -102,6 +102,8 @@ final class SetUploadCommand extends NewSetCommand {
         require(was.getEmpty(), "set.json: \"%s\" is missing in %s", name, directory);
         files.put(name, was.toBuilder());
       } else {
+        // A kernel becomes secret here. Older agents refuse the mark, as they refuse packs.
+        file.setInherited(snapshot && packed && Manifests.isInherited(was));
         boolean grows = !snapshot && was.getExtendToBytes() >= file.getSizeBytes();
         file.setShared(was.getShared()).setExtendToBytes(grows ? was.getExtendToBytes() : 0);
       }
