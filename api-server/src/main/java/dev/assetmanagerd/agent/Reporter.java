@@ -69,6 +69,7 @@ final class Reporter implements AutoCloseable {
   private volatile Deadline busyUntil = Deadlines.after(ANSWER_TIMEOUT);
   private volatile @Nullable String refusal;
   private Deadline nextSpread = Deadlines.after(Duration.ZERO);
+  private boolean answered;
 
   Reporter(
       Nodes nodes,
@@ -145,7 +146,8 @@ final class Reporter implements AutoCloseable {
           asset.getChecksum(), holding.toBuilder().clearNodeId().clearLabels().build());
       busy |= ACTIVE.contains(holding.getState());
     }
-    Duration wait = busy ? BUSY_WAIT : WAIT;
+    // Until the first answer names the members, the agent may know only one node.
+    Duration wait = !answered ? Duration.ZERO : busy ? BUSY_WAIT : WAIT;
     var call =
         nodes.call(
             node,
@@ -162,6 +164,7 @@ final class Reporter implements AutoCloseable {
   }
 
   private void take(ReportResponse response) throws IOException {
+    answered = true;
     refusal = null;
     answers.accept(response);
     nodes.members(response.getMembersList());

@@ -70,7 +70,8 @@ final class MainJobTest {
         var host = AssetManagerServiceGrpc.newBlockingStub(channel);
         assertThat(host.listAssets(ListAssetsRequest.getDefaultInstance()).getAssetsList())
             .hasSize(2);
-        await("the agent knows the cluster").atMost(COLLECTED_MAX).until(() -> hasAgent(leader));
+        // The agent is told of one node. It leaves a leader once it has learned the others.
+        await("the agent reports to a follower").atMost(COLLECTED_MAX).until(() -> hasAgentElsewhere(leader));
         cluster.kill(leader);
         assertThat(Sha256Sum.of(prepare(host, vm, "image"))).isEqualTo(content.sha256());
       } finally {
@@ -131,11 +132,10 @@ final class MainJobTest {
         stub(node).releaseAsset(ReleaseAssetRequest.newBuilder().setLeaseId(lease).build());
   }
 
-  private static boolean hasAgent(Node node) {
+  private static boolean hasAgentElsewhere(Node node) {
     return PrefetchServiceGrpc.newBlockingStub(node.channel())
             .listHosts(ListHostsRequest.newBuilder().setHosts("agent").build())
-            .getAgentsCount()
-        > 0;
+            .getAgentsList().stream().anyMatch(agent -> agent.getConnected() && !agent.getNodeId().equals(node.id()));
   }
 
   private static Path prepare(
