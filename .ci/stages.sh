@@ -27,8 +27,8 @@ stage_lint() {
   deploy/prometheus/check
   deploy/grafana/check
   deploy/ansible/check
-  shellcheck -x .ci/* proto/generate-go cluster-tests/clients/run-examples.sh cluster-tests/pull/{fetch-debian,make-programs} \
-    api-server/src/main/resources/dev/assetmanagerd/rootfs/init.sh docs/examples/{upload-debian-kernel,qemu-vm}
+  shellcheck -x .ci/* proto/generate-go cluster-tests/clients/run-examples.sh cluster-tests/pull/{fetch-debian,fetch-postgres,make-programs} \
+    api-server/src/main/resources/dev/assetmanagerd/rootfs/init.sh docs/examples/{upload-debian-kernel,qemu-vm,firecracker-tour}
   flake8 --max-line-length 120 docs/examples deploy/ansible/roles
   gofmt -d cluster-tests/pull/probe docs/examples/go | diff /dev/null -
   CGO_ENABLED=0 go vet cluster-tests/pull/probe/main.go
@@ -89,6 +89,8 @@ stage_s3() {
 
 stage_images() {
   use_guests
+  once postgres cluster-tests/pull/fetch-postgres "$tools/postgres"
+  export ASSETMANAGERD_TEST_POSTGRES=$tools/postgres/postgres.tar
   use_newer_jdk
   tests_of cluster-tests -Dtest=ContainerImageTest
 }

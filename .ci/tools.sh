@@ -16,9 +16,9 @@ stage_tools() {
   done
   mkdir -p "$tools/bin"
   apt-get update -qq
-  apt_install e2fsprogs xfsprogs mount curl procps faketime iproute2 nftables strace jq python3 openssl systemd \
+  apt_install e2fsprogs xfsprogs mount curl wget procps faketime iproute2 nftables strace jq python3 openssl systemd \
     prometheus chromium chromium-driver ansible-core ansible-lint docker-registry skopeo umoci busybox-static \
-    qemu-system-x86 qemu-utils mmdebstrap kmod cpio lz4 xz-utils zstd tinyproxy-bin shellcheck flake8 \
+    qemu-system-x86 qemu-utils qemu-block-extra mmdebstrap kmod cpio lz4 xz-utils zstd tinyproxy-bin shellcheck flake8 \
     protobuf-compiler libprotobuf-dev
 }
 

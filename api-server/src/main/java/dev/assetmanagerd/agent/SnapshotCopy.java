@@ -11,6 +11,7 @@ import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.client.CallFailure;
 import dev.assetmanagerd.packing.Packs;
 import dev.assetmanagerd.set.Manifests;
+import dev.assetmanagerd.set.SettingsFile;
 import dev.assetmanagerd.set.SnapshotRequests;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.SnapshotFile;
@@ -85,6 +86,13 @@ final class SnapshotCopy {
       if (!history.isMentioned(file.getName()) && (Manifests.isInherited(file) || readOnlyDisk)) {
         inherit(file);
       }
+    }
+    // The VM has it as a disk, so it cannot resume without it.
+    Optional<VmFile> settings = directory.find(SettingsFile.NAME);
+    if (settings.isPresent()
+        && !taken.containsKey(SettingsFile.NAME)
+        && !history.isMentioned(SettingsFile.NAME)) {
+      addNew(SetFile.newBuilder().setName(SettingsFile.NAME), settings.get());
     }
     history.checkLeftOut(taken.keySet());
     entry

@@ -12,6 +12,7 @@ import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.PageToken;
 import dev.assetmanagerd.call.Pages;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.host.files.AssetErrors;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.AssetCursor;
@@ -61,17 +62,55 @@ public final class AssetReads {
     String id = Fields.idOrChannel("id", request.getId());
     Context call = Context.current();
     return registry
-        .read(scope, registry.deadline(), view -> found(view, "id", id))
+        .read(
+            scope,
+            registry.deadline(),
+            view ->
+                GetAssetResponse.newBuilder()
+                    .setAsset(found(view, "id", id))
+                    .setMovedAt(movedAt(view, id))
+                    .build())
         .thenCompose(
-            asset -> {
+            response -> {
+              Asset asset = response.getAsset();
               access.touched(asset.getId());
               scope.doing("the bytes of the asset are being fetched to this host");
               return request.getEnsureLocal()
                   ? local(asset, call)
                       .exceptionallyCompose(failure -> localNow(scope, id, call, failure))
-                  : CompletableFuture.completedFuture(
-                      GetAssetResponse.newBuilder().setAsset(asset).build());
+                  : request.getRequireBytes()
+                      ? CompletableFuture.runAsync(
+                              () -> requireBytes(asset), call.fixedContextExecutor(waiting))
+                          .thenApply(done -> response)
+                      : CompletableFuture.completedFuture(response);
             });
+  }
+
+  private static long movedAt(RegistryView view, String reference) {
+    return Fields.isChannel(reference)
+        ? view.channels()
+            .find(reference)
+            .map(channel -> channel.getCurrent().getMovedAt())
+            .orElse(0L)
+        : 0;
+  }
+
+  private void requireBytes(Asset asset) {
+    if (asset.getStatus() != AssetStatus.ASSET_STATUS_AVAILABLE) {
+      throw ApiErrors.failedPrecondition(
+          "id: the asset "
+              + ApiErrors.quoted(asset.getId())
+              + " is "
+              + asset.getStatus()
+              + ", not AVAILABLE");
+    }
+    try {
+      if (!files.isHere(asset) && files.reader(asset).stat(asset.getLocation()).isEmpty()) {
+        throw AssetErrors.missing(asset);
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
   private CompletableFuture<GetAssetResponse> local(Asset asset, Context call) {

@@ -198,16 +198,21 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
                 + " is a packed set; upgrade this host's agent");
       }
       KnownAsset.Builder known = response.addAssetsBuilder().mergeFrom(known(found));
-      found.members().forEach(member -> response.addMembers(known(member)));
+      for (AssetSource.Found member : found.members()) {
+        setMetadata(response.addMembersBuilder().mergeFrom(known(member)), member.metadata());
+      }
       if (!request.getObeysRefusals()) {
         signatures.requireNoRefusal("asset_ids", found.asset(), known.getRefusal());
       }
-      if (assets.metadata(found.asset()).or(found::metadata).orElse(null)
-          instanceof PlacementSource.OfBytes file) {
-        known.setMetadata(ByteString.copyFrom(file.bytes()));
-      }
+      setMetadata(known, assets.metadata(found.asset()).or(found::metadata));
     }
     return response.build();
+  }
+
+  private static void setMetadata(KnownAsset.Builder known, Optional<PlacementSource> metadata) {
+    if (metadata.orElse(null) instanceof PlacementSource.OfBytes file) {
+      known.setMetadata(ByteString.copyFrom(file.bytes()));
+    }
   }
 
   @Override

@@ -14,6 +14,7 @@ import com.linecorp.armeria.common.ResponseHeadersBuilder;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.GetAssetRequest;
+import dev.assetmanagerd.api.v1.GetAssetResponse;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.channel.v1.ChannelServiceGrpc;
@@ -24,6 +25,7 @@ import dev.assetmanagerd.packing.v1.Packing;
 import dev.assetmanagerd.transfer.v1.DownloadAssetRequest;
 import dev.assetmanagerd.transfer.v1.DownloadAssetResponse;
 import dev.assetmanagerd.transfer.v1.TransferServiceGrpc;
+import java.time.Clock;
 import java.util.List;
 import java.util.Optional;
 
@@ -32,7 +34,12 @@ import java.util.Optional;
  *
  * @param reference an id or a channel
  */
-record AssetGet(PlainCalls calls, RequestHeaders request, String reference, Packing packing) {
+record AssetGet(
+    PlainCalls calls,
+    RequestHeaders request,
+    String reference,
+    Packing packing,
+    RangeReaders.Client client) {
   HttpResponse serve(QueryParams query) {
     if (!query.isEmpty()) {
       throw ApiErrors.invalid(
@@ -42,12 +49,28 @@ record AssetGet(PlainCalls calls, RequestHeaders request, String reference, Pack
     }
     return calls.call(
         AssetManagerServiceGrpc.getGetAssetMethod(),
-        GetAssetRequest.newBuilder().setId(reference).build(),
-        (found, headers) -> respond(found.getAsset(), headers));
+        GetAssetRequest.newBuilder()
+            .setId(reference)
+            .setRequireBytes(request.method() == HttpMethod.HEAD)
+            .build(),
+        this::respond);
   }
 
-  private HttpResponse respond(Asset asset, HttpHeaders headers) {
-    Conditions conditions = new Conditions(request, asset);
+  private HttpResponse respond(GetAssetResponse found, HttpHeaders headers) {
+    Asset asset = found.getAsset();
+    boolean isChannel = Fields.isChannel(reference);
+    Conditions conditions =
+        new Conditions(
+            request,
+            asset,
+            isChannel ? found.getMovedAt() : asset.getCreatedAt(),
+            Clock.systemUTC().instant().getEpochSecond());
+    if (conditions.failsIfUnmodifiedSince()) {
+      return calls.refuse(
+          ApiErrors.failedPrecondition(
+              "header If-Unmodified-Since: " + reference + " has changed since then"),
+          ResponseHeaders.of(HttpStatus.PRECONDITION_FAILED));
+    }
     if (conditions.failsIfMatch()) {
       return calls.refuse(
           ApiErrors.failedPrecondition(
@@ -63,6 +86,9 @@ record AssetGet(PlainCalls calls, RequestHeaders request, String reference, Pack
             .add(headers)
             .set(HttpHeaderNames.CONTENT_LOCATION, AssetRoutes.pathOf(asset));
     Conditions.etag(asset).ifPresent(etag -> head.set(HttpHeaderNames.ETAG, etag));
+    conditions
+        .lastModified()
+        .ifPresent(seconds -> head.setTimeMillis(HttpHeaderNames.LAST_MODIFIED, seconds * 1000));
     if (conditions.isNotModified()) {
       return HttpResponse.of(head.status(HttpStatus.NOT_MODIFIED).build());
     }
@@ -72,6 +98,9 @@ record AssetGet(PlainCalls calls, RequestHeaders request, String reference, Pack
         // Not the name, which is free text: an uploader could choose ".bashrc".
         .set(HttpHeaderNames.CONTENT_DISPOSITION, "attachment; filename=\"" + asset.getId() + '"');
     if (request.method() == HttpMethod.HEAD) {
+      if (isChannel) {
+        client.opens(asset);
+      }
       return HttpResponse.of(head.contentLength(size).build());
     }
     Optional<ByteRange> range =
@@ -79,9 +108,12 @@ record AssetGet(PlainCalls calls, RequestHeaders request, String reference, Pack
     if (range.isEmpty()) {
       return download(asset, new ByteRange(0, size), head);
     }
-    return Fields.isChannel(reference) && range.get().offset() > 0 && !conditions.namesChecksum()
-        ? resumeChannel(asset, range.get(), head)
-        : downloadPart(asset, range.get(), head);
+    boolean safe =
+        !isChannel
+            || conditions.namesChecksum()
+            || (!rangeHeader().endsWith("-") && client.continues(asset))
+            || range.get().offset() == 0;
+    return safe ? downloadPart(asset, range.get(), head) : resumeChannel(asset, range.get(), head);
   }
 
   /**

@@ -23,6 +23,7 @@ import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.connect.PlainCalls;
 import dev.assetmanagerd.packing.v1.Packing;
+import io.grpc.Status;
 import java.io.UncheckedIOException;
 import java.util.Base64;
 import java.util.Map;
@@ -36,6 +37,16 @@ record AssetPut(PlainCalls calls, RequestHeaders request, String id, Packing pac
   private static final String SIGNATURE = "Assetmanager-Signature";
 
   HttpResponse serve(QueryParams query) {
+    for (String coding : request.getAll(Http1Uploads.TRANSFER_ENCODING)) {
+      if (!coding.matches("(?i)chunked|identity")) {
+        throw Status.UNIMPLEMENTED
+            .withDescription(
+                "header Transfer-Encoding: "
+                    + ApiErrors.quoted(coding)
+                    + " must be chunked alone; send the bytes as they are to be stored")
+            .asRuntimeException();
+      }
+    }
     refuseHeader("Content-Range", "", "a PUT must have the whole asset");
     refuseHeader("Content-Encoding", "identity", "send the bytes as they are to be stored");
     refuseHeader("If-Match", "", "a PUT never replaces an asset");

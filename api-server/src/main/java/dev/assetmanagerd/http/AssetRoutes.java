@@ -42,6 +42,7 @@ public final class AssetRoutes implements PlainCalls.Service {
 
   private final RpcHttpService rpc;
   private final Packing packing;
+  private final RangeReaders readers = new RangeReaders();
 
   /**
    * @param packing {@code PACKING_ZEROS} if the calls go on to another host, or else none
@@ -54,7 +55,7 @@ public final class AssetRoutes implements PlainCalls.Service {
   /** Adds the routes to a server. The upload call limits the size of a body. */
   public void bindTo(ServerBuilder server) {
     server.route().path(ROOT).pathPrefix(ROOT + "/").maxRequestLength(0).build(this);
-    server.childChannelPipelineCustomizer(pipeline -> pipeline.addFirst(new NoUpgradeForPut()));
+    server.childChannelPipelineCustomizer(pipeline -> pipeline.addFirst(new Http1Uploads()));
   }
 
   static String pathOf(Asset asset) {
@@ -92,7 +93,13 @@ public final class AssetRoutes implements PlainCalls.Service {
     try {
       return switch (request.method()) {
         case GET, HEAD ->
-            new AssetGet(calls, request.headers(), reference, packing).serve(ctx.queryParams());
+            new AssetGet(
+                    calls,
+                    request.headers(),
+                    reference,
+                    packing,
+                    new RangeReaders.Client(readers, ctx, reference))
+                .serve(ctx.queryParams());
         case PUT ->
             new AssetPut(calls, request.headers(), reference, packing).serve(ctx.queryParams());
         default ->

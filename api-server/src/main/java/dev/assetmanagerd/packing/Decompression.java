@@ -75,6 +75,9 @@ public enum Decompression {
     if (longWindow && format.equals(Optional.of(ZSTD))) {
       return new ZstdInputStream(in).setLongMax(31);
     }
+    if (format.equals(Optional.of(GZIP))) {
+      return new PaddedGzip(in);
+    }
     return format.isEmpty()
         ? in
         : new CompressorStreamFactory(true, MEMORY_MAX_KIB)

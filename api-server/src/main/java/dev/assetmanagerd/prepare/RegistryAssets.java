@@ -212,9 +212,7 @@ public final class RegistryAssets implements AssetSource {
         view.signatures(asset.getId()),
         json.map(bytes -> new PlacementSource.OfBytes("metadata.json", bytes.toByteArray())),
         "",
-        view.sets().members(asset).stream()
-            .map(member -> new Found(member, view.signatures(member.getId())))
-            .toList());
+        view.sets().members(asset).stream().map(member -> found(view, member)).toList());
   }
 
   private final class Taken implements Leases {

@@ -29,7 +29,7 @@ public final class Busybox {
   private static final List<String> APPLETS =
       Splitter.on(' ')
           .splitToList(
-              "cat chown env grep ifconfig ip ln mkdir mkfifo mount nsenter reboot setsid sh sleep su sync tr umount which");
+              "awk cat chown dd env grep ifconfig ip ln mkdir mkfifo mount nsenter reboot setsid sh sleep su sync tr umount which");
 
   private Busybox() {}
 

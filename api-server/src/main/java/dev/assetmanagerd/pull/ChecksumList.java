@@ -5,6 +5,7 @@ import com.google.common.base.Splitter;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.text.FileText;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.regex.Matcher;
@@ -31,8 +32,9 @@ final class ChecksumList {
    * Returns the SHA-256 of a file, or else its SHA-512. A list may also be one checksum alone.
    *
    * @param path of the file at its server
+   * @param relative its path below the directory of the list; empty if it is elsewhere
    */
-  static String find(byte[] list, String path) {
+  static String find(byte[] list, String path, String relative) {
     String text = FileText.decode(list).strip();
     Matcher alone = ALONE.matcher(text);
     if (alone.matches()) {
@@ -41,7 +43,15 @@ final class ChecksumList {
     String name = path.substring(path.lastIndexOf('/') + 1);
     List<Line> lines = parse(text);
     // Lists name files by their paths below the list, or where they were when the list was made.
-    List<Line> found = lines.stream().filter(line -> path.endsWith("/" + line.name())).toList();
+    List<Line> tails = lines.stream().filter(line -> path.endsWith("/" + line.name())).toList();
+    String best =
+        tails.stream()
+            .map(Line::name)
+            .max(
+                Comparator.<String, Boolean>comparing(relative::equals)
+                    .thenComparing(String::length))
+            .orElse("");
+    List<Line> found = tails.stream().filter(line -> line.name().equals(best)).toList();
     if (found.isEmpty()) {
       found = lines.stream().filter(line -> line.name().endsWith("/" + name)).toList();
     }

@@ -44,7 +44,7 @@ final class ImageBuild {
   private static final Logger log = LoggerFactory.getLogger(ImageBuild.class);
 
   /** Raise it whenever the same image and options give other bytes. */
-  static final int VERSION = 3;
+  static final int VERSION = 4;
 
   static final String NO_OVERLAY = "none";
 
@@ -118,6 +118,12 @@ final class ImageBuild {
     }
     Manifest manifest = registry.manifest(digest);
     ImageConfig config = registry.config(Objects.requireNonNull(manifest.config()), meter);
+    if (config.platform().isMissing()) {
+      Platform assumed = Platform.parse("platform", request.getPlatform());
+      warnings.add("the image names no platform, so it is taken for " + assumed);
+      config =
+          new ImageConfig(assumed.os(), assumed.architecture(), assumed.variant(), config.config());
+    }
     checkPlatform(config.platform());
     byte[] busybox =
         request.getInit()

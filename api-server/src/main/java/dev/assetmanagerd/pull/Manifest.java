@@ -31,6 +31,7 @@ record Manifest(
       @Nullable Platform platform,
       @Nullable Map<String, String> annotations) {
     Descriptor {
+      platform = platform == null || platform.isMissing() ? null : platform;
       // The digest becomes a part of a URL.
       if (mediaType == null
           || digest == null

@@ -42,6 +42,11 @@ record Platform(@Nullable String os, @Nullable String architecture, @Nullable St
     return new Platform("linux", parts[0], parts.length > 1 ? parts[1] : null);
   }
 
+  /** Tools that push plain files write none. */
+  boolean isMissing() {
+    return Strings.isNullOrEmpty(os) && Strings.isNullOrEmpty(architecture);
+  }
+
   /** Whether this platform runs the programs of another: its own variant, or a lower one. */
   boolean runs(Platform offered) {
     if (!Objects.equals(architecture, offered.architecture)) {

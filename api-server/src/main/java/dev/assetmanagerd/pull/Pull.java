@@ -20,6 +20,7 @@ import java.io.SequenceInputStream;
 import java.net.URI;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 
 /** Fetches one source, and stores it as an asset. Use it once; it blocks. */
@@ -57,7 +58,12 @@ record Pull(
     String checksum = request.getChecksum();
     if (!request.getChecksumsUrl().isEmpty()) {
       try (InputStream list = get(request.getChecksumsUrl())) {
-        checksum = ChecksumList.find(list.readNBytes(MAX_LIST_BYTES), path);
+        String ofList = URI.create(request.getChecksumsUrl()).getPath().replaceFirst("/[^/]*$", "");
+        checksum =
+            ChecksumList.find(
+                list.readNBytes(MAX_LIST_BYTES),
+                path,
+                path.startsWith(ofList + "/") ? path.substring(ofList.length() + 1) : "");
       } catch (IOException e) {
         throw PullErrors.of("checksums_url", e);
       }
@@ -132,7 +138,7 @@ record Pull(
     Manifest manifest = registry.manifest(digest);
     List<Descriptor> layers = manifest.checkedLayers();
     layers.forEach(layer -> requireAllowed(layer.size()));
-    if (manifest.isContainerImage()) {
+    if (manifest.isContainerImage() && !isPlainFile(manifest, registry)) {
       return new ImageBuild(settings, target, request, digest)
           .run(registry, rootfsMetadata(image, digest).build(), meter);
     }
@@ -156,6 +162,17 @@ record Pull(
     try (Fetched file = registry.open(layers.get(0), meter)) {
       return storeFile(file, title.isEmpty() ? image.repository() : title, origin);
     }
+  }
+
+  /**
+   * For registries that take nothing else, tools give a file an image's configuration, but an empty
+   * one.
+   */
+  private boolean isPlainFile(Manifest manifest, RegistryClient registry) throws IOException {
+    Descriptor first = manifest.checkedLayers().get(0);
+    return (!first.mediaType().contains(".tar")
+            || !first.annotation("org.opencontainers.image.title").isEmpty())
+        && registry.config(Objects.requireNonNull(manifest.config()), meter).platform().isMissing();
   }
 
   /** Finds an asset that has the result already, or copies the bytes of one with other names. */

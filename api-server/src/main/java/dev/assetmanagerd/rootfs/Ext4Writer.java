@@ -6,6 +6,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.google.common.base.Splitter;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.image.Ext4Header;
 import java.io.IOException;
 import java.io.Writer;
 import java.nio.file.Files;
@@ -73,15 +74,16 @@ public final class Ext4Writer {
    * Writes an empty file system with few blocks that are not zeros, and returns its file. The init
    * finds it by its label.
    */
-  public static Path writeEmpty(Path directory, long sizeBytes) throws IOException {
+  public static Path writeEmpty(Path directory, long sizeBytes, Ext4Header header)
+      throws IOException {
     if (!canWriteEmpty()) {
       throw new IOException("mke2fs is missing; install the package e2fsprogs");
     }
     Files.writeString(directory.resolve("mke2fs.conf"), CONFIG);
     run(
         directory,
-        "mke2fs -q -F -t ext4 -T default -b 4096 -I 256 -i 16384 -m 0 -L vm-scratch -O has_journal,^resize_inode,sparse_super2 -E lazy_itable_init=1,lazy_journal_init=1,num_backup_sb=0,root_owner=0:0 disk "
-            + sizeBytes / BLOCK_BYTES,
+        "mke2fs -q -F -t ext4 -T default -b 4096 -I 256 -i 16384 -m 0 -L %s -U %s -O has_journal,^resize_inode,sparse_super2 -E lazy_itable_init=1,lazy_journal_init=1,num_backup_sb=0,root_owner=0:0 disk %s"
+            .formatted(header.label(), header.uuid(), sizeBytes / BLOCK_BYTES),
         0);
     return directory.resolve("disk");
   }
@@ -120,10 +122,12 @@ public final class Ext4Writer {
     Files.writeString(directory.resolve("mke2fs.conf"), CONFIG);
     Path image = Files.createFile(directory.resolve("image"));
     UUID uuid = UUID.nameUUIDFromBytes(identity.getBytes(UTF_8));
+    String label =
+        GuestInit.isInstalled(new GuestFiles(tree)) ? " -L " + Ext4Header.INIT_LABEL : "";
     run(
         directory,
-        "mke2fs -q -F -t ext4 -T default -b %s -I %s -N %s -m 0 -J size=%s -U %s -E hash_seed=%s,root_owner=0:0,lazy_journal_init=1 image %sM"
-            .formatted(BLOCK_BYTES, INODE_BYTES, inodes, journalMib, uuid, uuid, mib));
+        "mke2fs -q -F -t ext4 -T default -b %s -I %s -N %s -m 0 -J size=%s -U %s%s -E hash_seed=%s,root_owner=0:0,lazy_journal_init=1 image %sM"
+            .formatted(BLOCK_BYTES, INODE_BYTES, inodes, journalMib, uuid, label, uuid, mib));
     run(directory, "debugfs -w -f script image");
     return image;
   }

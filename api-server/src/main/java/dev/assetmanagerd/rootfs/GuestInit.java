@@ -1,18 +1,19 @@
 package dev.assetmanagerd.rootfs;
 
+import com.google.common.base.Joiner;
 import com.google.common.base.Splitter;
 import com.google.common.base.Strings;
 import com.google.common.io.Resources;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.text.ShellText;
 import java.io.IOException;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /** Installs the resource init.sh, which runs an image's program as "docker run" would. */
 public final class GuestInit {
@@ -48,6 +49,12 @@ public final class GuestInit {
     }
   }
 
+  /** Whether the kernel would start the script. */
+  static boolean isInstalled(GuestFiles files) {
+    Optional<Inode> script = files.file(HOME + "/init");
+    return script.isPresent() && script.equals(files.file(GuestFiles.KERNEL_INIT));
+  }
+
   private static void installScript(GuestFiles files, Program program, byte[] busybox)
       throws IOException {
     GuestUser user =
@@ -62,13 +69,7 @@ public final class GuestInit {
         0755,
         Resources.toByteArray(Resources.getResource(GuestInit.class, "init.sh")));
     files.write(HOME + "/program", settings(program, user));
-    // See start_with_groups in the script.
-    files.write(HOME + "/etc/passwd", "program:x:0:" + user.gid() + "::/:" + HOME + "/sh\n");
-    files.write(
-        HOME + "/etc/group",
-        user.groups().stream()
-            .map(gid -> "g" + gid + ":x:" + gid + ":program\n")
-            .collect(Collectors.joining()));
+
     files.symlink(GuestFiles.KERNEL_INIT, HOME + "/init");
 
     // The root may be read-only, so all mount points must exist. An initramfs needs /run.
@@ -88,35 +89,24 @@ public final class GuestInit {
   static String settings(Program program, GuestUser user) throws BadImageException {
     Map<String, String> variables = program.variables();
     String path = variables.computeIfAbsent("PATH", name -> DEFAULT_PATH);
-    variables.merge("HOME", user.home(), (own, usual) -> own.isEmpty() ? usual : own);
+    variables.remove("HOME", "");
     String settings =
-        """
-        uid=%s gid=%s stop_signal=%s
-        directory=%s
-        path=%s
-        with_arguments() { "$@" %s; }
-        with_variables() { with_hostname %s "$@"; }
-        """
-            .formatted(
-                user.uid(),
-                user.gid(),
-                signal(Strings.nullToEmpty(program.stopSignal())),
-                quoted(Stream.of(program.directory())),
-                quoted(Stream.of(path)),
-                quoted(program.arguments().stream()),
-                quoted(
-                    variables.entrySet().stream()
-                        .map(variable -> variable.getKey() + "=" + variable.getValue())));
+        "uid=%s gid=%s groups='%s' user_home=%s stop_signal=%s directory=%s path=%s\n"
+                .formatted(
+                    user.uid(),
+                    user.gid(),
+                    Joiner.on(' ').join(user.groups()),
+                    ShellText.quoted(user.home()),
+                    signal(Strings.nullToEmpty(program.stopSignal())),
+                    ShellText.quoted(program.directory()),
+                    ShellText.quoted(path))
+            + ShellText.appending("with_entrypoint", program.entrypointWords())
+            + ShellText.appending("with_command", program.commandWords())
+            + ShellText.prepending("image_variables", "usual_variables", variables);
     if (settings.indexOf(0) >= 0) {
       throw new BadImageException("the image's command or variables have a zero byte");
     }
     return settings;
-  }
-
-  private static String quoted(Stream<String> words) {
-    return words
-        .map(word -> "'" + word.replace("'", "'\\''") + "'")
-        .collect(Collectors.joining(" "));
   }
 
   static int signal(String text) throws BadImageException {

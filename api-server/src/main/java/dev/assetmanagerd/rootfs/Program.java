@@ -22,10 +22,17 @@ public record Program(
 
   public static final Program NONE = new Program(null, null, null, null, null, null, null, null);
 
-  /** The entry point, then the command. Docker takes an entry point of one empty word for none. */
   List<String> arguments() {
-    return Stream.concat(words(List.of("").equals(entrypoint) ? null : entrypoint), words(command))
-        .toList();
+    return Stream.concat(entrypointWords().stream(), words(command)).toList();
+  }
+
+  /** Docker takes an entry point of one empty word for none. */
+  List<String> entrypointWords() {
+    return words(List.of("").equals(entrypoint) ? null : entrypoint).toList();
+  }
+
+  List<String> commandWords() {
+    return words(command).toList();
   }
 
   Map<String, String> variables() {

@@ -9,6 +9,7 @@ import dev.assetmanagerd.dev.DevCommand;
 import dev.assetmanagerd.process.Logging;
 import dev.assetmanagerd.process.ProgramVersion;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.IVersionProvider;
@@ -51,7 +52,9 @@ public final class Main implements Callable<Integer> {
     if (arguments.length > 0 && arguments[0].equals(AGENT)) {
       return reporting(root.addSubcommand(AGENT, new AgentCommand()));
     }
-    return CliCommands.addNamedTo(root, arguments) ? reporting(root) : commandLine();
+    // In a VM's command, @FILE is a word like any other.
+    return (CliCommands.addNamedTo(root, arguments) ? reporting(root) : commandLine())
+        .setExpandAtFiles(Stream.of(arguments).noneMatch(word -> word.startsWith("--command")));
   }
 
   /** Returns the program with all its commands. */

@@ -67,7 +67,7 @@ public final class PullFuzzers {
     private ChecksumLists() {}
 
     public static void fuzzerTestOneInput(byte[] input) {
-      allowTypedErrors(() -> HexFormat.of().parseHex(ChecksumList.find(input, "/v1/a")));
+      allowTypedErrors(() -> HexFormat.of().parseHex(ChecksumList.find(input, "/v1/a", "")));
     }
   }
 

@@ -287,7 +287,8 @@ class PlainHttpTest {
       a/b?type=kernel           | -Tdigits                         | 400 | names a channel
       x?type=kernel             | -Tdigits -C5                     | 400 | Content-Range
       x?type=kernel             | -Tdigits -HContent-Encoding:gzip | 400 | Content-Encoding
-      empty?type=rootfs         | -Tdigits                         | 409 | already_exists
+      x?type=kernel             | -T- -HTransfer-Encoding:gzip,chunked | 501 | Transfer-Encoding
+          empty?type=rootfs         | -Tdigits                         | 409 | already_exists
       empty?type=rootfs         | -Tdigits -HIf-None-Match:*       | 412 | already_exists
       """)
   void mistakeIsNamed(String target, String options, int status, String message) throws Exception {

@@ -14,8 +14,13 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
+import java.time.temporal.ChronoUnit;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.commons.compress.compressors.CompressorStreamFactory;
@@ -376,5 +381,87 @@ class PullTest extends PullFixture {
     } finally {
       proxy.destroyForcibly();
     }
+  }
+
+  @Test
+  void gzipMayBePaddedWithZerosButNotWithAnythingElse() throws Exception {
+    byte[] kernel = kernel();
+    Files.write(directory.resolve("k"), kernel);
+    shell(
+        "{ head -c 50 k | gzip; tail -c +51 k | gzip; head -c 70000 /dev/zero; } >padded; { cat padded; echo x; } >garbage");
+
+    assertThat(
+            run(
+                0,
+                "asset pull -o json "
+                    + web.file("/padded", Files.readAllBytes(directory.resolve("padded")))))
+        .contains(sha256(kernel));
+    assertThat(
+            run(
+                8,
+                "asset pull "
+                    + web.file("/garbage", Files.readAllBytes(directory.resolve("garbage")))))
+        .contains("cannot be unpacked");
+  }
+
+  @Test
+  void retryAfterMayBeADate() {
+    Instant ready = Instant.now().plusSeconds(3).truncatedTo(ChronoUnit.SECONDS);
+    String date = DateTimeFormatter.RFC_1123_DATE_TIME.format(ready.atOffset(ZoneOffset.UTC));
+    web.paths.put(
+        "/later",
+        call ->
+            answer(call, Instant.now().isBefore(ready) ? 503 : 200, kernel(), "Retry-After", date));
+
+    run(0, "asset pull http://" + web.host() + "/later");
+
+    assertThat(web.requests)
+        .filteredOn(line -> line.startsWith("/later"))
+        .hasSizeLessThanOrEqualTo(2);
+  }
+
+  @Test
+  void listMayHaveOneNameInSeveralDirectories() {
+    byte[] outer = kernel();
+    byte[] inner = kernel();
+    byte[] list =
+        (sha256(outer) + "  ./a.img\n" + sha256(inner) + "  ./gtk/a.img\n").getBytes(UTF_8);
+
+    run(
+        0,
+        "asset pull "
+            + web.file("/gtk/a.img", outer)
+            + " --checksums "
+            + web.file("/gtk/SUMS", list));
+    run(
+        0,
+        "asset pull "
+            + web.file("/gtk/gtk/a.img", inner)
+            + " --checksums "
+            + web.file("/elsewhere/SUMS", list));
+  }
+
+  @Test
+  void configurationWithoutAPlatformIsAFilesOrAnImages() throws Exception {
+    byte[] kernel = kernel();
+    String manifest =
+        "{\"schemaVersion\": 2, \"config\": {"
+            + web.content("none", "blobs", "config.v1+json", "{}".getBytes(UTF_8))
+            + "}, \"layers\": [{%s}]}";
+    Map.of(
+            "file",
+            web.content("none", "blobs", "layer.v1.tar", kernel)
+                + ", \"annotations\": {\"org.opencontainers.image.title\": \"vmlinux\"}",
+            "image",
+            web.content(
+                "none", "blobs", "layer.v1.tar", new TestLayer().files("sbin/init").bytes()))
+        .forEach(
+            (tag, layer) ->
+                web.file("/v2/none/manifests/" + tag, manifest.formatted(layer).getBytes(UTF_8)));
+
+    assertThat(run(0, "asset pull -o json oci://" + web.host() + "/none:file"))
+        .contains(sha256(kernel));
+    assertThat(run(0, "asset pull oci://" + web.host() + "/none:image"))
+        .contains("names no platform");
   }
 }

@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
+import dev.assetmanagerd.clustertests.client.Sha256Sum;
 import dev.assetmanagerd.s3server.TestJvm;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -16,6 +17,9 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -327,6 +331,125 @@ final class ContainerImageTest {
                 .toList());
   }
 
+  @Test
+  @Order(2)
+  void commandsOfThePageOnSettingsPrintWhatItShows() throws Exception {
+    String[] parts =
+        Files.readString(PROJECT.resolve("docs/operations/vm-settings.md"))
+            .replaceAll("\\b8(\\d{3})\\b", "7$1")
+            .split("```(bash|text)?\n", -1);
+
+    assertThat(run("cd home\n" + parts[1]).replace("\r", "")).endsWith(parts[3]);
+  }
+
+  private static final String MICROVM =
+      """
+    export MACHINE=microvm ASSETMANAGERD_ENDPOINTS=$agent PATH=$project/docs/examples:$PATH
+    jails=$PWD/home/.dev/a1/jails
+    trap '[ $? = 0 ] || tail -n 20 $jails/*/console' EXIT
+    prepare() { assetmanagerd asset prepare kernel initrd $2 --file-name initrd=initrd --target $jails/$1 --shared rootfs.ext4 --empty disk=1GiB "${@:3}" >&2; }
+    await_line() { timeout 200 sh -c 'until grep -Eqs "$1|init: exit|panic" $0; do sleep 0.1; done' $jails/$1/console "$2"; }
+    get() { curl -fs --retry 90 --retry-delay 1 --retry-all-errors -m9 127.0.0.1:$1; }
+    """;
+
+  @Test
+  @Order(6)
+  @Tag("images")
+  void twoVmsOfOneSharedImageHaveTheirOwnSettingsAndOneResumes() throws Exception {
+    StringBuilder text = new StringBuilder();
+    IntStream.range(1, 0x500).forEach(text::appendCodePoint);
+    String secret = text + "{\"a\":\"b\"} it's $(reboot) `id` \\n * ${x}\r\n\n".repeat(1600) + ".";
+    assertThat(Files.size(Files.writeString(work.resolve("secret"), secret)))
+        .isGreaterThan(64 << 10);
+
+    String output =
+        run(
+            MICROVM
+                + """
+      export SECRET=$(<secret)
+      assetmanagerd set create vmlinux=kernel initrd=initrd rootfs.ext4=nginx/stable --shared={vmlinux,initrd,rootfs.ext4} --empty disk=1GiB --id shared
+      assetmanagerd asset prepare shared --target $jails/server -e SECRET --process-one \
+        --command sh -c 'printf %s "$SECRET" >/dev/shm/secret; echo $$ >/dev/shm/pid; exec nginx -g "daemon off;"'
+      prepare job nginx/stable -e SECRET -u www-data -w '/new dir' --entrypoint bash \
+        --command -c 'echo "$(id) $HOME $PWD $0 $(cat /sys/kernel/reboot/type)"; printf %s "$SECRET" | sha256sum; exit 7' @secret
+      qemu-vm boot $jails/server 7061; qemu-vm boot $jails/job 7062
+      [ $jails/server/rootfs.ext4 -ef $jails/job/rootfs.ext4 ]
+      head -c 4 $jails/job/vmlinux | grep -q ELF
+      await_line job 'exit status'; cat $jails/job/console
+      echo "process $(get 7061/dev/shm/pid)"
+      qemu-vm save $jails/server; chown nobody $jails/server/{memory,state}
+      assetmanagerd set publish $jails/server memory state disk --shared memory --vm server
+      kill $(cat $jails/server/pid)
+      clone=${jails/a1/a2}/server
+      assetmanagerd asset prepare vm:server --target $clone --endpoint 127.0.0.1:7193
+      MACHINE=pc qemu-vm resume $clone 7063 2>&1 || echo refused
+      qemu-vm resume $clone 7064
+      get 7064/dev/shm/secret | cmp - secret
+      qemu-vm stop $clone
+      """);
+
+    assertThat(output)
+        .contains(
+            "uid=33(www-data) gid=33(www-data) groups=33(www-data) /var/www /new dir @secret kbd",
+            Sha256Sum.of(work.resolve("secret")),
+            "init: exit status 7",
+            "process 1\n",
+            "a resume needs the disks, the MACHINE",
+            "refused");
+  }
+
+  @Test
+  @Order(7)
+  @Tag("images")
+  void postgresKeepsEveryCommittedRowWhenItsVmIsKilled() throws Exception {
+    assumeThat(System.getenv("ASSETMANAGERD_TEST_POSTGRES")).isNotNull();
+    Files.writeString(
+        work.resolve("commit"),
+        """
+      /usr/lib/postgresql/*/bin/pg_ctl -D /etc/postgresql/*/main -o '-k /tmp -c ssl=off -c shared_buffers=16MB' -t 180 start
+      psql() { /usr/lib/postgresql/*/bin/psql -h /tmp -qAt "$@"; }
+      psql -c 'create table if not exists t (n int)' -c "select 'found ' || count(distinct n) from t"
+      for n in $(seq 500 500 1000000); do
+        echo "insert into t select generate_series($n - 499, $n); select 'committed $n.';"
+      done | psql
+      """);
+
+    // The root's overlay is new in the second boot, so only the mounted disk can have the rows.
+    String output =
+        run(
+            MICROVM
+                + """
+      umoci new --image programs:postgres && umoci raw add-layer --image programs:postgres $ASSETMANAGERD_TEST_POSTGRES
+      umoci config --image programs:postgres --config.cmd bash
+      skopeo copy --quiet --insecure-policy --dest-tls-verify=false oci:programs:postgres docker://$registry/postgres
+      assetmanagerd asset pull $registry/postgres --init --overlay none --id postgres
+      for line in 'committed 20000' 'committed 500'; do
+        prepare db postgres --empty data.img=2GiB -v data.img:/var/lib/postgresql -u postgres --command bash -ec "$(<commit)"
+        qemu-vm boot $jails/db 7065
+        await_line db "$line"; cat $jails/db/console
+        pid=$(<$jails/db/pid) && kill -9 $pid && tail --pid=$pid -s 0.1 -f /dev/null
+        cat $jails/db/console >>consoles && rm $jails/db/{pid,disk,console}
+      done
+      """);
+
+    Matcher rows =
+        Pattern.compile("(?s).*committed (\\d+)\\..*found (\\d+)")
+            .matcher(Files.readString(work.resolve("consoles")));
+    assertThat(rows.lookingAt()).as(output).isTrue();
+    assertThat(Long.parseLong(rows.group(1))).isBetween(20_000L, Long.parseLong(rows.group(2)));
+  }
+
+  @Test
+  @Order(8)
+  void firecrackerBootsTheImageAndResumesTwoClonesOfADiff() throws Exception {
+    assumeThat(run("command -v firecracker || true"))
+        .as("does not apply without firecracker on the PATH")
+        .isNotEmpty();
+
+    assertThat(run("AGENT=$agent $project/docs/examples/firecracker-tour home/.dev/a1/jails"))
+        .contains("first answers 200", "one answers 200", "two answers 200");
+  }
+
   /** Returns a block of the page "Snapshots", after the first one and the given variables. */
   private static String snapshotLines(int block, String variables) throws IOException {
     String[] parts =
@@ -354,7 +477,7 @@ final class ContainerImageTest {
   }
 
   @Test
-  @Order(6)
+  @Order(10)
   void clonesAtAnotherAgentShareTheMemoryButNotTheirWritesAndNeedNoNode() throws Exception {
     runAsNobody(snapshotLines(1, ""));
     write(7081, "/dev/shm/value", "only-in-memory");
@@ -392,7 +515,7 @@ final class ContainerImageTest {
   }
 
   @Test
-  @Order(7)
+  @Order(11)
   @Tag("images")
   void kernelWithoutOverlayfsIsNamedOnTheConsole() throws Exception {
     assertThat(

@@ -71,7 +71,9 @@ final class MainJobTest {
         assertThat(host.listAssets(ListAssetsRequest.getDefaultInstance()).getAssetsList())
             .hasSize(2);
         // The agent is told of one node. It leaves a leader once it has learned the others.
-        await("the agent reports to a follower").atMost(COLLECTED_MAX).until(() -> hasAgentElsewhere(leader));
+        await("the agent reports to a follower")
+            .atMost(COLLECTED_MAX)
+            .until(() -> hasAgentElsewhere(leader));
         cluster.kill(leader);
         assertThat(Sha256Sum.of(prepare(host, vm, "image"))).isEqualTo(content.sha256());
       } finally {
@@ -134,8 +136,10 @@ final class MainJobTest {
 
   private static boolean hasAgentElsewhere(Node node) {
     return PrefetchServiceGrpc.newBlockingStub(node.channel())
-            .listHosts(ListHostsRequest.newBuilder().setHosts("agent").build())
-            .getAgentsList().stream().anyMatch(agent -> agent.getConnected() && !agent.getNodeId().equals(node.id()));
+        .listHosts(ListHostsRequest.newBuilder().setHosts("agent").build())
+        .getAgentsList()
+        .stream()
+        .anyMatch(agent -> agent.getConnected() && !agent.getNodeId().equals(node.id()));
   }
 
   private static Path prepare(

@@ -12,6 +12,7 @@ import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.cli.lease.LeaseCommands;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.set.SettingsFile;
 import io.grpc.Channel;
 import io.grpc.Metadata;
 import io.grpc.Status;
@@ -33,7 +34,7 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "prepare",
     description =
-        "Puts assets into the directory of a VM, on the host of the node that answers the call.")
+        "Puts assets into the directory of a VM, on the host of the agent or node that answers the call.")
 final class PrepareCommand extends ChangeCommand {
   private static final Metadata.Key<String> LEASES =
       Metadata.Key.of("assetmanager-leases", Metadata.ASCII_STRING_MARSHALLER);
@@ -83,7 +84,15 @@ final class PrepareCommand extends ChangeCommand {
       description = "The monitor and its version, for a set that requires one.")
   private String monitor = "";
 
+  @Option(
+      names = "--owner",
+      paramLabel = "UID:GID",
+      description =
+          "The VM's user, which gets the writable files. Default: what the host configures.")
+  private String owner = "";
+
   @Mixin private DiskOptions disks = new DiskOptions();
+  @Mixin private SettingsOptions settings = new SettingsOptions();
   @Mixin private LeaseCommands.SessionOption session = new LeaseCommands.SessionOption();
 
   /** Large assets may have to be copied. */
@@ -94,6 +103,10 @@ final class PrepareCommand extends ChangeCommand {
 
   @Override
   protected int run(NodeClient client) {
+    if (!owner.matches("(\\d+:\\d+)?")) {
+      throw CallFailedException.invalid(
+          "--owner", owner, "must be UID:GID in numbers, such as 1000:1000");
+    }
     for (String name : fileNames) {
       if (!name.matches("[ -~&&[^,]]+")) {
         throw new CallFailedException(
@@ -107,8 +120,8 @@ final class PrepareCommand extends ChangeCommand {
             .setTargetPath(target.toAbsolutePath().toString())
             .setPreparedFor(preparedFor)
             .setMonitor(monitor)
-            .addAllDisks(disks.all())
-            .build();
+            .addAllDisks(disks.all());
+    settings.settings().ifPresent(request::setSettings);
     AtomicReference<Metadata> headers = new AtomicReference<>();
     PrepareAssetsResponse response =
         change(
@@ -118,14 +131,18 @@ final class PrepareCommand extends ChangeCommand {
                     .withInterceptors(
                         MetadataUtils.newCaptureMetadataInterceptor(
                             headers, new AtomicReference<>()))
-                    .prepareAssets(request));
+                    .prepareAssets(request.build()));
     Map<String, String> leases = leases(headers.get());
     List<String> placed =
         ids.stream().map(id -> response.getChannelAssetsOrDefault(id, id)).toList();
-    if (request.getDisksCount() > 0 && response.getFilePathsCount() == 0) {
+    response.getWarningsList().forEach(text -> err().println("warning: " + text));
+    boolean ignoredSettings =
+        request.hasSettings() && !response.containsFilePaths(SettingsFile.NAME);
+    if (ignoredSettings || (request.getDisksCount() > 0 && response.getFilePathsCount() == 0)) {
       throw new CallFailedException(
           Status.Code.FAILED_PRECONDITION,
-          "this host runs an older program, which has placed the assets but ignored --shared, --empty and --extend"
+          "this host runs an older program, which has placed the assets but ignored "
+              + (ignoredSettings ? "the settings of the VM" : "--shared, --empty and --extend")
               + (leases.isEmpty()
                   ? ""
                   : "; it has taken the leases " + String.join(", ", leases.values())));
@@ -160,6 +177,9 @@ final class PrepareCommand extends ChangeCommand {
     Channel with = session.in(channel);
     if (!fileNames.isEmpty()) {
       with = NodeClient.withHeader(with, "assetmanager-target-names", String.join(",", fileNames));
+    }
+    if (!owner.isEmpty()) {
+      with = NodeClient.withHeader(with, "assetmanager-owner", owner);
     }
     if (leaseTtl != null) {
       with =

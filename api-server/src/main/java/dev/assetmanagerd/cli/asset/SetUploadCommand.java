@@ -8,6 +8,7 @@ import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.packing.Packs;
 import dev.assetmanagerd.set.Manifests;
 import dev.assetmanagerd.set.SetUpload;
+import dev.assetmanagerd.set.SettingsFile;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.Manifest;
 import dev.assetmanagerd.set.v1.Pack;
@@ -92,6 +93,10 @@ final class SetUploadCommand extends NewSetCommand {
   @Override
   List<Variant> variants(NodeClient client) throws IOException {
     Map<String, SetFile.Builder> files = listed();
+    require(
+        snapshot || !files.containsKey(SettingsFile.NAME),
+        "DIR: %s may hold secrets; remove it, or add --snapshot",
+        SettingsFile.NAME);
     Variant described =
         files.remove(Manifests.FILE_NAME) == null ? Variant.getDefaultInstance() : described();
     for (SetFile was : described.getFilesList()) {
@@ -181,7 +186,7 @@ final class SetUploadCommand extends NewSetCommand {
     Path path = directory.resolve(Manifests.FILE_NAME);
     require(Files.size(path) <= MAX_MANIFEST_BYTES, "%s: is larger than 1 MiB", path);
     try {
-      Manifest manifest = Manifests.read(FileText.decode(Files.readAllBytes(path)));
+      Manifest manifest = ManifestFile.read(FileText.decode(Files.readAllBytes(path)));
       int count = manifest.getVariantsCount();
       require(count == 1, "%s: has %d variants; a directory holds one", path, count);
       if (manifest.getVariants(0).getFilesCount() > 0) { // it may have only requirements

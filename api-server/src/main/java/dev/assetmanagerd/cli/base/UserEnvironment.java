@@ -1,7 +1,7 @@
 package dev.assetmanagerd.cli.base;
 
-import com.google.common.base.Strings;
 import java.nio.file.Path;
+import java.util.Optional;
 
 /** The variables of the user's shell that are not the default of an option. */
 public final class UserEnvironment {
@@ -9,7 +9,11 @@ public final class UserEnvironment {
 
   /** Empty if the variable is not set. */
   public static String get(String name) {
-    return Strings.nullToEmpty(System.getenv(name));
+    return find(name).orElse("");
+  }
+
+  public static Optional<String> find(String name) {
+    return Optional.ofNullable(System.getenv(name));
   }
 
   /** Expands a leading {@code ~/}, as a shell would. */

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.host.prepare;
 
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
 import dev.assetmanagerd.call.Answers;
@@ -95,6 +96,7 @@ final class AssetPlacer {
     }
     List<Asset> assets = layout.assets();
     List<PlacementItem> items = new ArrayList<>(layout.manifest.stream().toList());
+    GuestSetup guest;
     call.scope()
         .doing("the bytes of the assets are being fetched to this host", files.timeLeft(assets));
     try (FetchedFiles fetched =
@@ -108,11 +110,17 @@ final class AssetPlacer {
       for (int i = 0; i < assets.size(); i++) {
         items.add(layout.entries.get(i).item(fetched.path(i)));
       }
-      layout.emptyDisks.forEach((name, bytes) -> items.add(emptyDisks.item(name, bytes)));
+      guest = new GuestSetup(call.request(), layout, fetched);
+      layout.emptyDisks.forEach(
+          (name, bytes) -> items.add(emptyDisks.item(name, bytes, guest.isMounted(name))));
+      if (call.request().hasSettings()) {
+        items.add(guest.settings());
+      }
       for (int i = 0; i < assets.size(); i++) {
         Asset asset = assets.get(i);
         if (layout.entries.get(i).isMember()) {
-          continue; // a set has only the files that it lists
+          layout.metadataOfMember(layout.entries.get(i)).ifPresent(items::add);
+          continue;
         }
         Optional<PlacementSource> metadata =
             fetched.companion(i).or(layout.entries.get(i).named()::metadata);
@@ -141,7 +149,7 @@ final class AssetPlacer {
     call.scope().done();
     failPoints.hit(FailPoint.PREPARE_AFTER_PLACE);
     Answers.checkAwaited();
-    return layout.response(call.directory().path(), items);
+    return layout.response(call.directory().path(), items).addAllWarnings(guest.warnings).build();
   }
 
   /**
@@ -211,7 +219,10 @@ final class AssetPlacer {
     boolean signed =
         uses.stream().anyMatch(entry -> signatures.policy().covers(entry.named().asset(), asset));
     // A monitor that runs as root can write to a shared file. The cache notices that by itself.
-    boolean exposed = uses.stream().anyMatch(entry -> entry.isMember() && entry.file().getShared());
+    boolean exposed =
+        uses.stream()
+            .anyMatch(
+                entry -> entry.file().getShared() && (entry.isMember() || isVerifiableDisk(asset)));
     if (files.isCached(asset) || !(signed || exposed)) {
       return files.hold(asset, timeout, signed);
     }
@@ -222,5 +233,11 @@ final class AssetPlacer {
     } finally {
       lasting.detach(callers);
     }
+  }
+
+  private static boolean isVerifiableDisk(Asset asset) {
+    return !asset.getChecksum().isEmpty()
+        && (asset.getType() == AssetType.ASSET_TYPE_ROOTFS
+            || asset.getType() == AssetType.ASSET_TYPE_DISK_IMAGE);
   }
 }

@@ -1,9 +1,13 @@
 package dev.assetmanagerd.host.prepare;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.google.common.cache.CacheBuilder;
 import com.google.common.io.MoreFiles;
 import com.google.common.io.RecursiveDeleteOption;
+import com.google.common.primitives.Longs;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.image.Ext4Header;
 import dev.assetmanagerd.rootfs.Ext4Writer;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.place.PlacementItem;
@@ -17,35 +21,54 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.UUID;
 
-/** Formats one disk for each size, and keeps its few blocks in memory. Thread-safe. */
+/** Formats each kind of empty disk once, and keeps its few blocks in memory. Thread-safe. */
 final class EmptyDisks {
   private static final int MAX_KEPT_BYTES = 32 << 20;
 
-  private final Map<Long, PlacementSource.OfBlocks> formatted =
+  private record Kind(long sizeBytes, Ext4Header header) {}
+
+  private final Map<Kind, PlacementSource.OfBlocks> formatted =
       CacheBuilder.newBuilder()
           .concurrencyLevel(1)
           .maximumWeight(MAX_KEPT_BYTES)
-          .<Long, PlacementSource.OfBlocks>weigher((size, disk) -> disk.dataBytes())
+          .<Kind, PlacementSource.OfBlocks>weigher((kind, disk) -> disk.dataBytes())
           .build()
           .asMap();
 
-  PlacementItem item(String name, long sizeBytes) {
-    PlacementSource.OfBlocks disk = formatted.get(sizeBytes); // does not wait for another size
+  static UUID uuidOfVolume(String name) {
+    return UUID.nameUUIDFromBytes(("volume " + name).getBytes(UTF_8));
+  }
+
+  /**
+   * @param volume whether the VM's settings mount it
+   */
+  PlacementItem item(String name, long sizeBytes, boolean volume) {
+    Kind kind =
+        new Kind(
+            sizeBytes,
+            volume
+                ? new Ext4Header(uuidOfVolume(name), Ext4Header.VOLUME_LABEL)
+                : new Ext4Header(
+                    UUID.nameUUIDFromBytes(Longs.toByteArray(sizeBytes)),
+                    Ext4Header.SCRATCH_LABEL));
+    PlacementSource.OfBlocks disk = formatted.get(kind); // does not wait for another size
     return new PlacementItem(
-        disk != null ? disk : formatted.computeIfAbsent(sizeBytes, EmptyDisks::format),
+        disk != null ? disk : formatted.computeIfAbsent(kind, EmptyDisks::format),
         name,
         PlacementMode.COPY,
         false,
         0,
-        "an empty disk of " + sizeBytes + " bytes");
+        "an empty disk of " + sizeBytes + " bytes" + (volume ? " that the settings mount" : ""));
   }
 
-  private static PlacementSource.OfBlocks format(long sizeBytes) {
+  private static PlacementSource.OfBlocks format(Kind kind) {
+    long sizeBytes = kind.sizeBytes();
     try {
       Path directory = Files.createTempDirectory("assetmanagerd-disk");
       try {
-        return read(Ext4Writer.writeEmpty(directory, sizeBytes), sizeBytes);
+        return read(Ext4Writer.writeEmpty(directory, sizeBytes, kind.header()), sizeBytes);
       } finally {
         MoreFiles.deleteRecursively(directory, RecursiveDeleteOption.ALLOW_INSECURE);
       }

@@ -43,6 +43,15 @@ final class FileNames {
     return asset.getId().equals(assetOfName.get(file)) ? file : claim(file, asset);
   }
 
+  /** The name of the metadata of a set's file. */
+  static String metadataOf(String file) {
+    return file.equals(ROOTFS_FILE) ? METADATA_FILE : file + "." + METADATA_FILE;
+  }
+
+  boolean isClaimed(String name) {
+    return assetOfName.containsKey(name);
+  }
+
   @CanIgnoreReturnValue
   String claim(String name, Asset asset) {
     String other = assetOfName.putIfAbsent(name, asset.getId());

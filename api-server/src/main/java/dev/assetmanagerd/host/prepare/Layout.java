@@ -1,5 +1,7 @@
 package dev.assetmanagerd.host.prepare;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.google.common.collect.Iterables;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
@@ -13,6 +15,7 @@ import dev.assetmanagerd.host.prepare.AssetSource.Found;
 import dev.assetmanagerd.set.HostFacts;
 import dev.assetmanagerd.set.Manifests;
 import dev.assetmanagerd.set.SetContent;
+import dev.assetmanagerd.set.SettingsFile;
 import dev.assetmanagerd.set.v1.Manifest;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.Variant;
@@ -29,6 +32,8 @@ import java.util.Optional;
 
 /** The files that one call asks for: those of its assets, of its set, and its disks. */
 final class Layout {
+  private static final int MAX_NAME_BYTES = 255;
+
   /**
    * The file of an asset.
    *
@@ -89,7 +94,7 @@ final class Layout {
       HostFacts host,
       AssetSource source) {
     this.found = found;
-    this.hasDisks = request.getDisksCount() > 0;
+    this.hasDisks = request.getDisksCount() > 0 || request.hasSettings();
     for (int i = 0; i < found.size(); i++) {
       if (Fields.isChannel(request.getAssetIds(i))) {
         channelAssets.put(request.getAssetIds(i), found.get(i).asset().getId());
@@ -114,6 +119,10 @@ final class Layout {
       }
     }
     request.getDisksList().forEach(this::addDisk);
+    if (request.hasSettings()) { // they replace those of a snapshot
+      entries.removeIf(
+          entry -> entry.isMember() && entry.file().getName().equals(SettingsFile.NAME));
+    }
   }
 
   private void addAsset(Found named, PlacementMode mode) {
@@ -209,12 +218,27 @@ final class Layout {
     entries.set(at, new Entry(entry.named(), entry.asset(), file, entry.placedAs()));
   }
 
+  /** The metadata of a pulled image in a set, unless another file may have its name. */
+  Optional<PlacementItem> metadataOfMember(Entry entry) {
+    String name = FileNames.metadataOf(entry.file().getName());
+    if (names.isClaimed(name)
+        || emptyDisks.containsKey(name)
+        || name.getBytes(UTF_8).length > MAX_NAME_BYTES) {
+      return Optional.empty();
+    }
+    return entry.named().members().stream()
+        .filter(member -> member.asset().getId().equals(entry.asset().getId()))
+        .flatMap(member -> member.metadata().stream())
+        .findAny()
+        .map(json -> new PlacementItem(json, name, PlacementMode.COPY));
+  }
+
   /** In the order of the entries. */
   List<Asset> assets() {
     return entries.stream().map(Entry::asset).toList();
   }
 
-  PrepareAssetsResponse response(Path directory, List<PlacementItem> placed) {
+  PrepareAssetsResponse.Builder response(Path directory, List<PlacementItem> placed) {
     PrepareAssetsResponse.Builder response =
         PrepareAssetsResponse.newBuilder().putAllChannelAssets(channelAssets);
     found.stream()
@@ -229,6 +253,6 @@ final class Layout {
               response.putFilePaths(
                   item.fileName(), directory.resolve(item.fileName()).toString()));
     }
-    return response.build();
+    return response;
   }
 }

@@ -6,6 +6,7 @@ import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.PrepareHeaders;
 import dev.assetmanagerd.lease.LeaseLimits;
+import dev.assetmanagerd.set.SettingsFile;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -27,6 +28,9 @@ public final class PrepareRequests {
       throw ApiErrors.invalid(
           "disks",
           "has " + request.getDisksCount() + " entries; at most " + MAX_DISKS + " are allowed");
+    }
+    if (request.hasSettings()) {
+      SettingsFile.check(request.getSettings());
     }
     Set<String> names = new HashSet<>();
     for (Disk disk : request.getDisksList()) {

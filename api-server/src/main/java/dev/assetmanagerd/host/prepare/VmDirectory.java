@@ -78,6 +78,12 @@ public final class VmDirectory {
     try {
       placement.checkTarget(target);
     } catch (PlacementException e) {
+      if (e.reason() == PlacementException.Reason.OUTSIDE_ROOTS) {
+        throw ApiErrors.permissionDenied(
+            "target_path: "
+                + e.getMessage()
+                + "; those are the PREPARE_ROOTS of the node or agent that got the call. On a host with an agent, call the agent: --endpoint 127.0.0.1:8093");
+      }
       throw refused(e);
     }
   }

@@ -6,7 +6,12 @@ import dev.assetmanagerd.storage.http.HttpExchanges.Answer;
 import dev.assetmanagerd.storage.http.HttpSourceException.Kind;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
+import java.time.Clock;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.format.DateTimeFormatter;
+import java.time.format.DateTimeParseException;
+import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -43,9 +48,8 @@ final class Retries {
       long pause = pauseNanos(retries);
       try {
         Answer answer = attempt.send();
-        String wanted = answer.header("Retry-After");
-        if (patient && wanted.matches("\\d{1,9}")) {
-          pause = Math.max(pause, TimeUnit.SECONDS.toNanos(Long.parseLong(wanted)));
+        if (patient && answer.isBusy()) {
+          pause = Math.max(pause, TimeUnit.SECONDS.toNanos(wantedSeconds(answer)));
         }
         if (!answer.isBusy() || last || end - System.nanoTime() < pause) {
           return answer;
@@ -60,6 +64,29 @@ final class Retries {
         }
       }
       sleep(pause);
+    }
+  }
+
+  /** Retry-After has seconds or a date. A date is by the server's clock. */
+  private static long wantedSeconds(Answer answer) {
+    String wanted = answer.header("Retry-After");
+    if (wanted.matches("\\d{1,9}")) {
+      return Long.parseLong(wanted);
+    }
+    return date(wanted)
+        .map(
+            then ->
+                Duration.between(
+                        date(answer.header("Date")).orElseGet(Clock.systemUTC()::instant), then)
+                    .toSeconds())
+        .orElse(0L);
+  }
+
+  private static Optional<Instant> date(String text) {
+    try {
+      return Optional.of(DateTimeFormatter.RFC_1123_DATE_TIME.parse(text, Instant::from));
+    } catch (DateTimeParseException e) {
+      return Optional.empty();
     }
   }
 

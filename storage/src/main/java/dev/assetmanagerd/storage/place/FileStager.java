@@ -267,7 +267,9 @@ final class FileStager {
   private @Nullable Made stageOwn(
       PlacementItem item, PlacementSource.OfFile file, Inode source, @Nullable Inode existing)
       throws IOException {
-    if (existing != null && isGuestsOwn(existing) && isSameContent(file, source, existing, true)) {
+    if (existing != null
+        && isGuestsOwn(existing, access.permissions())
+        && isSameContent(file, source, existing, true)) {
       return null;
     }
     return create(
@@ -282,9 +284,9 @@ final class FileStager {
    * Returns whether a file belongs to the guest alone. If it had other links, writes would change
    * those, too.
    */
-  private boolean isGuestsOwn(Inode existing) {
+  private boolean isGuestsOwn(Inode existing, Set<PosixFilePermission> permissions) {
     return existing.links() == 1
-        && existing.permissions().equals(access.permissions())
+        && existing.permissions().equals(permissions)
         && access.owner().map(existing::isOf).orElse(true);
   }
 
@@ -309,9 +311,12 @@ final class FileStager {
       PlacementSource.OfBytes source, PlacementItem item, @Nullable Inode existing)
       throws IOException {
     boolean writable = item.mode() == PlacementMode.COPY;
-    Set<PosixFilePermission> permissions = writable ? access.permissions() : READ_ONLY;
+    Set<PosixFilePermission> permissions =
+        item.secret() ? SecretBlobs.OWNER_WRITES : writable ? access.permissions() : READ_ONLY;
     if (existing != null
-        && (writable ? isGuestsOwn(existing) : existing.permissions().equals(permissions))
+        && (writable
+            ? isGuestsOwn(existing, permissions)
+            : existing.permissions().equals(permissions))
         && existing.attributes().isRegularFile()
         && existing.size() == source.bytes().length
         && Arrays.equals(read(existing.path(), source.bytes().length + 1), source.bytes())) {

@@ -1,0 +1,136 @@
+package dev.assetmanagerd.host.prepare;
+
+import com.google.common.collect.Sets;
+import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.api.v1.Mount;
+import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
+import dev.assetmanagerd.api.v1.VmSettings;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.image.Ext4Header;
+import dev.assetmanagerd.set.SettingsFile;
+import dev.assetmanagerd.storage.place.PlacementItem;
+import dev.assetmanagerd.storage.place.PlacementMode;
+import dev.assetmanagerd.storage.place.PlacementSource;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+
+/** Matches a VM's settings and disks with what the init in its image can do. For one call. */
+final class GuestSetup {
+  final List<String> warnings = new ArrayList<>();
+
+  private final PrepareAssetsRequest request;
+  private final Layout layout;
+
+  /** By file name. Only the files that matter are read. */
+  private final Map<String, Ext4Header> headers = new TreeMap<>();
+
+  GuestSetup(PrepareAssetsRequest request, Layout layout, FetchedFiles fetched) throws IOException {
+    this.request = request;
+    this.layout = layout;
+    for (int i = 0; i < layout.entries.size(); i++) {
+      Layout.Entry entry = layout.entries.get(i);
+      String name = entry.file().getName();
+      boolean extended = entry.file().getExtendToBytes() > entry.file().getSizeBytes();
+      if (extended || request.hasSettings()) {
+        Ext4Header.of(fetched.path(i)).ifPresent(header -> headers.put(name, header));
+      }
+      if (extended
+          && (hasInit(name) || !entry.asset().getBuildId().isEmpty())
+          && headers.containsKey(name)) {
+        warnings.add(
+            "%s is longer now, but its file system is not, and the init of a pulled image does not grow it; run resize2fs on the file, pull the image with --free-space, or use --shared with --empty"
+                .formatted(ApiErrors.quoted(name)));
+      }
+    }
+  }
+
+  private boolean hasInit(String file) {
+    return headers.containsKey(file) && headers.get(file).label().equals(Ext4Header.INIT_LABEL);
+  }
+
+  boolean isMounted(String file) {
+    return request.getSettings().getMountsList().stream()
+        .anyMatch(mount -> mount.getDisk().equals(file));
+  }
+
+  /** Returns the file with the settings. */
+  PlacementItem settings() {
+    checkImage();
+    if (layout.entries.stream().anyMatch(entry -> entry.file().getSecret())) {
+      warnings.add(
+          "the settings apply only to a boot; a VM that resumes keeps those that it has booted with");
+    }
+    VmSettings settings = request.getSettings();
+    byte[] bytes =
+        SettingsFile.write(
+            settings, settings.getMountsList().stream().map(this::forGuest).toList());
+    return new PlacementItem(
+        new PlacementSource.OfBytes(SettingsFile.NAME, bytes),
+        SettingsFile.NAME,
+        PlacementMode.COPY,
+        true,
+        0,
+        "");
+  }
+
+  /** Without a root file system in the call, the caller may have placed it in another way. */
+  private void checkImage() {
+    if (headers.keySet().stream().anyMatch(this::hasInit)) {
+      return;
+    }
+    for (Layout.Entry entry : layout.entries) {
+      if (entry.asset().getType() == AssetType.ASSET_TYPE_ROOTFS
+          && !isMounted(entry.file().getName())) {
+        throw ApiErrors.failedPrecondition(
+            "settings: the image %s has no init that reads them; pull it again with --init. An image whose command is systemd or /sbin/init cannot have settings"
+                .formatted(ApiErrors.quoted(entry.asset().getId())));
+      }
+    }
+    warnings.add(
+        "no file of this call has an init that reads the settings; boot an image that was pulled with --init");
+  }
+
+  /** The guest sees no file names, and the order of its disks depends on the monitor. */
+  private Mount forGuest(Mount mount) {
+    String disk = mount.getDisk();
+    if (layout.emptyDisks.containsKey(disk)) {
+      return mount.toBuilder().setDisk("UUID=" + EmptyDisks.uuidOfVolume(disk)).build();
+    }
+    if (disk.matches("(/dev/|LABEL=|UUID=).+")) {
+      return mount;
+    }
+    Ext4Header header = headers.get(disk);
+    if (header == null) {
+      throw ApiErrors.invalid(
+          "settings.mounts.disk",
+          disk,
+          "must be one of this call's disks with an ext4, %s, or else /dev/NAME, LABEL=TEXT or UUID=TEXT; a VM cannot mount a directory of its host"
+              .formatted(Sets.union(headers.keySet(), layout.emptyDisks.keySet())));
+    }
+    long same =
+        Stream.concat(
+                headers.values().stream().map(Ext4Header::uuid),
+                layout.emptyDisks.keySet().stream()
+                    .filter(this::isMounted)
+                    .map(EmptyDisks::uuidOfVolume))
+            .filter(header.uuid()::equals)
+            .count();
+    if (same > 1) {
+      throw ApiErrors.invalid(
+          "settings.mounts.disk",
+          disk,
+          "has the UUID of another disk of this call; name it as /dev/NAME");
+    }
+    boolean shared =
+        layout.entries.stream()
+            .anyMatch(entry -> entry.file().getName().equals(disk) && entry.file().getShared());
+    return mount.toBuilder()
+        .setDisk("UUID=" + header.uuid())
+        .setReadOnly(mount.getReadOnly() || shared)
+        .build();
+  }
+}

@@ -1,0 +1,45 @@
+package dev.assetmanagerd.image;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Optional;
+import java.util.UUID;
+
+/** What the superblock of an ext2, ext3 or ext4 says about its identity. */
+public record Ext4Header(UUID uuid, String label) {
+  /** A root file system whose init reads a VM's settings. */
+  public static final String INIT_LABEL = "vm-init";
+
+  /** An empty disk that the init lays over a read-only root. */
+  public static final String SCRATCH_LABEL = "vm-scratch";
+
+  /** An empty disk that a VM's settings mount. */
+  public static final String VOLUME_LABEL = "vm-volume";
+
+  private static final int MAGIC_AT = 1080;
+  private static final short MAGIC = 0x53EF;
+  private static final int UUID_AT = 1128;
+  private static final int LABEL_AT = 1144;
+  private static final int LABEL_BYTES = 16;
+
+  /** Empty if the file has no such file system. */
+  public static Optional<Ext4Header> of(Path file) throws IOException {
+    try (InputStream in = Files.newInputStream(file)) {
+      ByteBuffer head = ByteBuffer.wrap(in.readNBytes(LABEL_AT + LABEL_BYTES));
+      if (head.limit() < LABEL_AT + LABEL_BYTES || head.getShort(MAGIC_AT) != MAGIC) {
+        return Optional.empty();
+      }
+      byte[] label = new byte[LABEL_BYTES];
+      head.get(LABEL_AT, label);
+      return Optional.of(
+          new Ext4Header(
+              new UUID(head.getLong(UUID_AT), head.getLong(UUID_AT + 8)),
+              new String(label, UTF_8).replace("\0", "")));
+    }
+  }
+}

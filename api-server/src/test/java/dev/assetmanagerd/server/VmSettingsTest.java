@@ -1,0 +1,261 @@
+package dev.assetmanagerd.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assumptions.assumeThat;
+
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
+import dev.assetmanagerd.pull.Busybox;
+import dev.assetmanagerd.rootfs.Ext4Writer;
+import dev.assetmanagerd.rootfs.TestLayer;
+import dev.assetmanagerd.rootfs.TestShell;
+import dev.assetmanagerd.set.SettingsFile;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.StringWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.slf4j.LoggerFactory;
+
+/** What a host does with a VM's settings and its pulled image. ContainerImageTest boots them. */
+@Tag("slow")
+class VmSettingsTest extends SnapshotFixture {
+  private static final String SECRET = "hunter2-of-this-vm";
+  private static final String SETTINGS = ", 'settings': {'env': {'PASSWORD': '" + SECRET + "'}}";
+
+  private final TestWeb web = new TestWeb();
+
+  VmSettingsTest() throws IOException {}
+
+  @Override
+  Map<String, String> nodeOptions() {
+    return Map.of(
+        "PULL_HOSTS",
+        web.host(),
+        "HTTP_SOURCE_ALLOW_PRIVATE",
+        "true",
+        "HTTP_SOURCE_ALLOW_PLAIN",
+        "true",
+        "BUILDER_FREE_SPACE",
+        "1MiB");
+  }
+
+  @BeforeAll
+  void pullImages() throws Exception {
+    try (web) {
+      assumeThat(Busybox.isInstalled() && Ext4Writer.problem().isEmpty()).isTrue();
+      web.image("app", System.getProperty("os.arch"), new TestLayer().files("sbin/init").bytes());
+      node.run("asset", "pull", "oci://" + web.host() + "/app", "--init", "--id=app");
+      node.run("asset", "pull", "oci://" + web.host() + "/app", "--id=bare");
+    }
+    ok(create("set", "{'name': 'rootfs.ext4', 'assetId': 'app', 'shared': true}"));
+  }
+
+  @Test
+  void settingsReachOnlyTheVmsUserAndItsSnapshots() throws Exception {
+    TestAgent agent = agent("secret", ROOMY);
+    var root = (ch.qos.logback.classic.Logger) LoggerFactory.getLogger("dev.assetmanagerd");
+    ListAppender<ILoggingEvent> log = new ListAppender<>();
+    var level = root.getLevel();
+    log.start();
+    root.setLevel(ch.qos.logback.classic.Level.DEBUG);
+    root.addAppender(log);
+    try {
+      ok(
+          prepare(
+              agent,
+              "set",
+              "vm",
+              SETTINGS + ", 'preparedFor': 'vm'",
+              "Assetmanager-Lease-Ttl",
+              "1h",
+              "Idempotency-Key",
+              "k"));
+      for (String wrong :
+          List.of(
+              "'env': ['A=%s']",
+              "'env': {'A=%s': ''}", "'command': '%s'", "'command': ['%s\\u0000']")) {
+        assertThat(
+                prepare(agent, "set", "other", ", 'settings': {" + wrong.formatted(SECRET) + "}")
+                    .statusCode())
+            .isEqualTo(400);
+      }
+    } finally {
+      root.detachAppender(log);
+      root.setLevel(level);
+    }
+
+    assertThat(List.copyOf(log.list))
+        .isNotEmpty()
+        .noneMatch(line -> (line.getFormattedMessage() + line.getKeyValuePairs()).contains(SECRET));
+    assertThat(
+            TestShell.run(
+                directory, "grep -rls " + SECRET + " node secret | xargs stat -c '%a %n' || true"))
+        .isEqualTo("600 secret/jails/vm/vm-settings.img\n");
+    memory(agent, bytes(1, PAGE));
+    assertThat(store(agent, "paused", MEMORY)).doesNotContain("warnings");
+    ok(agent.prepare("paused"));
+    assertThat(agent.lastVm().resolve(SettingsFile.NAME)).content().contains(SECRET);
+    assertThat(prepare(agent, "paused", "again", ", 'settings': {}").body())
+        .contains("only to a boot");
+    assertThat(vm(agent, "again/" + SettingsFile.NAME)).content().doesNotContain(SECRET);
+  }
+
+  @Test
+  void settingsThatCannotWorkAreRefusedAndLeaveNothing() throws Exception {
+    TestAgent agent = agent("refusing", ROOMY);
+    Map<String, String> wrong =
+        Map.of(
+            "'env': {'BIG': '" + "x".repeat(128 << 10) + "'}",
+            "BIG",
+            "'entrypoint': ['']",
+            "settings.command",
+            "'user': 'a b'",
+            "USER:GROUP",
+            "'workingDir': 'app'",
+            "absolute",
+            "'mounts': [{'disk': '/srv/data', 'path': '/data'}]",
+            "directory of its host",
+            "'mounts': [{'disk': '/dev/vdb', 'path': '/a'}, {'disk': '/dev/vdc', 'path': '/a/'}]",
+            "another disk");
+
+    for (var one : wrong.entrySet()) {
+      assertThat(prepare(agent, "app", "vm", ", 'settings': {" + one.getKey() + "}").body())
+          .contains("invalid_argument", one.getValue());
+    }
+    assertThat(prepare(agent, "bare", "vm", SETTINGS).body())
+        .contains("failed_precondition", "--init");
+    assertThat(vm(agent, "vm")).doesNotExist();
+  }
+
+  @Test
+  void commandLinePassesTextAsItIs() throws Exception {
+    Path file =
+        Files.writeString(
+            directory.resolve("env"), "\uFEFF# comment\r\nA=first\r\n\r\n B=\"b\" # c\r\n");
+    Path vm = directory.resolve("node/jails/text");
+
+    assertThat(
+            run(
+                "asset",
+                "prepare",
+                "app",
+                "--target=" + vm,
+                "--env-file=" + file,
+                "-e",
+                "A=it's\n$(id)",
+                "--command",
+                "--help",
+                "@" + file,
+                "",
+                "${sys:user.name}"))
+        .contains(SettingsFile.NAME);
+
+    assertThat(
+            TestShell.run(
+                vm,
+                "kernel_variables() { printf '[%s]' \"$@\"; }; . ./vm-settings.img; with_command own_variables"))
+        .isEqualTo("[A=it's\n$(id)][B=\"b\" # c][--help][@" + file + "][][${sys:user.name}]");
+    assertThat(run("set", "upload", vm.toString())).contains("may hold secrets");
+  }
+
+  @Test
+  void extendedImageGetsAWarningThatNamesTheWay() {
+    assertThat(
+            run(
+                "asset",
+                "prepare",
+                "app",
+                "--target=" + directory.resolve("node/jails/long"),
+                "--extend=rootfs.ext4=4GiB"))
+        .contains("warning:", "--free-space");
+  }
+
+  @Test
+  void pulledImageHasItsMetadataInASetAlsoWithoutTheCluster() throws Exception {
+    TestAgent agent = agent("metadata", ROOMY);
+    ok(prepare(agent, "set", "online", ""));
+    soon(() -> assertThat(agent.savedIds()).contains("set", "app"));
+    cutOff(agent);
+    ok(prepare(agent, "set", "offline", ""));
+
+    assertThat(vm(agent, "online/metadata.json")).content().contains("original_image");
+    assertThat(vm(agent, "offline/metadata.json")).content().contains("original_image");
+  }
+
+  @Test
+  void sharedDiskThatAVmHasWrittenToIsNotLinkedAgain() throws Exception {
+    byte[] disk = upload("base", 8 * PAGE, "--type=rootfs");
+    TestAgent agent = agent("written");
+    String shared = ", 'disks': [{'name': 'rootfs.ext4', 'shared': true}]";
+    ok(prepare(agent, "base", "first", shared));
+    writeAsRoot(vm(agent, "first/rootfs.ext4"));
+
+    ok(prepare(agent, "base", "second", shared));
+    assertThat(vm(agent, "second/rootfs.ext4")).hasBinaryContent(disk);
+
+    writeAsRoot(blob(asset("base")));
+    assertThat(
+            run(
+                "asset",
+                "prepare",
+                "base",
+                "--shared=rootfs.ext4",
+                "--target=" + directory.resolve("node/jails/third")))
+        .contains("error", "checksum");
+  }
+
+  private static void writeAsRoot(Path file) throws IOException {
+    assertThat(file.toFile().setWritable(true)).isTrue();
+    write(file, PAGE, bytes(9, PAGE));
+    assertThat(file.toFile().setWritable(false)).isTrue();
+  }
+
+  @Test
+  void prepareAtANodeMentionsTheAgent() {
+    assertThat(run("asset", "prepare", "app", "--target=" + directory.resolve("agent/jails/vm")))
+        .contains("call the agent", "8093");
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      quoteCharacter = '`',
+      textBlock =
+          """
+      {'name': 'a',}                     | line 2, column 15               | comma too many
+      {'name': 'a'},                     | line 2, column 16               | comma too many
+      {'name': 'a', 'sizeBytes': '1GiB'} | variants[0].files[0].sizeBytes  | 1073741824
+      {'name': 'a', 'size': 1}           | variants[0].files[0].size       | sizeBytes
+      """)
+  void mistakeInSetJsonHasAPlaceAndARemedy(
+      String file, String place, String remedy, @TempDir Path set) throws IOException {
+    Files.writeString(
+        set.resolve("set.json"),
+        ("{'variants': [{'files': [\n" + file + "]}]}").replace('\'', '"'));
+
+    assertThat(run("set", "upload", set.toString())).contains("set.json", place, remedy);
+  }
+
+  /** Returns all output of a command at the node. */
+  private String run(String... words) {
+    List<String> line = new ArrayList<>(List.of(words));
+    line.add(2, "--endpoint=127.0.0.1:" + node.port);
+    String[] arguments = line.toArray(String[]::new);
+    StringWriter all = new StringWriter();
+    Main.commandLineFor(arguments)
+        .setOut(new PrintWriter(all))
+        .setErr(new PrintWriter(all))
+        .execute(arguments);
+    return all.toString();
+  }
+}
