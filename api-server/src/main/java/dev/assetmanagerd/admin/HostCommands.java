@@ -2,7 +2,6 @@ package dev.assetmanagerd.admin;
 
 import dev.assetmanagerd.cli.CliCommands;
 import dev.assetmanagerd.doctor.DoctorCommand;
-import dev.assetmanagerd.setup.Backups;
 import picocli.CommandLine;
 
 /** The commands that work on this host. */
@@ -19,7 +18,7 @@ public final class HostCommands {
 
   /** Adds the commands for backups. Some of them need no running node. */
   public static void addBackupsTo(CommandLine root) {
-    CliCommands.addBackupsTo(root, Backups::readFile)
+    CliCommands.addBackupsTo(root, BackupReading::readFile)
         .addSubcommand("restore", new BackupRestoreCommand());
   }
 }

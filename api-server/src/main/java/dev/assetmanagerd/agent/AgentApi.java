@@ -23,7 +23,7 @@ import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.host.prepare.Preparation;
 import dev.assetmanagerd.lease.v1.AcquireLeasesRequest;
 import dev.assetmanagerd.lease.v1.ReleaseHolderRequest;
-import dev.assetmanagerd.registry.model.AssetQuery;
+import dev.assetmanagerd.model.AssetQuery;
 import dev.assetmanagerd.set.v1.AwaitSnapshotRequest;
 import dev.assetmanagerd.set.v1.DiscardSnapshotRequest;
 import dev.assetmanagerd.set.v1.ListPendingSnapshotsRequest;

@@ -6,7 +6,7 @@ import dev.assetmanagerd.access.RequestId;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallHeaders;
-import dev.assetmanagerd.cluster.peer.ForwardedCall;
+import dev.assetmanagerd.cluster.peer.ForwardedHeaders;
 import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
 import io.grpc.Context;
 import io.grpc.Metadata;
@@ -48,7 +48,7 @@ record Cluster(Nodes nodes, ScheduledExecutorService timer) {
 
   /** Returns the headers with which the current caller's call goes on to a node. */
   static Metadata passedOn(MethodDescriptor<?, ?> method, Metadata received) {
-    Metadata headers = ForwardedCall.ours(received);
+    Metadata headers = ForwardedHeaders.ours(received);
     headers.put(RequestId.HEADER, RequestId.of(received));
     Caller.passOn(headers);
     headers.discardAll(CallHeaders.LEASE_ID);

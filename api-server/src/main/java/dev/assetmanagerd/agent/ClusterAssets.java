@@ -11,11 +11,10 @@ import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.host.prepare.AssetSource;
+import dev.assetmanagerd.host.prepare.PrepareRequests;
 import dev.assetmanagerd.lease.v1.AcquireLeasesRequest;
 import dev.assetmanagerd.lease.v1.AcquireLeasesResponse;
 import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
-import dev.assetmanagerd.prepare.KeptLeases;
-import dev.assetmanagerd.prepare.RepeatedPrepare;
 import dev.assetmanagerd.storage.place.PlacementSource;
 import io.grpc.Context;
 import io.grpc.Metadata;
@@ -146,7 +145,7 @@ record ClusterAssets(Cluster cluster, OfflineCatalog catalog, OfflineAnswers off
     List<Asset> assets = found.stream().map(Found::asset).toList();
     List<String> ids =
         scope.wantsLeases()
-            ? KeptLeases.fittingIds(assets)
+            ? PrepareRequests.fittingIds(assets)
             : assets.stream().map(Asset::getId).toList();
     return new Leases() {
       @Override
@@ -172,7 +171,7 @@ record ClusterAssets(Cluster cluster, OfflineCatalog catalog, OfflineAnswers off
                         .map(now -> now.asset().getId())
                         .toList()
                         .equals(ids);
-            throw overtaken ? RepeatedPrepare.overtaken() : e;
+            throw overtaken ? PrepareRequests.overtaken() : e;
           }
         }
       }

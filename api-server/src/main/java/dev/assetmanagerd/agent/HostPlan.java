@@ -2,7 +2,7 @@ package dev.assetmanagerd.agent;
 
 import dev.assetmanagerd.channel.v1.Channel;
 import dev.assetmanagerd.host.prefetch.HostSelector;
-import dev.assetmanagerd.registry.table.ChannelRows;
+import dev.assetmanagerd.model.ChannelRules;
 import dev.assetmanagerd.storage.cache.Worth;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -56,7 +56,7 @@ final class HostPlan {
     channels.stream()
         .filter(
             channel ->
-                ChannelRows.isWarming(channel) && chosen.test(channel.getWarming().getHosts()))
+                ChannelRules.isWarming(channel) && chosen.test(channel.getWarming().getHosts()))
         .forEach(channel -> all.add(new Want(channel.getWarming().getAssetId(), Worth.WARM, true)));
     aheadIds.forEach(id -> all.add(new Want(id, Worth.AHEAD, false)));
     Set<String> seen = new HashSet<>();

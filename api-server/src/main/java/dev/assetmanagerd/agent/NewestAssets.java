@@ -7,7 +7,7 @@ import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.ListAssetsRequest;
 import dev.assetmanagerd.host.prepare.CopiesAhead;
-import dev.assetmanagerd.registry.model.AssetQuery;
+import dev.assetmanagerd.model.AssetQuery;
 import dev.assetmanagerd.watch.v1.Change;
 import java.util.ArrayList;
 import java.util.Comparator;

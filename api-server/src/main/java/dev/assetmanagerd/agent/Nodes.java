@@ -2,6 +2,7 @@ package dev.assetmanagerd.agent;
 
 import com.google.common.base.Joiner;
 import com.google.common.base.Throwables;
+import com.google.common.collect.Maps;
 import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
 import dev.assetmanagerd.agent.v1.PingRequest;
 import dev.assetmanagerd.agent.v1.PingResponse;
@@ -10,9 +11,8 @@ import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.client.CallFailure;
 import dev.assetmanagerd.client.Endpoint;
-import dev.assetmanagerd.cluster.peer.NodeLinks;
+import dev.assetmanagerd.cluster.peer.PeerChannel;
 import dev.assetmanagerd.cluster.peer.SentTracer;
-import dev.assetmanagerd.raft.PeerSpec;
 import dev.assetmanagerd.tls.ChannelSecurity;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
@@ -30,6 +30,7 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -56,7 +57,8 @@ final class Nodes implements AutoCloseable {
   private final String clusterId;
   private final String hostId;
   private final List<String> seeds;
-  private final NodeLinks links;
+  private final ChannelSecurity security;
+  private final Map<String, PeerChannel> channels = new ConcurrentHashMap<>();
   private final Random random = new Random();
   private final AtomicReference<String> home;
   private final AtomicReference<CompletableFuture<String>> search =
@@ -65,6 +67,7 @@ final class Nodes implements AutoCloseable {
   private volatile long answeredNanos;
   private volatile @Nullable String outage;
   private volatile Runnable moved = () -> {};
+  private boolean closed;
 
   /** An answer with its headers, and the node that gave it. */
   record Reply<S>(S message, Metadata headers, String node) {}
@@ -82,7 +85,7 @@ final class Nodes implements AutoCloseable {
     this.clusterId = clusterId;
     this.hostId = hostId;
     this.seeds = List.copyOf(seeds);
-    this.links = new NodeLinks(List.of(), security);
+    this.security = security;
     this.home = new AtomicReference<>(seeds.get(random.nextInt(seeds.size())));
     this.answeredNanos = System.nanoTime() - silence.toNanos();
     members(List.of());
@@ -90,6 +93,9 @@ final class Nodes implements AutoCloseable {
 
   /** Sets the members. The configured addresses stay, for the day when all members are new. */
   synchronized void members(List<String> members) {
+    if (closed) {
+      return;
+    }
     // A single node calls itself 127.0.0.1, which is somebody else on another host.
     boolean here = seeds.stream().anyMatch(seed -> Endpoint.parse(seed).isLocal());
     List<String> all =
@@ -98,7 +104,12 @@ final class Nodes implements AutoCloseable {
                 seeds.stream())
             .distinct()
             .toList();
-    links.others(all.stream().map(address -> new PeerSpec(address, "", address)).toList());
+    all.forEach(
+        address -> channels.computeIfAbsent(address, any -> new PeerChannel(address, security)));
+    Maps.filterKeys(channels, address -> !all.contains(address))
+        .values()
+        .forEach(PeerChannel::retire);
+    channels.keySet().retainAll(all);
     addresses = all;
   }
 
@@ -315,24 +326,25 @@ final class Nodes implements AutoCloseable {
   }
 
   <Q, S> ClientCall<Q, S> newCall(String node, MethodDescriptor<Q, S> method, CallOptions options) {
-    try {
-      return new SimpleForwardingClientCall<>(links.newCall(node, method, options)) {
-        @Override
-        public void start(Listener<S> listener, Metadata headers) {
-          headers.discardAll(CallHeaders.CLUSTER);
-          headers.put(CallHeaders.CLUSTER, clusterId);
-          headers.discardAll(CallHeaders.HOST);
-          headers.put(CallHeaders.HOST, hostId);
-          super.start(listener, headers);
-        }
-      };
-    } catch (IllegalArgumentException e) {
+    PeerChannel channel = channels.get(node);
+    if (channel == null) {
       throw ApiErrors.unchanged("it is not a member any more");
     }
+    return new SimpleForwardingClientCall<>(channel.newCall(method, options)) {
+      @Override
+      public void start(Listener<S> listener, Metadata headers) {
+        headers.discardAll(CallHeaders.CLUSTER);
+        headers.put(CallHeaders.CLUSTER, clusterId);
+        headers.discardAll(CallHeaders.HOST);
+        headers.put(CallHeaders.HOST, hostId);
+        super.start(listener, headers);
+      }
+    };
   }
 
   @Override
-  public void close() {
-    links.close();
+  public synchronized void close() {
+    closed = true;
+    channels.values().forEach(PeerChannel::close);
   }
 }

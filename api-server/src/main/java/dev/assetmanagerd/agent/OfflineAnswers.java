@@ -10,10 +10,10 @@ import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.cluster.peer.ForwardedCall;
+import dev.assetmanagerd.cluster.peer.ForwardedHeaders;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.host.files.SetFiles;
-import dev.assetmanagerd.registry.model.AssetQuery;
+import dev.assetmanagerd.model.AssetQuery;
 import dev.assetmanagerd.set.SetContent;
 import dev.assetmanagerd.set.v1.Variant;
 import dev.assetmanagerd.text.DurationText;
@@ -197,7 +197,7 @@ final class OfflineAnswers {
                 String message =
                     "no answer without the cluster: " + why + "; " + status.getDescription();
                 Metadata trailers =
-                    ForwardedCall.ours(
+                    ForwardedHeaders.ours(
                         Objects.requireNonNullElseGet(
                             Status.trailersFromThrowable(failure), Metadata::new));
                 result.completeExceptionally(

@@ -8,8 +8,8 @@ import dev.assetmanagerd.agent.v1.KnownAsset;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.channel.v1.Channel;
-import dev.assetmanagerd.registry.model.AssetQuery;
-import dev.assetmanagerd.registry.table.ChannelRows;
+import dev.assetmanagerd.model.AssetQuery;
+import dev.assetmanagerd.model.ChannelRules;
 import dev.assetmanagerd.set.SetContent;
 import dev.assetmanagerd.watch.v1.Change;
 import io.grpc.StatusRuntimeException;
@@ -121,7 +121,7 @@ final class OfflineCatalog {
         stale.add(id);
       }
     }
-    if (ChannelRows.isName(reference) && !target(reference).equals(id)) {
+    if (ChannelRules.isName(reference) && !target(reference).equals(id)) {
       channels.remove(reference);
       channelsStale = true;
       return true;
@@ -302,7 +302,7 @@ final class OfflineCatalog {
 
   /** The asset of an id or a channel, unless it is stale. */
   synchronized Optional<KnownAsset> find(String reference) {
-    String id = ChannelRows.isName(reference) ? target(reference) : reference;
+    String id = ChannelRules.isName(reference) ? target(reference) : reference;
     return stale.contains(id) ? Optional.empty() : Optional.ofNullable(assets.get(id));
   }
 

@@ -12,7 +12,6 @@ import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.client.CallFailure;
 import dev.assetmanagerd.cluster.peer.SentTracer;
-import dev.assetmanagerd.fleet.AgentDirectory;
 import dev.assetmanagerd.prefetch.v1.Agent;
 import dev.assetmanagerd.prefetch.v1.Host;
 import io.grpc.Deadline;
@@ -38,7 +37,9 @@ import org.slf4j.LoggerFactory;
 /** Tells a node what this host has, and takes its orders. */
 final class Reporter implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(Reporter.class);
-  private static final Duration WAIT = AgentDirectory.WAIT_MAX;
+
+  /** Nodes hold no report for longer. */
+  private static final Duration WAIT = Duration.ofSeconds(10);
 
   /** The wait while something is being fetched, so that its progress shows. */
   private static final Duration BUSY_WAIT = Duration.ofMillis(500);

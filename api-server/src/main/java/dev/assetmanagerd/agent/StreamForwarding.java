@@ -6,7 +6,7 @@ import dev.assetmanagerd.agent.v1.PingRequest;
 import dev.assetmanagerd.agent.v1.PingResponse;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.client.CallFailure;
-import dev.assetmanagerd.cluster.peer.ForwardedCall;
+import dev.assetmanagerd.cluster.peer.ForwardedHeaders;
 import dev.assetmanagerd.cluster.peer.SentTracer;
 import io.grpc.ClientCall;
 import io.grpc.Context;
@@ -73,7 +73,7 @@ final class StreamForwarding<Q, S> extends ServerCall.Listener<Q> {
 
   private void fail(Throwable failure) {
     CallFailure error = CallFailure.of(ApiErrors.of(failure));
-    caller.close(error.status(), ForwardedCall.ourTrailers(error.trailers()));
+    caller.close(error.status(), ForwardedHeaders.ourTrailers(error.trailers()));
     onCancel();
   }
 
@@ -141,7 +141,7 @@ final class StreamForwarding<Q, S> extends ServerCall.Listener<Q> {
 
     @Override
     public void onHeaders(Metadata received) {
-      steps.execute(() -> caller.sendHeaders(ForwardedCall.ours(received)));
+      steps.execute(() -> caller.sendHeaders(ForwardedHeaders.ours(received)));
     }
 
     @Override
@@ -161,7 +161,7 @@ final class StreamForwarding<Q, S> extends ServerCall.Listener<Q> {
 
     @Override
     public void onClose(Status status, Metadata received) {
-      Metadata trailers = ForwardedCall.ourTrailers(received);
+      Metadata trailers = ForwardedHeaders.ourTrailers(received);
       boolean broken =
           trailers.keys().isEmpty()
               && status.getCode() != Status.Code.DEADLINE_EXCEEDED

@@ -3,7 +3,7 @@ package dev.assetmanagerd.agent;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.client.CallFailure;
-import dev.assetmanagerd.cluster.peer.ForwardedCall;
+import dev.assetmanagerd.cluster.peer.ForwardedHeaders;
 import io.grpc.Metadata;
 import io.grpc.ServerCall;
 import io.grpc.Status;
@@ -82,12 +82,12 @@ final class UnaryForwarding<Q, S> extends ServerCall.Listener<Q> {
   private synchronized void end(Nodes.Reply<S> reply, @Nullable Throwable failure) {
     ended = true;
     if (failure == null) {
-      call.sendHeaders(ForwardedCall.ours(reply.headers()));
+      call.sendHeaders(ForwardedHeaders.ours(reply.headers()));
       call.sendMessage(reply.message());
       call.close(Status.OK, new Metadata());
     } else {
       CallFailure error = CallFailure.of(ApiErrors.of(failure));
-      call.close(error.status(), ForwardedCall.ourTrailers(error.trailers()));
+      call.close(error.status(), ForwardedHeaders.ourTrailers(error.trailers()));
     }
   }
 

@@ -14,11 +14,11 @@ import dev.assetmanagerd.call.Pages;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.host.files.AssetErrors;
 import dev.assetmanagerd.host.files.AssetFiles;
+import dev.assetmanagerd.model.AssetCursor;
+import dev.assetmanagerd.model.AssetQuery;
+import dev.assetmanagerd.model.ChannelRules;
 import dev.assetmanagerd.registry.RegistryView;
-import dev.assetmanagerd.registry.model.AssetCursor;
 import dev.assetmanagerd.registry.model.AssetPage;
-import dev.assetmanagerd.registry.model.AssetQuery;
-import dev.assetmanagerd.registry.table.ChannelRows;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import io.grpc.Context;
 import io.grpc.Deadline;
@@ -170,8 +170,8 @@ public final class AssetReads {
                   ApiErrors.notFound(
                       field + ": the VM " + ApiErrors.quoted(vm.get()) + " has no snapshot"));
     }
-    String id = ChannelRows.isName(reference) ? view.channels().resolve(reference) : reference;
-    if (ChannelRows.isName(id)) {
+    String id = ChannelRules.isName(reference) ? view.channels().resolve(reference) : reference;
+    if (ChannelRules.isName(id)) {
       throw ApiErrors.notFound(
           field + ": there is no channel " + ApiErrors.quoted(id) + ", or it has no target yet");
     }

@@ -11,6 +11,7 @@ import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.log.v1.AddSignature;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.RemoveSignatures;
+import dev.assetmanagerd.model.AssetLimits;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.command.SignatureHandler;
 import dev.assetmanagerd.signature.SignatureFormat;
@@ -73,10 +74,10 @@ public final class SignatureService implements SignatureServiceGrpc.AsyncService
   private RemoveSignaturesResponse remove(CallScope scope, RemoveSignaturesRequest request) {
     String id = Fields.id("asset_id", request.getAssetId());
     int count = request.getSignatureIdsCount();
-    if (count == 0 || count > SignatureHandler.SIGNATURES_MAX) {
+    if (count == 0 || count > AssetLimits.MAX_SIGNATURES) {
       throw ApiErrors.invalid(
           "signature_ids",
-          "has %d ids; must have 1 to %d".formatted(count, SignatureHandler.SIGNATURES_MAX));
+          "has %d ids; must have 1 to %d".formatted(count, AssetLimits.MAX_SIGNATURES));
     }
     Deadline deadline = registry.deadline();
     if (registry.replayed(scope, deadline).isEmpty()) {

@@ -7,8 +7,8 @@ import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.log.v1.AssetRegistered;
 import dev.assetmanagerd.log.v1.RegisterAsset;
+import dev.assetmanagerd.model.AssetLimits;
 import dev.assetmanagerd.registry.RegistryView;
-import dev.assetmanagerd.registry.command.SignatureHandler;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.signature.SignaturePolicy;
 import io.grpc.Deadline;
@@ -72,7 +72,7 @@ public final class SignatureSlots {
       result.add(earlier.orElse(signature));
     }
     boolean old = !Feature.SIGNATURE_LISTS.isIn(stored.formatLevel());
-    if (all.size() > SignatureHandler.SIGNATURES_MAX) {
+    if (all.size() > AssetLimits.MAX_SIGNATURES) {
       throw full(asset, old);
     }
     if (old && result.size() > 1) {
@@ -145,7 +145,7 @@ public final class SignatureSlots {
     Asset asset = registered.getAsset();
     List<ByteString> stored =
         registry.readLinearizableAndWait(deadline, view -> view.signatures(asset.getId()));
-    if (stored.size() == SignatureHandler.SIGNATURES_MAX && !stored.containsAll(signatures)) {
+    if (stored.size() == AssetLimits.MAX_SIGNATURES && !stored.containsAll(signatures)) {
       throw full(asset, true);
     }
   }
@@ -155,7 +155,7 @@ public final class SignatureSlots {
         "signature: the asset %s would have more than %d signatures; an operator can %sremove some with `asset remove-signature`"
             .formatted(
                 ApiErrors.quoted(asset.getId()),
-                SignatureHandler.SIGNATURES_MAX,
+                AssetLimits.MAX_SIGNATURES,
                 needsUpgrade ? "run `cluster upgrade`, and then " : ""));
   }
 }

@@ -8,7 +8,7 @@ import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.log.v1.Build;
 import dev.assetmanagerd.log.v1.RequestBuild;
-import dev.assetmanagerd.registry.model.AssetQuery;
+import dev.assetmanagerd.model.AssetQuery;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;

@@ -7,7 +7,7 @@ import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.image.KernelImage;
 import dev.assetmanagerd.leader.Schedule;
-import dev.assetmanagerd.registry.model.AssetQuery;
+import dev.assetmanagerd.model.AssetQuery;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import io.grpc.StatusRuntimeException;

@@ -1,19 +1,14 @@
 package dev.assetmanagerd.call;
 
+import com.google.common.collect.ImmutableList;
 import com.google.protobuf.Any;
 import com.google.protobuf.util.Durations;
 import com.google.rpc.BadRequest;
 import com.google.rpc.Code;
 import com.google.rpc.RetryInfo;
-import dev.assetmanagerd.access.Overload;
 import dev.assetmanagerd.client.CallFailure;
 import dev.assetmanagerd.log.v1.Rejection;
 import dev.assetmanagerd.options.ProtoOptions;
-import dev.assetmanagerd.raft.ClusterUnavailableException;
-import dev.assetmanagerd.raft.ClusterUnavailableException.Reason;
-import dev.assetmanagerd.registry.model.RegistryBusyException;
-import dev.assetmanagerd.registry.model.RegistryClosedException;
-import dev.assetmanagerd.registry.model.RegistryException;
 import dev.assetmanagerd.storage.blob.InvalidLocationException;
 import dev.assetmanagerd.storage.blob.UploadChangedException;
 import dev.assetmanagerd.storage.bounded.StoreHangsException;
@@ -32,6 +27,8 @@ import java.io.InterruptedIOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.Locale;
+import java.util.Optional;
+import java.util.ServiceLoader;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
@@ -183,52 +180,39 @@ public final class ApiErrors {
     if (cause instanceof StatusRuntimeException status) {
       return status;
     }
-    if (cause instanceof ClusterUnavailableException unavailable) {
-      return ofUnavailable(unavailable);
-    }
+
     if (cause instanceof IOException io) {
       return ofStorage(io);
     }
-    if (cause instanceof RegistryBusyException busy) {
-      return resourceExhausted(busy.getMessage() + "; nothing was changed");
-    }
+
     if (cause instanceof CancellationException) {
       return cancelled("the caller gave up");
     }
-    if (cause instanceof RegistryClosedException) {
-      return outcomeUnknown(
-          Code.UNAVAILABLE, "this node is stopping or loading a snapshot; ask another node");
+    for (Translator translator : Translators.ALL) {
+      Optional<StatusRuntimeException> known = translator.translate(cause);
+      if (known.isPresent()) {
+        return known.get();
+      }
     }
     log.error("call failed", cause);
-    if (cause instanceof RegistryException registry && registry.isOfThisMachine()) {
-      return outcomeUnknown(
-          Code.UNAVAILABLE, "the disk of this node failed, see its log; ask another node");
-    }
-    return cause instanceof RegistryException
-        ? status(Code.INTERNAL, "the registry of this node failed; see its log")
-        : status(Code.INTERNAL, "internal error; see the log of this node");
+    return status(Code.INTERNAL, "internal error; see the log of this node");
+  }
+
+  /** Knows the failures of a module that only some programs have. Register it as a service. */
+  public interface Translator {
+    Optional<StatusRuntimeException> translate(Throwable failure);
+  }
+
+  private static final class Translators {
+    static final ImmutableList<Translator> ALL =
+        ImmutableList.copyOf(
+            ServiceLoader.load(Translator.class, Translator.class.getClassLoader()));
   }
 
   private static boolean isWrapper(Throwable failure) {
     return failure instanceof CompletionException
         || failure instanceof ExecutionException
         || failure instanceof UncheckedIOException;
-  }
-
-  private static StatusRuntimeException ofUnavailable(ClusterUnavailableException unavailable) {
-    if (unavailable.reason() == Reason.OVERLOADED && !unavailable.outcomeUnknown()) {
-      return Overload.refusal(String.valueOf(unavailable.getMessage()), unavailable.retryAfter());
-    }
-    Code code =
-        switch (unavailable.reason()) {
-          case NO_LEADER, STOPPING -> Code.UNAVAILABLE;
-          case OVERLOADED -> Code.RESOURCE_EXHAUSTED;
-          case DEADLINE -> Code.DEADLINE_EXCEEDED;
-        };
-    String message = String.valueOf(unavailable.getMessage());
-    return unavailable.outcomeUnknown()
-        ? outcomeUnknown(code, message)
-        : withOutcome(code, message + "; nothing was changed", "unchanged");
   }
 
   /** The deadline has passed, but the change may have been made all the same. */
@@ -260,7 +244,7 @@ public final class ApiErrors {
     return error.getStatus().asRuntimeException(trailers);
   }
 
-  private static StatusRuntimeException withOutcome(Code code, String message, String outcome) {
+  static StatusRuntimeException withOutcome(Code code, String message, String outcome) {
     Metadata trailers = new Metadata();
     trailers.put(OUTCOME, outcome);
     return StatusProto.toStatusRuntimeException(
@@ -363,7 +347,7 @@ public final class ApiErrors {
     };
   }
 
-  private static StatusRuntimeException status(Code code, String message, Any... details) {
+  static StatusRuntimeException status(Code code, String message, Any... details) {
     com.google.rpc.Status.Builder status =
         com.google.rpc.Status.newBuilder().setCode(code.getNumber()).setMessage(message);
     for (Any detail : details) {

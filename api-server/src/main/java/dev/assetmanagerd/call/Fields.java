@@ -4,8 +4,8 @@ import com.google.protobuf.ProtocolMessageEnum;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.registry.command.SignatureHandler;
-import dev.assetmanagerd.registry.table.ChannelRows;
+import dev.assetmanagerd.model.AssetLimits;
+import dev.assetmanagerd.model.ChannelRules;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 public final class Fields {
   static final int MAX_ID_CHARS = 128;
   public static final int MAX_NAME_CHARS = 256;
-  public static final int MAX_SIGNATURES = SignatureHandler.SIGNATURES_MAX;
+  public static final int MAX_SIGNATURES = AssetLimits.MAX_SIGNATURES;
   public static final int MAX_LOCATION_CHARS = 1024;
   static final int MAX_LABELS = 64;
   public static final int MAX_LABEL_KEY_CHARS = 128;
@@ -83,7 +83,7 @@ public final class Fields {
 
   /** The id of an asset, or the name of a channel. */
   public static String idOrChannel(String field, String value) {
-    return ChannelRows.isName(value) ? channel(field, value) : id(field, value);
+    return ChannelRules.isName(value) ? channel(field, value) : id(field, value);
   }
 
   /** Also accepts vm:NAME. */
@@ -213,6 +213,6 @@ public final class Fields {
 
   /** Whether a reference names a channel, and not an asset. */
   public static boolean isChannel(String reference) {
-    return ChannelRows.isName(reference);
+    return ChannelRules.isName(reference);
   }
 }

@@ -9,7 +9,7 @@ import com.google.common.primitives.Longs;
 import com.google.protobuf.Message;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
-import dev.assetmanagerd.registry.model.AssetCursor;
+import dev.assetmanagerd.model.AssetCursor;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.Base64;

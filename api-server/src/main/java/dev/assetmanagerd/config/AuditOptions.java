@@ -1,6 +1,5 @@
 package dev.assetmanagerd.config;
 
-import dev.assetmanagerd.registry.audit.AuditPolicy;
 import java.time.Duration;
 
 /** The options for the audit trail. */
@@ -22,7 +21,8 @@ public final class AuditOptions {
 
   private AuditOptions() {}
 
-  static AuditPolicy read(Values values) {
-    return new AuditPolicy(values.get(AUDIT_RETENTION).toMillis(), values.get(AUDIT_MAX_EVENTS));
+  static NodeConfig.Audit read(Values values) {
+    return new NodeConfig.Audit(
+        values.get(AUDIT_RETENTION).toMillis(), values.get(AUDIT_MAX_EVENTS));
   }
 }

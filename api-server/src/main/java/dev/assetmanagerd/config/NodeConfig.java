@@ -6,7 +6,6 @@ import dev.assetmanagerd.build.BuildSettings;
 import dev.assetmanagerd.garbage.GarbageOptions;
 import dev.assetmanagerd.host.prefetch.PrefetchOptions;
 import dev.assetmanagerd.lease.LeaseLimits;
-import dev.assetmanagerd.registry.audit.AuditPolicy;
 import dev.assetmanagerd.storage.cache.BlobCacheOptions;
 import dev.assetmanagerd.storage.http.HttpSourceOptions;
 import dev.assetmanagerd.storage.s3.S3Checksums;
@@ -56,7 +55,7 @@ public record NodeConfig(
     GarbageOptions garbage,
     Rollouts rollouts,
     Backups backups,
-    AuditPolicy audit,
+    Audit audit,
     Security security,
     BuildSettings builderd,
     Optional<Tracing.Settings> tracing,
@@ -240,6 +239,9 @@ public record NodeConfig(
    * @param signaturePolicy file of the policy; empty: no asset needs a signature
    */
   public record Rollouts(PrefetchOptions prefetch, Optional<Path> signaturePolicy) {}
+
+  /** The limits of the audit trail. */
+  public record Audit(long retentionMillis, long maxEvents) {}
 
   /**
    * Backups.

@@ -2,7 +2,7 @@ package dev.assetmanagerd.config;
 
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.AssetSettings;
-import dev.assetmanagerd.registry.model.AssetSize;
+import dev.assetmanagerd.model.AssetLimits;
 import dev.assetmanagerd.storage.cache.BlobCacheOptions;
 import dev.assetmanagerd.storage.http.HttpSourceOptions;
 import java.nio.file.Path;
@@ -78,7 +78,7 @@ public final class StorageOptions {
           .help("How long fetching one blob may take.");
 
   public static final Option<Long> MAX_ASSET_SIZE =
-      ALL.add("MAX_ASSET_SIZE", OptionTypes.size("bytes", 1, AssetSize.MAX_BYTES), "107374182400")
+      ALL.add("MAX_ASSET_SIZE", OptionTypes.size("bytes", 1, AssetLimits.MAX_BYTES), "107374182400")
           .help(
               "Size of the largest asset that is accepted, in bytes, up to 17592186044416 (16"
                   + " TiB). If assets come through the cache, the default is at most MAX_CACHE_SIZE.");

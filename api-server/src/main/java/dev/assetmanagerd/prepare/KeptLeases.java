@@ -6,6 +6,7 @@ import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.host.prepare.PrepareRequests;
 import dev.assetmanagerd.lease.LeaseLimits;
 import dev.assetmanagerd.log.v1.AcquireLeases;
 import dev.assetmanagerd.log.v1.Command;
@@ -23,10 +24,6 @@ import java.util.Optional;
  * no lease.
  */
 public final class KeptLeases {
-  private static final int LEASE_ID_CHARS = 26;
-
-  /** Many clients limit the headers of a response to 8 KiB. */
-  private static final int MAX_HEADER_CHARS = 6 << 10;
 
   private final RegistryAccess registry;
   private final LeaseLimits limits;
@@ -65,23 +62,7 @@ public final class KeptLeases {
 
   /** Returns the command for these assets, if their leases fit into the header of the answer. */
   static AcquireLeases on(AcquireLeases wanted, List<Asset> assets) {
-    return wanted.toBuilder().addAllAssetIds(fittingIds(assets)).build();
-  }
-
-  /** Returns the ids of the assets; throws if their leases do not fit into that header. */
-  public static List<String> fittingIds(List<Asset> assets) {
-    List<String> assetIds = assets.stream().map(Asset::getId).toList();
-    int chars = assetIds.stream().mapToInt(id -> id.length() + LEASE_ID_CHARS + 3).sum();
-    if (chars > MAX_HEADER_CHARS) {
-      throw ApiErrors.invalid(
-          "asset_ids",
-          "header Assetmanager-Leases of the answer would have "
-              + chars
-              + " characters; it may have "
-              + MAX_HEADER_CHARS
-              + "; prepare fewer assets at a time");
-    }
-    return assetIds;
+    return wanted.toBuilder().addAllAssetIds(PrepareRequests.fittingIds(assets)).build();
   }
 
   /**
@@ -107,7 +88,7 @@ public final class KeptLeases {
         .map(Asset::getId)
         .toList()
         .equals(wanted.getAssetIdsList())) {
-      throw RepeatedPrepare.overtaken();
+      throw PrepareRequests.overtaken();
     }
     Map<String, String> leases = new LinkedHashMap<>();
     for (int i = 0; i < wanted.getAssetIdsCount(); i++) {

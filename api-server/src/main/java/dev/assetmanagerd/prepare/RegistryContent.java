@@ -5,7 +5,7 @@ import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.host.prepare.CopiesAhead;
-import dev.assetmanagerd.registry.model.AssetQuery;
+import dev.assetmanagerd.model.AssetQuery;
 import io.grpc.Deadline;
 import java.time.Duration;
 import java.util.List;

@@ -7,10 +7,10 @@ import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.log.v1.LeasesGranted;
 import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.model.ChannelRules;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.table.ChannelRows;
 import io.grpc.Deadline;
-import io.grpc.StatusRuntimeException;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.IntStream;
@@ -63,7 +63,7 @@ public final class RepeatedPrepare {
   private static List<String> ids(RegistryView view, LeasesGranted first, List<String> references) {
     for (int i = 0; i < references.size(); i++) {
       Asset then = first.getAssets(i);
-      if (ChannelRows.isName(references.get(i))
+      if (ChannelRules.isName(references.get(i))
           && view.asset(then.getId())
               .filter(
                   now ->
@@ -76,14 +76,5 @@ public final class RepeatedPrepare {
       }
     }
     return first.getAssetsList().stream().map(Asset::getId).toList();
-  }
-
-  /**
-   * The error for the second of two calls with one key that read a channel before and after its
-   * move.
-   */
-  public static StatusRuntimeException overtaken() {
-    return ApiErrors.unavailable(
-        "asset_ids: a channel has moved since a call with the same idempotency key began; repeat the call");
   }
 }

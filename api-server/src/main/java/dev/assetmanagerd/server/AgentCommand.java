@@ -90,8 +90,7 @@ final class AgentCommand extends DaemonCommand {
             .orElseThrow(() -> new StartException("the reload was cancelled"))
             .onExit()
             .thenRun(
-                () ->
-                    setup.stop().complete(new Stop("the reload was cancelled", Main.EXIT_FAILED)));
+                () -> setup.stop().complete(new Stop("the reload was cancelled", EXIT_FAILED)));
     Running agent = AgentHandover.takeOver(setup);
     watch.cancel(false);
     setup.report().start();

@@ -155,7 +155,9 @@ final class AgentHandover implements DaemonCommand.Running {
     } catch (IOException e) {
       log.warn("the new process has not taken over: {}", e.getMessage());
     } catch (StartException | RuntimeException e) {
-      setup.stop().complete(new Stop("cannot resume after a reload: " + e, Main.EXIT_FAILED));
+      setup
+          .stop()
+          .complete(new Stop("cannot resume after a reload: " + e, DaemonCommand.EXIT_FAILED));
     }
   }
 

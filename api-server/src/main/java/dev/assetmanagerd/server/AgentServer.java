@@ -10,11 +10,10 @@ import dev.assetmanagerd.agent.AgentSettings;
 import dev.assetmanagerd.agent.HostAgent;
 import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
 import dev.assetmanagerd.agent.v1.DescribeAssetsRequest;
-import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.CallInterceptor;
 import dev.assetmanagerd.call.Deadlines;
-import dev.assetmanagerd.cluster.peer.NodeLinks;
+import dev.assetmanagerd.cluster.peer.PeerChannel;
 import dev.assetmanagerd.config.AgentConfig;
 import dev.assetmanagerd.config.HostPort;
 import dev.assetmanagerd.config.NodeConfig;
@@ -52,6 +51,8 @@ import io.grpc.Metadata;
 import io.grpc.ServerInterceptor;
 import io.grpc.ServerInterceptors;
 import io.grpc.ServerServiceDefinition;
+import io.grpc.StatusRuntimeException;
+import io.grpc.stub.MetadataUtils;
 import io.netty.channel.Channel;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -129,24 +130,21 @@ final class AgentServer implements DaemonCommand.Running {
    */
   static Optional<String> probe(AgentConfig config) throws StartException {
     var unused = SignaturePolicies.check(config.common());
-    try (NodeSecurity security = NodeSecurity.open(config.common());
-        NodeLinks links = new NodeLinks(List.of(), security.toNodes())) {
+    try (NodeSecurity security = NodeSecurity.open(config.common())) {
       Metadata headers = new Metadata();
       headers.put(CallHeaders.CLUSTER, config.settings().clusterId());
       List<String> reasons = new ArrayList<>();
       for (String node : config.settings().nodes()) {
-        var call =
-            links.callAt(
-                node,
-                AgentServiceGrpc.getDescribeAssetsMethod(),
-                DescribeAssetsRequest.getDefaultInstance(),
-                Deadlines.after(PROBE_TIMEOUT),
-                headers);
-        Optional<Throwable> failure = Await.failure(call, Await.FOREVER);
-        if (failure.isEmpty()) {
+        try (PeerChannel channel = new PeerChannel(node, security.toNodes())) {
+          var unusedAnswer =
+              AgentServiceGrpc.newBlockingStub(channel.reconnected())
+                  .withInterceptors(MetadataUtils.newAttachHeadersInterceptor(headers))
+                  .withDeadline(Deadlines.after(PROBE_TIMEOUT))
+                  .describeAssets(DescribeAssetsRequest.getDefaultInstance());
           return Optional.empty();
+        } catch (StatusRuntimeException e) {
+          reasons.add(node + ": " + Throwables.getRootCause(e).getMessage());
         }
-        reasons.add(node + ": " + Throwables.getRootCause(failure.get()).getMessage());
       }
       return Optional.of(String.join("; ", reasons));
     }
@@ -278,9 +276,9 @@ final class AgentServer implements DaemonCommand.Running {
     }
   }
 
-  /** The interceptors have the order of a node's {@link CallPath}. */
+  /** The interceptors have the order of a node's CallPath. */
   private RpcServer api(HostAgent agent, NodeSecurity security, Metrics metrics, Executor threads) {
-    Tracing tracing = parts.add(NodeResources.tracing(config));
+    Tracing tracing = parts.add(Tracing.start(config.tracing()));
     var limits =
         new ClientCalls(
             config.limits().clientCalls(),

@@ -70,7 +70,7 @@ final class AgentWarmUp {
       }
       Deadline end = Deadlines.after(TIMEOUT);
       for (int round = 0; round < ROUNDS && !end.isExpired() && !stopping.getAsBoolean(); round++) {
-        NodeRehearsal.startPath(
+        RehearsedCalls.startPath(
             agent.port(), round % 8 == 0, IMAGE, directory.resolve("jails/vm" + round));
       }
       log.info("warmed up");

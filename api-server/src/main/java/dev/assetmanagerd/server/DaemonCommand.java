@@ -24,6 +24,9 @@ import picocli.CommandLine.Option;
 
 /** A command that serves until it is told to stop or fails. */
 abstract class DaemonCommand implements Callable<Integer> {
+  static final int EXIT_FAILED = 1;
+  static final int EXIT_REFUSED = 2;
+
   private static final Logger log = LoggerFactory.getLogger(DaemonCommand.class);
 
   /** How long a stop may take beyond the time for calls in flight. */
@@ -62,13 +65,18 @@ abstract class DaemonCommand implements Callable<Integer> {
     return false;
   }
 
+  /** Whether further starts would fail, too, so that systemd should not try them. */
+  boolean isFinal(StartException failure) {
+    return false;
+  }
+
   @Override
   public Integer call() {
     try {
       return run(ProcessEnvironment.variables());
     } catch (ConfigurationException e) {
       e.problems().forEach(problem -> System.err.println("assetmanagerd: " + problem));
-      return Main.EXIT_REFUSED;
+      return EXIT_REFUSED;
     }
   }
 
@@ -81,7 +89,7 @@ abstract class DaemonCommand implements Callable<Integer> {
       failPoints = failPoints();
     } catch (IllegalArgumentException e) {
       System.err.println("assetmanagerd: -D" + FAIL_POINTS + ": " + e.getMessage());
-      return Main.EXIT_REFUSED;
+      return EXIT_REFUSED;
     }
     CompletableFuture<Stop> stop = toldToStop();
     Duration stopBound = config.shutdownDelay().plus(config.shutdownTimeout()).plus(STOP_GRACE);
@@ -95,7 +103,7 @@ abstract class DaemonCommand implements Callable<Integer> {
       }
       log.error("cannot start: {}", e.getMessage());
       log.debug("cannot start", e);
-      return e.ofRemovedNode() ? Main.EXIT_REFUSED : Main.EXIT_FAILED;
+      return isFinal(e) ? EXIT_REFUSED : EXIT_FAILED;
     } finally {
       log.info("stopped");
     }
@@ -158,7 +166,7 @@ abstract class DaemonCommand implements Callable<Integer> {
         stop.thenAcceptAsync(
             reason -> {
               log.error("not stopped after {} s; giving up", bound.toSeconds());
-              Runtime.getRuntime().halt(Main.EXIT_FAILED);
+              Runtime.getRuntime().halt(EXIT_FAILED);
             },
             CompletableFuture.delayedExecutor(bound.toMillis(), TimeUnit.MILLISECONDS));
   }

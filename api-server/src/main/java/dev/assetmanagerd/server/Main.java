@@ -22,8 +22,6 @@ import picocli.CommandLine.Model.CommandSpec;
     versionProvider = Main.Version.class,
     description = "Keeps the assets of Firecracker hosts, replicated. Without a command: serve.")
 public final class Main implements Callable<Integer> {
-  static final int EXIT_FAILED = 1;
-  static final int EXIT_REFUSED = 2;
 
   static final String NAME = "assetmanagerd";
   private static final String SERVE = "serve";
@@ -36,7 +34,7 @@ public final class Main implements Callable<Integer> {
     if (!"UTF-8".equals(System.getProperty("sun.jnu.encoding"))
         && String.join("", arguments).contains("\uFFFD")) {
       System.err.println("error: arguments that are not ASCII need the locale C.UTF-8");
-      System.exit(EXIT_REFUSED);
+      System.exit(DaemonCommand.EXIT_REFUSED);
     }
     Logging.silenceLibraries();
     StandardOutput output = StandardOutput.install();
@@ -77,7 +75,7 @@ public final class Main implements Callable<Integer> {
         .setExecutionExceptionHandler(
             (failure, command, parsed) -> {
               command.getErr().println("assetmanagerd: " + failure);
-              return EXIT_FAILED;
+              return DaemonCommand.EXIT_FAILED;
             });
   }
 

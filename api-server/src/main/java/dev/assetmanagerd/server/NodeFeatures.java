@@ -60,6 +60,7 @@ import dev.assetmanagerd.pull.TagRefresh;
 import dev.assetmanagerd.raft.IndexOffset;
 import dev.assetmanagerd.raft.RaftNode;
 import dev.assetmanagerd.raft.ReplicatedRegistry;
+import dev.assetmanagerd.registry.audit.AuditPolicy;
 import dev.assetmanagerd.search.v1.SearchServiceGrpc;
 import dev.assetmanagerd.setup.Backups;
 import dev.assetmanagerd.setup.Closing;
@@ -107,7 +108,7 @@ record NodeFeatures(
     Closing parts = nodeParts.add(new Closing());
     NodeConfig config = resources.config();
     RaftNode raft = member.raft();
-    ReplicatedRegistry registry = resources.tracing().around(raft);
+    ReplicatedRegistry registry = resources.raftTracing().around(raft);
     NodeContext node =
         new NodeContext(
             config.cluster().nodeId(),
@@ -134,7 +135,7 @@ record NodeFeatures(
     var builderd = parts.add(new LateConnections(resources.security()::toServices));
     Builds builds =
         BuildFeature.start(
-            node, config.builderd(), registrar, builderd, resources.tracing().builds());
+            node, config.builderd(), registrar, builderd, resources.raftTracing().builds());
     config
         .storage()
         .defaultKernel()
@@ -176,7 +177,8 @@ record NodeFeatures(
         cache.streams(prefetcher),
         resources.logLevels(),
         config.cluster().replicaCheckInterval());
-    AuditRetention.start(node, config.audit());
+    AuditRetention.start(
+        node, new AuditPolicy(config.audit().retentionMillis(), config.audit().maxEvents()));
     IndexOffset offset = new IndexOffset(raft);
     Watches watches = startWatches(node, raft, offset);
     Support.start(node, resources, member);

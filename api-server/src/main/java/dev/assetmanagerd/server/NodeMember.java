@@ -9,6 +9,7 @@ import dev.assetmanagerd.raft.PeerLink;
 import dev.assetmanagerd.raft.PeerSpec;
 import dev.assetmanagerd.raft.RaftNode;
 import dev.assetmanagerd.raft.RaftNodeOptions;
+import dev.assetmanagerd.raft.RaftTls;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.server.health.ApplyWatch;
 import dev.assetmanagerd.server.health.Health;
@@ -19,7 +20,8 @@ import dev.assetmanagerd.setup.NodeSecurity;
 import dev.assetmanagerd.setup.OldData;
 import dev.assetmanagerd.setup.SetAside;
 import dev.assetmanagerd.setup.StartException;
-import dev.assetmanagerd.telemetry.Tracing;
+import dev.assetmanagerd.telemetry.RaftMetrics;
+import dev.assetmanagerd.telemetry.RaftTracing;
 import java.io.IOException;
 import java.time.Clock;
 import java.util.ArrayList;
@@ -52,13 +54,13 @@ record NodeMember(
    */
   static NodeMember start(NodeResources resources, RaftNodeOptions options, Closing parts)
       throws StartException {
-    Tracing tracing = resources.tracing();
+    RaftTracing tracing = resources.raftTracing();
     NodeLinks links = parts.add(new NodeLinks(others(options), resources.security().toNodes()));
     LeaderJobs leadership = new LeaderJobs(Clock.systemUTC());
     RaftNode raft = parts.add(startRaft(options, tracing.around(links), leadership));
     raft.listen(tracing.entries());
     resources.metrics().writes(() -> raft.status(false).getWriteCounters());
-    resources.metrics().raft(raft, Clock.systemUTC());
+    RaftMetrics.bind(raft, Clock.systemUTC(), resources.metrics());
     resources
         .metrics()
         .meters()
@@ -95,7 +97,7 @@ record NodeMember(
             cluster.snapshotThreshold(),
             ProgramVersion.text())
         .writeWaitMax(config.limits().writeWait())
-        .secured(security.raft());
+        .secured(security.tls().map(tls -> new RaftTls(tls.keys(), tls.nodes(), tls.protocols())));
   }
 
   private static RaftNode startRaft(RaftNodeOptions options, PeerLink links, LeaderJobs jobs)

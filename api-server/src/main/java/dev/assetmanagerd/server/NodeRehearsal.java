@@ -1,24 +1,7 @@
 package dev.assetmanagerd.server;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import com.google.common.collect.ObjectArrays;
 import com.google.common.io.Closer;
-import com.google.common.io.MoreFiles;
-import com.google.protobuf.Message;
-import com.google.protobuf.util.JsonFormat;
-import dev.assetmanagerd.api.v1.AcquireAssetRequest;
-import dev.assetmanagerd.api.v1.AcquireAssetResponse;
-import dev.assetmanagerd.api.v1.AssetType;
-import dev.assetmanagerd.api.v1.BuildOptions;
-import dev.assetmanagerd.api.v1.GetAssetRequest;
-import dev.assetmanagerd.api.v1.GetAssetResponse;
-import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
-import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
-import dev.assetmanagerd.api.v1.QueryAssetsRequest;
-import dev.assetmanagerd.api.v1.QueryAssetsResponse;
-import dev.assetmanagerd.api.v1.ReleaseAssetRequest;
-import dev.assetmanagerd.api.v1.ReleaseAssetResponse;
 import dev.assetmanagerd.config.AgentConfig;
 import dev.assetmanagerd.config.ConfigText;
 import dev.assetmanagerd.config.ConfigurationException;
@@ -27,12 +10,8 @@ import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.process.Logging;
 import dev.assetmanagerd.storage.place.ReadyCopies;
 import java.io.IOException;
-import java.io.InputStream;
 import java.net.InetAddress;
-import java.net.Proxy;
 import java.net.ServerSocket;
-import java.net.URI;
-import java.net.URLConnection;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -61,8 +40,6 @@ public final class NodeRehearsal {
   /** The rehearsal has the lowest priority, so on a busy host some calls time out. */
   private static final int FAILURES_MAX = 5;
 
-  private static final String SERVICE = "/deploy.assetmanagerd.v1.AssetManagerService/";
-
   private NodeRehearsal() {}
 
   /** Takes an empty directory, and how often to repeat the frequent calls. */
@@ -71,7 +48,7 @@ public final class NodeRehearsal {
       rehearse(Path.of(arguments[0]).toAbsolutePath(), Integer.parseInt(arguments[1]));
     } catch (Exception e) {
       System.err.println("assetmanagerd: the rehearsal has failed: " + e);
-      System.exit(Main.EXIT_FAILED);
+      System.exit(DaemonCommand.EXIT_FAILED);
     }
     System.exit(0);
   }
@@ -113,8 +90,8 @@ public final class NodeRehearsal {
       boolean json = round % 5 == 0;
       Path jail = directory.resolve("jails" + node + "/firecracker/vm" + round);
       try {
-        startPath(ports.get(node), json, round < LARGE_ROUNDS ? "large" : "a", jail);
-        frequentCalls(ports.get(node), json);
+        RehearsedCalls.startPath(ports.get(node), json, round < LARGE_ROUNDS ? "large" : "a", jail);
+        RehearsedCalls.frequentCalls(ports.get(node), json);
       } catch (IOException e) {
         if (++failures > FAILURES_MAX) {
           throw e;
@@ -122,7 +99,7 @@ public final class NodeRehearsal {
       }
     }
     for (String page : List.of("/readyz", "/metrics")) {
-      read(open(ports.get(2 * HOSTS), page));
+      RehearsedCalls.read(RehearsedCalls.open(ports.get(2 * HOSTS), page));
     }
   }
 
@@ -131,86 +108,6 @@ public final class NodeRehearsal {
     byte[] bytes = new byte[(int) ReadyCopies.LARGE_BYTES];
     Arrays.fill(bytes, (byte) 1);
     return bytes;
-  }
-
-  /** Makes the calls that a VM waits for, as metald does. */
-  static void startPath(int port, boolean json, String image, Path jail) throws IOException {
-    BuildOptions.Builder build =
-        BuildOptions.newBuilder().setEnableAutoBuild(true).setWaitForCompletion(true);
-    for (QueryAssetsRequest.Builder query :
-        List.of(
-            QueryAssetsRequest.newBuilder().setType(AssetType.ASSET_TYPE_KERNEL),
-            QueryAssetsRequest.newBuilder()
-                .setType(AssetType.ASSET_TYPE_ROOTFS)
-                .putLabelSelector("docker_image", "a"))) {
-      call(
-          port,
-          json,
-          "QueryAssets",
-          query.setBuildOptions(build),
-          QueryAssetsResponse.newBuilder());
-    }
-    call(
-        port,
-        json,
-        "PrepareAssets",
-        PrepareAssetsRequest.newBuilder()
-            .addAssetIds("k")
-            .addAssetIds(image)
-            .setTargetPath(Files.createDirectories(jail.resolve("root")).toString())
-            .setPreparedFor("vm"),
-        PrepareAssetsResponse.newBuilder());
-    MoreFiles.deleteRecursively(jail);
-  }
-
-  private static void frequentCalls(int port, boolean json) throws IOException {
-    AcquireAssetResponse.Builder lease = AcquireAssetResponse.newBuilder();
-    call(
-        port,
-        json,
-        "AcquireAsset",
-        AcquireAssetRequest.newBuilder().setAssetId("a").setAcquiredBy("vm").setTtlSeconds(60),
-        lease);
-    call(
-        port,
-        json,
-        "ReleaseAsset",
-        ReleaseAssetRequest.newBuilder().setLeaseId(lease.getLeaseId()),
-        ReleaseAssetResponse.newBuilder());
-    call(
-        port,
-        json,
-        "GetAsset",
-        GetAssetRequest.newBuilder().setId("a"),
-        GetAssetResponse.newBuilder());
-  }
-
-  private static void call(
-      int port, boolean json, String method, Message.Builder request, Message.Builder response)
-      throws IOException {
-    URLConnection call = open(port, SERVICE + method);
-    call.setRequestProperty("content-type", json ? "application/json" : "application/proto");
-    call.setDoOutput(true);
-    if (json) {
-      call.getOutputStream().write(JsonFormat.printer().print(request).getBytes(UTF_8));
-      JsonFormat.parser().merge(new String(read(call), UTF_8), response);
-    } else {
-      request.build().writeTo(call.getOutputStream());
-      response.mergeFrom(read(call));
-    }
-  }
-
-  private static URLConnection open(int port, String path) throws IOException {
-    URLConnection call =
-        URI.create("http://127.0.0.1:" + port + path).toURL().openConnection(Proxy.NO_PROXY);
-    call.setReadTimeout((int) TIMEOUT.toMillis());
-    return call;
-  }
-
-  private static byte[] read(URLConnection call) throws IOException {
-    try (InputStream body = call.getInputStream()) {
-      return body.readAllBytes();
-    }
   }
 
   private static void command(List<Integer> ports, String... words) throws IOException {

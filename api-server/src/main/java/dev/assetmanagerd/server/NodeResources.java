@@ -19,6 +19,7 @@ import dev.assetmanagerd.storage.place.Placement;
 import dev.assetmanagerd.storage.place.ReadyCopies;
 import dev.assetmanagerd.telemetry.BlobTimers;
 import dev.assetmanagerd.telemetry.Metrics;
+import dev.assetmanagerd.telemetry.RaftTracing;
 import dev.assetmanagerd.telemetry.StoreMetrics;
 import dev.assetmanagerd.telemetry.Tracing;
 import java.nio.file.Files;
@@ -46,6 +47,7 @@ record NodeResources(
     Stores stores,
     CurrentStore store,
     Tracing tracing,
+    RaftTracing raftTracing,
     LogLevels logLevels,
     Placement placement,
     BlobStoreProbe probe,
@@ -64,7 +66,7 @@ record NodeResources(
     Metrics metrics = parts.add(new Metrics());
     Stores stores = openStores(config, metrics, parts);
     CurrentStore store = new CurrentStore(stores);
-    Tracing tracing = parts.add(tracing(config));
+    Tracing tracing = parts.add(Tracing.start(config.tracing()));
     LogLevels logLevels = parts.add(new LogLevels(config.log().level().name(), System::nanoTime));
     ReadyCopies copies = parts.add(new ReadyCopies(config.prepareRoots()));
     copies.start();
@@ -82,15 +84,18 @@ record NodeResources(
     metrics.disks(volumes(config));
     Executor io = parts.add(new WarmThreads("io", IO_THREADS));
     return new NodeResources(
-        config, security, recentLog, metrics, stores, store, tracing, logLevels, placement, probe,
+        config,
+        security,
+        recentLog,
+        metrics,
+        stores,
+        store,
+        tracing,
+        new RaftTracing(tracing),
+        logLevels,
+        placement,
+        probe,
         io);
-  }
-
-  static Tracing tracing(NodeConfig config) {
-    return config
-        .tracing()
-        .map(settings -> Tracing.start(settings, Clock.systemUTC(), System::nanoTime))
-        .orElseGet(Tracing::off);
   }
 
   private static Stores openStores(NodeConfig config, Metrics metrics, Closing parts)

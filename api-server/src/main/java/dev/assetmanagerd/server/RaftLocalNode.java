@@ -9,7 +9,7 @@ import dev.assetmanagerd.node.v1.ProposeResponse;
 import dev.assetmanagerd.node.v1.ReplicaHash;
 import dev.assetmanagerd.raft.ClusterName;
 import dev.assetmanagerd.raft.RaftNode;
-import dev.assetmanagerd.telemetry.Tracing;
+import dev.assetmanagerd.telemetry.RaftTracing;
 import io.grpc.Deadline;
 import java.time.Duration;
 import java.util.Optional;
@@ -22,7 +22,7 @@ import java.util.function.Supplier;
 /** Answers the questions of other nodes from the Raft node. */
 final class RaftLocalNode implements LocalNode {
   private final RaftNode raft;
-  private final Tracing tracing;
+  private final RaftTracing tracing;
   private final BooleanSupplier ready;
   private final Supplier<Optional<String>> notice;
   private final Stores stores;
@@ -36,7 +36,7 @@ final class RaftLocalNode implements LocalNode {
    */
   RaftLocalNode(
       RaftNode raft,
-      Tracing tracing,
+      RaftTracing tracing,
       BooleanSupplier ready,
       Supplier<Optional<String>> notice,
       Stores stores,

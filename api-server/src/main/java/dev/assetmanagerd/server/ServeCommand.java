@@ -1,9 +1,11 @@
 package dev.assetmanagerd.server;
 
+import com.google.common.base.Throwables;
 import dev.assetmanagerd.config.ConfigText;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.process.FailPoints;
+import dev.assetmanagerd.raft.data.RemovedException;
 import dev.assetmanagerd.server.health.ServiceReport;
 import dev.assetmanagerd.setup.NodeSecurity;
 import dev.assetmanagerd.setup.StartException;
@@ -39,7 +41,7 @@ final class ServeCommand extends DaemonCommand {
         && Files.notExists(config.security().spiffeSocket().resolveSibling(""))) {
       // Nothing is configured and no agent is installed, so waiting would not help.
       System.err.println("assetmanagerd: " + noAgent.get());
-      return Main.EXIT_FAILED;
+      return EXIT_FAILED;
     }
     return serve(
         config, environment, (failPoints, stop, report) -> start(config, failPoints, stop, report));
@@ -52,12 +54,15 @@ final class ServeCommand extends DaemonCommand {
     report.serving(node::pulse);
     if (untilReady) {
       var unused =
-          node.firstReady()
-              .thenRun(Main::commandLine) // so that the class archive has all commands
-              .thenRun(() -> stop.complete(new Stop("ready, as was asked", 0)));
+          node.firstReady().thenRun(() -> stop.complete(new Stop("ready, as was asked", 0)));
     }
     var unused =
-        node.terminated().thenAccept(reason -> stop.complete(new Stop(reason, Main.EXIT_FAILED)));
+        node.terminated().thenAccept(reason -> stop.complete(new Stop(reason, EXIT_FAILED)));
     return node;
+  }
+
+  @Override
+  boolean isFinal(StartException failure) {
+    return Throwables.getCausalChain(failure).stream().anyMatch(RemovedException.class::isInstance);
   }
 }

@@ -1,37 +1,20 @@
 package dev.assetmanagerd.setup;
 
-import com.google.common.io.CountingInputStream;
-import dev.assetmanagerd.backup.BackupManifest;
 import dev.assetmanagerd.backup.BackupPlace;
-import dev.assetmanagerd.backup.BackupReader;
-import dev.assetmanagerd.backup.BadBackupException;
 import dev.assetmanagerd.backup.BlobCheck;
 import dev.assetmanagerd.backup.DirectoryPlace;
 import dev.assetmanagerd.backup.S3Place;
 import dev.assetmanagerd.backup.UnpackedBackup;
-import dev.assetmanagerd.backup.v1.Backup;
-import dev.assetmanagerd.backup.v1.VerifyBackupResponse;
-import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.cli.backup.BackupFiles;
-import dev.assetmanagerd.cli.base.BadFileException;
 import dev.assetmanagerd.config.BackupLocation;
 import dev.assetmanagerd.config.BackupOptions;
-import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.NodeConfig;
-import dev.assetmanagerd.config.ProcessEnvironment;
-import dev.assetmanagerd.config.StorageOptions;
-import dev.assetmanagerd.storage.blob.Hashing;
 import dev.assetmanagerd.storage.bounded.BoundedSteps;
-import dev.assetmanagerd.storage.stream.Digests;
 import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
-import java.security.DigestInputStream;
-import java.security.MessageDigest;
-import java.util.List;
 import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -105,48 +88,6 @@ public final class Backups {
                 new S3Place(BlobStores.options(config, where.bucket().orElseThrow(), where.key())));
   }
 
-  /** Reads a backup from a file or URL for the command line. */
-  public static BackupFiles.Contents readFile(String location, boolean checkBlobs)
-      throws IOException {
-    NodeConfig config = checkBlobs ? withStore() : null;
-    Path work = Files.createTempDirectory("assetmanagerd-backup");
-    MessageDigest digest = Digests.newSha256();
-    try (InputStream in = openAnywhere(location);
-        var counted = new CountingInputStream(new DigestInputStream(in, digest))) {
-      UnpackedBackup found = BackupReader.read(counted, work);
-      String sha256 = Hashing.finish(digest).hex();
-      BlobCheck blobs = config != null ? checkBlobs(config, found) : new BlobCheck(0, 0, List.of());
-      return contents(location, found.manifest(), counted.getCount(), sha256, blobs);
-    } catch (BadBackupException e) {
-      throw new BadFileException(location + ": " + e.getMessage(), e);
-    } finally {
-      DurableFiles.deleteRecursively(work);
-    }
-  }
-
-  private static BackupFiles.Contents contents(
-      String location, BackupManifest manifest, long sizeBytes, String sha256, BlobCheck blobs) {
-    VerifyBackupResponse summary =
-        VerifyBackupResponse.newBuilder()
-            .setBackup(
-                Backup.newBuilder()
-                    .setId(manifest.id())
-                    .setState(Backup.State.STATE_COMPLETE)
-                    .setLocation(location)
-                    .setLogIndex(manifest.position().index())
-                    .setSizeBytes(sizeBytes)
-                    .setSha256(sha256)
-                    .setStateHash(manifest.stateHash()))
-            .setAssets(manifest.counts().assets())
-            .setLeases(manifest.counts().leases())
-            .setBlobs(manifest.blobCount())
-            .setBlobsChecked(blobs.checked())
-            .setBlobsMissing(blobs.missing())
-            .addAllMissingLocations(blobs.locations())
-            .build();
-    return new BackupFiles.Contents(summary, manifest.position().term());
-  }
-
   /** Checks that the blobs of a backup are in this node's store. The node may be running. */
   public static BlobCheck checkBlobs(NodeConfig config, UnpackedBackup found) throws IOException {
     try (OpenedStore store = BlobStores.openForReading(config)) {
@@ -154,12 +95,6 @@ public final class Backups {
     } catch (StartException e) {
       throw new IOException(e.getMessage(), e);
     }
-  }
-
-  private static InputStream openAnywhere(String location) throws IOException {
-    return BackupLocation.isLocation(location)
-        ? open(configured(), location)
-        : Files.newInputStream(Path.of(location));
   }
 
   /** Opens a backup by its path or URL. */
@@ -192,29 +127,5 @@ public final class Backups {
         }
       }
     };
-  }
-
-  /** Without the node's variables, the default directory would lack every blob. */
-  private static NodeConfig withStore() throws IOException {
-    NodeConfig config = configured();
-    Optional<Path> root = config.storage().root();
-    if (root.isPresent() && Files.notExists(root.get())) {
-      throw new IOException(
-          "--blobs needs the node's environment variables to find the store, such as %s and %s; there is no directory %s. Run it on a node's host with these variables, or give the id of a backup that the cluster keeps"
-              .formatted(
-                  StorageOptions.STORAGE_BACKEND, StorageOptions.LOCAL_STORAGE_PATH, root.get()));
-    }
-    return config;
-  }
-
-  private static NodeConfig configured() throws IOException {
-    try {
-      return NodeConfig.read(ProcessEnvironment.variables());
-    } catch (ConfigurationException e) {
-      throw new IOException(
-          "the node's environment variables are needed for this: "
-              + String.join("; ", e.problems()),
-          e);
-    }
   }
 }

@@ -11,7 +11,6 @@ import dev.assetmanagerd.config.Option;
 import dev.assetmanagerd.config.ServerOptions;
 import dev.assetmanagerd.config.TlsMode;
 import dev.assetmanagerd.config.TlsOptions;
-import dev.assetmanagerd.raft.RaftTls;
 import dev.assetmanagerd.tls.ChannelSecurity;
 import dev.assetmanagerd.tls.FileTlsIdentity;
 import dev.assetmanagerd.tls.NodeTls;
@@ -220,11 +219,6 @@ public final class NodeSecurity implements AutoCloseable {
   /** Secures connections to other agents. */
   public ChannelSecurity toAgents() {
     return tls.map(NodeTls::toKnown).orElse(ChannelSecurity.PLAIN);
-  }
-
-  /** Secures the Raft connections between members. */
-  public Optional<RaftTls> raft() {
-    return tls.map(node -> new RaftTls(node.keys(), node.nodes(), node.protocols()));
   }
 
   /** Creates clients for other services; they use TLS if the URL says https. */

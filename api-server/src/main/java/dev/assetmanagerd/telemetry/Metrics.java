@@ -5,7 +5,6 @@ import com.linecorp.armeria.common.HttpStatus;
 import com.linecorp.armeria.common.MediaType;
 import com.linecorp.armeria.server.HttpService;
 import dev.assetmanagerd.node.v1.WriteCounters;
-import dev.assetmanagerd.raft.RaftNode;
 import dev.assetmanagerd.tls.TlsIdentity;
 import io.grpc.ServerInterceptor;
 import io.micrometer.core.instrument.FunctionCounter;
@@ -13,7 +12,6 @@ import io.micrometer.core.instrument.Timer;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import java.nio.file.Path;
-import java.time.Clock;
 import java.util.ArrayDeque;
 import java.util.Collection;
 import java.util.Deque;
@@ -35,8 +33,7 @@ public final class Metrics implements AutoCloseable {
   private static final MediaType EXPOSITION =
       MediaType.parse("text/plain; version=0.0.4; charset=utf-8");
 
-  private final PrometheusMeterRegistry registry =
-      new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
+  final PrometheusMeterRegistry registry = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
   private final Meters meters = new Meters(registry);
   private final ProcessMetrics process = new ProcessMetrics(registry);
   private final Deque<DiskMetrics> disks = new ArrayDeque<>();
@@ -44,18 +41,6 @@ public final class Metrics implements AutoCloseable {
   /** Other packages register the numbers that they keep here. */
   public Meters meters() {
     return meters;
-  }
-
-  /**
-   * Shows this node's state in Raft, and its registry.
-   *
-   * @param clock wall time
-   */
-  public void raft(RaftNode raft, Clock clock) {
-    raft.monitor().timings(new RegistryTimers(registry));
-    registry.getPrometheusRegistry().register(new RaftMetrics(raft.monitor(), raft.version()));
-    registry.getPrometheusRegistry().register(new RatisBridge(raft.monitor()));
-    registry.getPrometheusRegistry().register(new RegistryMetrics(raft, clock));
   }
 
   /**

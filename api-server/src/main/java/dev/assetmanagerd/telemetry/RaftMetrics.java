@@ -2,11 +2,13 @@ package dev.assetmanagerd.telemetry;
 
 import dev.assetmanagerd.raft.RaftFiles;
 import dev.assetmanagerd.raft.RaftMonitor;
+import dev.assetmanagerd.raft.RaftNode;
 import dev.assetmanagerd.raft.RaftState;
 import io.prometheus.metrics.model.registry.MultiCollector;
 import io.prometheus.metrics.model.snapshots.Labels;
 import io.prometheus.metrics.model.snapshots.MetricSnapshots;
 import java.io.IOException;
+import java.time.Clock;
 import java.util.List;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
@@ -14,7 +16,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Metrics of this node's state in Raft, and of its files for that. */
-final class RaftMetrics implements MultiCollector {
+public final class RaftMetrics implements MultiCollector {
   private static final Logger log = LoggerFactory.getLogger(RaftMetrics.class);
   private static final List<String> ROLES = List.of("leader", "follower", "candidate", "listener");
 
@@ -130,5 +132,18 @@ final class RaftMetrics implements MultiCollector {
         "assetmanager_raft_snapshot_timestamp_seconds",
         "When the newest snapshot was written",
         newest.modifiedMillis() / 1000.0);
+  }
+
+  /**
+   * Shows this node's state in Raft, and its registry.
+   *
+   * @param clock wall time
+   */
+  public static void bind(RaftNode raft, Clock clock, Metrics metrics) {
+    var registry = metrics.registry;
+    raft.monitor().timings(new RegistryTimers(registry));
+    registry.getPrometheusRegistry().register(new RaftMetrics(raft.monitor(), raft.version()));
+    registry.getPrometheusRegistry().register(new RatisBridge(raft.monitor()));
+    registry.getPrometheusRegistry().register(new RegistryMetrics(raft, clock));
   }
 }

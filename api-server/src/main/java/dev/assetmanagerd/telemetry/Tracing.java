@@ -1,10 +1,5 @@
 package dev.assetmanagerd.telemetry;
 
-import dev.assetmanagerd.node.v1.ProposeRequest;
-import dev.assetmanagerd.node.v1.ProposeResponse;
-import dev.assetmanagerd.raft.EntryListener;
-import dev.assetmanagerd.raft.PeerLink;
-import dev.assetmanagerd.raft.ReplicatedRegistry;
 import io.grpc.ServerInterceptor;
 import io.opentelemetry.api.trace.Tracer;
 import io.opentelemetry.api.trace.TracerProvider;
@@ -15,14 +10,12 @@ import io.opentelemetry.sdk.trace.samplers.Sampler;
 import java.net.URI;
 import java.time.Clock;
 import java.time.Duration;
-import java.util.concurrent.CompletableFuture;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Function;
 import java.util.function.LongSupplier;
 
 /**
- * Traces the calls of a node. Wraps the parts of the node, so that a trace shows all that they do
- * for a call. Thread-safe.
+ * Traces the calls of a node or an agent. Thread-safe.
  *
  * <p>Tracing never makes a call fail or wait. Spans are sent in the background from a bounded
  * queue, and none are made while they cannot be sent.
@@ -38,9 +31,8 @@ public final class Tracing implements AutoCloseable {
 
   private final LongSupplier lost;
   private final Runnable stop;
-  private final Tracer tracer;
-  private final BuildTraces builds;
-  private final Proposals proposals;
+  final Tracer tracer;
+  final Clock clock;
 
   /**
    * Where traces are sent, and what they say about the node.
@@ -64,8 +56,14 @@ public final class Tracing implements AutoCloseable {
     this.lost = lost;
     this.stop = stop;
     this.tracer = provider.get(INSTRUMENTATION);
-    this.builds = new BuildTraces(tracer);
-    this.proposals = new Proposals(tracer, builds, clock);
+    this.clock = clock;
+  }
+
+  /** Without settings, tracing is off. */
+  public static Tracing start(Optional<Settings> settings) {
+    return settings
+        .map(given -> start(given, Clock.systemUTC(), System::nanoTime))
+        .orElseGet(Tracing::off);
   }
 
   /** Makes no spans. The traces of clients are still named in the log and passed on. */
@@ -119,32 +117,6 @@ public final class Tracing implements AutoCloseable {
   /** The first interceptor of all services. */
   public ServerInterceptor servedCalls() {
     return new ServedCalls(tracer);
-  }
-
-  /** Wraps the registry for the services. */
-  public ReplicatedRegistry around(ReplicatedRegistry registry) {
-    return new TracedRegistry(registry, proposals);
-  }
-
-  /** Wraps the connection to the leader. */
-  public PeerLink around(PeerLink link) {
-    return new TracedLink(link, proposals);
-  }
-
-  /** Must be told of the entries that this node proposes as the leader. */
-  public EntryListener entries() {
-    return proposals;
-  }
-
-  /** Wraps the work of the leader for commands from another node. */
-  public CompletableFuture<ProposeResponse> receive(
-      ProposeRequest request, Function<ProposeRequest, CompletableFuture<ProposeResponse>> work) {
-    return proposals.receive(request, work);
-  }
-
-  /** The traces of builds. */
-  public BuildTraces builds() {
-    return builds;
   }
 
   /** Number of spans that could not be sent. */

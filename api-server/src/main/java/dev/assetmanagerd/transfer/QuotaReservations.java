@@ -2,6 +2,7 @@ package dev.assetmanagerd.transfer;
 
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.base.Ulids;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.log.v1.Command;
@@ -11,7 +12,6 @@ import dev.assetmanagerd.log.v1.QuotaClaim;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.ReleaseQuota;
 import dev.assetmanagerd.log.v1.ReserveQuota;
-import dev.assetmanagerd.raft.Ulids;
 import io.grpc.Context;
 import io.grpc.Deadline;
 import java.time.Clock;

@@ -2,6 +2,7 @@ package dev.assetmanagerd.transfer;
 
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.base.Ulids;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
@@ -11,7 +12,6 @@ import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.UploadState;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
-import dev.assetmanagerd.raft.Ulids;
 import dev.assetmanagerd.storage.blob.Spool;
 import dev.assetmanagerd.transfer.v1.WriteUploadHeader;
 import dev.assetmanagerd.transfer.v1.WriteUploadRequest;

@@ -26,7 +26,7 @@ import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.MarkDeleting;
 import dev.assetmanagerd.log.v1.NoteBlobs;
 import dev.assetmanagerd.log.v1.RequestBuild;
-import dev.assetmanagerd.registry.model.AssetQuery;
+import dev.assetmanagerd.model.AssetQuery;
 import dev.assetmanagerd.server.ServiceFixture;
 import io.grpc.Deadline;
 import io.grpc.Status;

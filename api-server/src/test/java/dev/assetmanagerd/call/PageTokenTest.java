@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
-import dev.assetmanagerd.registry.model.AssetCursor;
+import dev.assetmanagerd.model.AssetCursor;
 import io.grpc.StatusRuntimeException;
 import java.util.Base64;
 import java.util.Map;

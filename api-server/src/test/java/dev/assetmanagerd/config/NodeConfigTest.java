@@ -13,7 +13,6 @@ import dev.assetmanagerd.host.prefetch.PrefetchOptions;
 import dev.assetmanagerd.image.ImageCheck;
 import dev.assetmanagerd.lease.LeaseLimits;
 import dev.assetmanagerd.pull.PullSettings;
-import dev.assetmanagerd.registry.audit.AuditPolicy;
 import dev.assetmanagerd.storage.cache.BlobCacheOptions;
 import dev.assetmanagerd.storage.http.HttpSourceOptions;
 import dev.assetmanagerd.storage.http.WebProxy;
@@ -316,7 +315,7 @@ class NodeConfigTest {
                             "")),
                     Duration.ofHours(23),
                     24),
-                new AuditPolicy(Duration.ofHours(25).toMillis(), 26),
+                new NodeConfig.Audit(Duration.ofHours(25).toMillis(), 26),
                 new NodeConfig.Security(
                     TlsMode.FILE,
                     Optional.of(Path.of("/t/cert")),

@@ -379,7 +379,7 @@ class DoctorTest {
 
     Report report = run("--env-file", file.toString());
 
-    assertThat(report.exitCode()).isEqualTo(Main.EXIT_REFUSED);
+    assertThat(report.exitCode()).isEqualTo(DaemonCommand.EXIT_REFUSED);
     assertThat(report.text()).contains("line 4").doesNotContain("hush");
   }
 

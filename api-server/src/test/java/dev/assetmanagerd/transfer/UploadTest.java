@@ -21,7 +21,7 @@ import dev.assetmanagerd.api.v1.UploadAssetRequest;
 import dev.assetmanagerd.api.v1.UploadAssetResponse;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.client.ErrorReason;
-import dev.assetmanagerd.cluster.peer.ForwardedCall;
+import dev.assetmanagerd.cluster.peer.ForwardedHeaders;
 import dev.assetmanagerd.garbage.DamagedStore;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.process.FailPoint;
@@ -154,7 +154,7 @@ class UploadTest {
     assertThat(failure)
         .as("older commands match these words")
         .hasMessageContaining(", but the bytes of the ");
-    Metadata forwarded = ForwardedCall.ourTrailers(failure.getTrailers());
+    Metadata forwarded = ForwardedHeaders.ourTrailers(failure.getTrailers());
     assertThat(ErrorReason.of(Status.INVALID_ARGUMENT.asRuntimeException(forwarded)))
         .as("without the words, behind an agent")
         .isEqualTo(ErrorReason.CHECKSUM_MISMATCH);

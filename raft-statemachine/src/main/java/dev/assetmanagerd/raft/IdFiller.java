@@ -1,6 +1,7 @@
 package dev.assetmanagerd.raft;
 
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.base.Ulids;
 import dev.assetmanagerd.log.v1.Command;
 import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;

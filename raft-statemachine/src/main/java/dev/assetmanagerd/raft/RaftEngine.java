@@ -3,6 +3,7 @@ package dev.assetmanagerd.raft;
 import static java.util.stream.Collectors.toSet;
 
 import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.base.Ulids;
 import dev.assetmanagerd.raft.data.DataDirectory;
 import dev.assetmanagerd.raft.data.RemovedException;
 import dev.assetmanagerd.raft.data.SnapshotFiles;

@@ -2,6 +2,7 @@ package dev.assetmanagerd.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.assetmanagerd.base.Ulids;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.LogEntry;
 import dev.assetmanagerd.log.v1.Outcome;

@@ -3,6 +3,7 @@ package dev.assetmanagerd.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.base.Ulids;
 import dev.assetmanagerd.log.v1.AcquireLeases;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.OpenSession;

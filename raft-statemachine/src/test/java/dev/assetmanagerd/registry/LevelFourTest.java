@@ -14,8 +14,8 @@ import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.RollBackChannel;
 import dev.assetmanagerd.log.v1.UndeleteAsset;
+import dev.assetmanagerd.model.AssetLimits;
 import dev.assetmanagerd.registry.command.ChannelHandler;
-import dev.assetmanagerd.registry.command.SignatureHandler;
 import dev.assetmanagerd.registry.table.ChannelRows;
 import dev.assetmanagerd.watch.v1.Change;
 import java.nio.file.Path;
@@ -160,7 +160,7 @@ class LevelFourTest {
         .isEqualTo(151L);
 
     registry.apply(
-        IntStream.range(0, SignatureHandler.SIGNATURES_MAX)
+        IntStream.range(0, AssetLimits.MAX_SIGNATURES)
             .mapToObj(LevelFourTest::sign)
             .toArray(Command[]::new));
     assertThat(registry.one(sign(0)).hasSignatureAdded()).isTrue();

@@ -23,10 +23,10 @@ import dev.assetmanagerd.log.v1.QuotaReserved;
 import dev.assetmanagerd.log.v1.Rejection;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.SetQuota;
+import dev.assetmanagerd.model.AssetLimits;
 import dev.assetmanagerd.quota.v1.Quota;
 import dev.assetmanagerd.quota.v1.Subject;
 import dev.assetmanagerd.registry.command.QuotaHandler;
-import dev.assetmanagerd.registry.model.AssetSize;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -142,11 +142,11 @@ class QuotaRulesTest {
           .isEqualTo("asset.size_bytes");
       assertThat(registry.one(reserve("wants" + i, claimOf(1), huge)).getQuotaReserved())
           .extracting(QuotaReserved::getReservedBytes)
-          .isEqualTo(AssetSize.MAX_BYTES);
+          .isEqualTo(AssetLimits.MAX_BYTES);
     }
     assertThat(registry.one(imported.build()).getAssetsImported().getResults(0).getMessage())
         .contains("is more than");
-    assertReserved(caller(CI), 3 * AssetSize.MAX_BYTES, 3);
+    assertReserved(caller(CI), 3 * AssetLimits.MAX_BYTES, 3);
   }
 
   @Test

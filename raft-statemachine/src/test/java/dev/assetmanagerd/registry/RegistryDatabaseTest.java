@@ -11,7 +11,7 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.log.v1.Command;
-import dev.assetmanagerd.registry.model.AssetQuery;
+import dev.assetmanagerd.model.AssetQuery;
 import dev.assetmanagerd.registry.model.LogPosition;
 import dev.assetmanagerd.registry.model.RegistryBusyException;
 import dev.assetmanagerd.registry.model.RegistryException;

@@ -17,11 +17,6 @@ public final class ForwardedCall<Q, S> extends ServerCall.Listener<Q> {
   private static final String UNCHANGED = "unchanged";
   private static final String UNKNOWN = "unknown";
 
-  private static final String OUR_PREFIX = "assetmanager-";
-  private static final String IDEMPOTENCY_KEY = "idempotency-key";
-  private static final Metadata.Key<byte[]> DETAILS =
-      Metadata.Key.of("grpc-status-details-bin", Metadata.BINARY_BYTE_MARSHALLER);
-
   private final ServerCall<Q, S> caller;
   private final String nodeId;
   private final NodeLinks links;
@@ -53,38 +48,6 @@ public final class ForwardedCall<Q, S> extends ServerCall.Listener<Q> {
     this.links = links;
     this.headers = headers;
     this.deadline = deadline;
-  }
-
-  /** Returns the headers that belong to this service, not to its transport. */
-  public static Metadata ours(Metadata all) {
-    Metadata kept = new Metadata();
-    for (String name : all.keys()) {
-      if (name.startsWith(OUR_PREFIX) || name.equals(IDEMPOTENCY_KEY)) {
-        copy(all, kept, name);
-      }
-    }
-    return kept;
-  }
-
-  /** Returns the trailers that belong to this service, with the details of an error. */
-  public static Metadata ourTrailers(Metadata all) {
-    Metadata trailers = ours(all);
-    byte[] details = all.get(DETAILS);
-    if (details != null) {
-      trailers.put(DETAILS, details);
-    }
-    return trailers;
-  }
-
-  private static void copy(Metadata from, Metadata to, String name) {
-    if (name.endsWith(Metadata.BINARY_HEADER_SUFFIX)) {
-      return; // this service has none
-    }
-    Metadata.Key<String> key = Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER);
-    Iterable<String> values = from.getAll(key);
-    if (values != null) {
-      values.forEach(value -> to.put(key, value));
-    }
   }
 
   @Override
@@ -134,7 +97,7 @@ public final class ForwardedCall<Q, S> extends ServerCall.Listener<Q> {
 
   private synchronized void answerHeaders(Metadata received) {
     if (!ended) {
-      caller.sendHeaders(ours(received));
+      caller.sendHeaders(ForwardedHeaders.ours(received));
     }
   }
 
@@ -158,8 +121,9 @@ public final class ForwardedCall<Q, S> extends ServerCall.Listener<Q> {
 
     @Override
     public void onClose(Status status, Metadata received) {
-      Metadata trailers = ourTrailers(received);
-      boolean explained = trailers.containsKey(DETAILS) || trailers.containsKey(ApiErrors.OUTCOME);
+      Metadata trailers = ForwardedHeaders.ourTrailers(received);
+      boolean explained =
+          trailers.containsKey(ForwardedHeaders.DETAILS) || trailers.containsKey(ApiErrors.OUTCOME);
       end(explained ? status : withOutcome(status, trailers), trailers);
     }
 

@@ -71,7 +71,7 @@ public final class LeaderForwarding implements ServerInterceptor {
   }
 
   private Metadata requestHeaders(Metadata headers) {
-    Metadata kept = ForwardedCall.ours(headers);
+    Metadata kept = ForwardedHeaders.ours(headers);
     kept.put(FORWARDED_BY, selfId);
     Caller.passOn(kept);
     return kept;

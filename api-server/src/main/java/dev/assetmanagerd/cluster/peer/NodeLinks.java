@@ -1,6 +1,5 @@
 package dev.assetmanagerd.cluster.peer;
 
-import dev.assetmanagerd.client.LargeFrames;
 import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc;
 import dev.assetmanagerd.cluster.v1.ListMembersRequest;
 import dev.assetmanagerd.cluster.v1.ListMembersResponse;
@@ -22,7 +21,6 @@ import dev.assetmanagerd.raft.ClusterUnavailableException;
 import dev.assetmanagerd.raft.ClusterUnavailableException.Reason;
 import dev.assetmanagerd.raft.PeerLink;
 import dev.assetmanagerd.raft.PeerSpec;
-import dev.assetmanagerd.telemetry.CallTrace;
 import dev.assetmanagerd.tls.ChannelSecurity;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
@@ -68,20 +66,20 @@ public final class NodeLinks implements PeerLink, AutoCloseable {
     if (closed) {
       return;
     }
-    Map<String, PeerSpec> byId =
-        others.stream().collect(Collectors.toMap(PeerSpec::id, peer -> peer));
+    Map<String, String> addresses =
+        others.stream().collect(Collectors.toMap(PeerSpec::id, PeerSpec::apiAddress));
     channels
-        .values()
+        .entrySet()
         .removeIf(
-            channel -> {
-              boolean gone = !channel.peer().equals(byId.get(channel.peer().id()));
+            link -> {
+              boolean gone = !link.getValue().address().equals(addresses.get(link.getKey()));
               if (gone) {
-                channel.retire();
+                link.getValue().retire();
               }
               return gone;
             });
-    byId.forEach(
-        (id, peer) -> channels.computeIfAbsent(id, any -> new PeerChannel(peer, security)));
+    addresses.forEach(
+        (id, address) -> channels.computeIfAbsent(id, any -> new PeerChannel(address, security)));
   }
 
   /** Returns whether this node knows another member with this id. */
@@ -233,26 +231,13 @@ public final class NodeLinks implements PeerLink, AutoCloseable {
       MethodDescriptor<Q, S> method,
       @Nullable Deadline deadline,
       SentTracer tracer) {
-    return newCall(
-        nodeId, method, CallOptions.DEFAULT.withDeadline(deadline).withStreamTracerFactory(tracer));
-  }
 
-  public <Q, S> ClientCall<Q, S> newCall(
-      String nodeId, MethodDescriptor<Q, S> method, CallOptions given) {
     PeerChannel peer = channels.get(nodeId);
     if (peer == null) {
       throw new IllegalArgumentException("there is no member " + nodeId);
     }
-    CallOptions options = given.withOnReadyThreshold(2 * LargeFrames.FRAME_BYTES);
-    // The code that starts the call also ends it, so the current context must not cancel it.
-    ClientCall<Q, S> call;
-    Context callers = Context.ROOT.attach();
-    try {
-      call = peer.reconnected().newCall(method, options);
-    } finally {
-      Context.ROOT.detach(callers);
-    }
-    return CallTrace.current().around(call, method, peer.peer().apiAddress());
+    return peer.newCall(
+        method, CallOptions.DEFAULT.withDeadline(deadline).withStreamTracerFactory(tracer));
   }
 
   /** Ends all calls and connections at once. */

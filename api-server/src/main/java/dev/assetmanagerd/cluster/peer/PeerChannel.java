@@ -2,10 +2,14 @@ package dev.assetmanagerd.cluster.peer;
 
 import com.google.common.net.UrlEscapers;
 import dev.assetmanagerd.client.LargeFrames;
-import dev.assetmanagerd.raft.PeerSpec;
+import dev.assetmanagerd.telemetry.CallTrace;
 import dev.assetmanagerd.tls.ChannelSecurity;
+import io.grpc.CallOptions;
+import io.grpc.ClientCall;
 import io.grpc.ConnectivityState;
+import io.grpc.Context;
 import io.grpc.ManagedChannel;
+import io.grpc.MethodDescriptor;
 import io.grpc.netty.NettyChannelBuilder;
 import io.netty.channel.ChannelOption;
 import java.time.Duration;
@@ -21,22 +25,32 @@ public final class PeerChannel implements AutoCloseable {
   private static final Duration KEEP_ALIVE = Duration.ofSeconds(10);
   private static final Duration KEEP_ALIVE_TIMEOUT = Duration.ofSeconds(5);
 
-  private final PeerSpec peer;
+  private final String address;
   private final ChannelSecurity security;
   private @Nullable ManagedChannel channel;
   private boolean closed;
 
   public PeerChannel(String address, ChannelSecurity security) {
-    this(new PeerSpec("", "", address), security);
-  }
-
-  PeerChannel(PeerSpec peer, ChannelSecurity security) {
-    this.peer = peer;
+    this.address = address;
     this.security = security;
   }
 
-  PeerSpec peer() {
-    return peer;
+  String address() {
+    return address;
+  }
+
+  /** Creates a call of any service, without starting it. */
+  public <Q, S> ClientCall<Q, S> newCall(MethodDescriptor<Q, S> method, CallOptions given) {
+    CallOptions options = given.withOnReadyThreshold(2 * LargeFrames.FRAME_BYTES);
+    // The code that starts the call also ends it, so the current context must not cancel it.
+    ClientCall<Q, S> call;
+    Context callers = Context.ROOT.attach();
+    try {
+      call = reconnected().newCall(method, options);
+    } finally {
+      Context.ROOT.detach(callers);
+    }
+    return CallTrace.current().around(call, method, address);
   }
 
   /** Refuses new calls, and lets current ones finish. */
@@ -76,7 +90,7 @@ public final class PeerChannel implements AutoCloseable {
 
   private ManagedChannel open() {
     // The target is a URI, whose path cannot have the brackets of an IPv6 address.
-    String target = "dns:///" + UrlEscapers.urlPathSegmentEscaper().escape(peer.apiAddress());
+    String target = "dns:///" + UrlEscapers.urlPathSegmentEscaper().escape(address);
     ManagedChannel opened =
         security
             .secure(LargeFrames.allow(NettyChannelBuilder.forTarget(target)))

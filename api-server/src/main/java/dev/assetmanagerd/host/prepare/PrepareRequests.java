@@ -1,5 +1,6 @@
 package dev.assetmanagerd.host.prepare;
 
+import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.Disk;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.call.ApiErrors;
@@ -7,6 +8,7 @@ import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.PrepareHeaders;
 import dev.assetmanagerd.lease.LeaseLimits;
 import dev.assetmanagerd.set.SettingsFile;
+import io.grpc.StatusRuntimeException;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -16,6 +18,11 @@ import java.util.Set;
  */
 public final class PrepareRequests {
   private static final int MAX_DISKS = 16;
+
+  private static final int LEASE_ID_CHARS = 26;
+
+  /** Many clients limit the headers of a response to 8 KiB. */
+  private static final int MAX_HEADER_CHARS = 6 << 10;
 
   private PrepareRequests() {}
 
@@ -82,5 +89,32 @@ public final class PrepareRequests {
       }
     }
     return ids;
+  }
+
+  /**
+   * Returns the ids of the assets; throws if their leases do not fit into the header of the answer.
+   */
+  public static List<String> fittingIds(List<Asset> assets) {
+    List<String> assetIds = assets.stream().map(Asset::getId).toList();
+    int chars = assetIds.stream().mapToInt(id -> id.length() + LEASE_ID_CHARS + 3).sum();
+    if (chars > MAX_HEADER_CHARS) {
+      throw ApiErrors.invalid(
+          "asset_ids",
+          "header Assetmanager-Leases of the answer would have "
+              + chars
+              + " characters; it may have "
+              + MAX_HEADER_CHARS
+              + "; prepare fewer assets at a time");
+    }
+    return assetIds;
+  }
+
+  /**
+   * The error for the second of two calls with one key that read a channel before and after its
+   * move.
+   */
+  public static StatusRuntimeException overtaken() {
+    return ApiErrors.unavailable(
+        "asset_ids: a channel has moved since a call with the same idempotency key began; repeat the call");
   }
 }

@@ -2,8 +2,8 @@ package dev.assetmanagerd.server.health;
 
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.model.AssetQuery;
 import dev.assetmanagerd.raft.ReplicatedRegistry;
-import dev.assetmanagerd.registry.model.AssetQuery;
 import dev.assetmanagerd.storage.place.Placement;
 import io.grpc.Deadline;
 import java.io.IOException;

@@ -19,6 +19,7 @@ import dev.assetmanagerd.log.v1.MoveChannel;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.RollBackChannel;
+import dev.assetmanagerd.model.ChannelRules;
 import dev.assetmanagerd.registry.audit.Audit;
 import dev.assetmanagerd.registry.model.EntryTime;
 import dev.assetmanagerd.registry.model.Feature;
@@ -190,7 +191,7 @@ public final class ChannelHandler {
   }
 
   private static @Nullable Outcome malformed(MoveChannel command) {
-    if (!ChannelRows.isName(command.getName())) {
+    if (!ChannelRules.isName(command.getName())) {
       return Outcomes.invalid("name", "\"" + command.getName() + "\" has no slash");
     }
     if (command.getKeep() < 0 || command.getKeep() > KEEP_MAX) {
@@ -284,7 +285,7 @@ public final class ChannelHandler {
   Outcome endWarming(EndWarming command, EntryTime time) {
     Optional<Channel> before =
         rows.find(command.getName())
-            .filter(ChannelRows::isWarming)
+            .filter(ChannelRules::isWarming)
             .filter(channel -> channel.getWarming().getAssetId().equals(command.getAssetId()))
             .filter(
                 channel -> channel.getWarming().getDeadlineMillis() == command.getDeadlineMillis());

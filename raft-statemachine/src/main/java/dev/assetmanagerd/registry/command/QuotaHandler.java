@@ -13,6 +13,7 @@ import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.ReleaseQuota;
 import dev.assetmanagerd.log.v1.ReserveQuota;
 import dev.assetmanagerd.log.v1.SetQuota;
+import dev.assetmanagerd.model.AssetLimits;
 import dev.assetmanagerd.quota.v1.Subject;
 import dev.assetmanagerd.registry.audit.Audit;
 import dev.assetmanagerd.registry.model.AssetSize;
@@ -253,7 +254,7 @@ public final class QuotaHandler {
         book.reserve(
             command.getReservationId(),
             command.getClaim(),
-            Math.min(command.getWantedBytes(), AssetSize.MAX_BYTES),
+            Math.min(command.getWantedBytes(), AssetLimits.MAX_BYTES),
             time.after(command.getTtlMillis()),
             time);
     Outcome refusal = reservation.refusal();

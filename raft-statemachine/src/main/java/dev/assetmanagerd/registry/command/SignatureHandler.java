@@ -13,6 +13,7 @@ import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.RemoveSignatures;
 import dev.assetmanagerd.log.v1.SignatureAdded;
 import dev.assetmanagerd.log.v1.SignaturesRemoved;
+import dev.assetmanagerd.model.AssetLimits;
 import dev.assetmanagerd.registry.audit.Audit;
 import dev.assetmanagerd.registry.model.EntryTime;
 import dev.assetmanagerd.registry.model.Feature;
@@ -28,8 +29,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Keeps the signatures of assets, without interpreting them. */
 public final class SignatureHandler {
-  /** How many signatures an asset may have. */
-  public static final int SIGNATURES_MAX = 16;
 
   private static final int ID_CHARS = 16;
 
@@ -110,7 +109,7 @@ public final class SignatureHandler {
         Rule.RULE_TOO_MANY_SIGNATURES,
         "signature",
         "the asset \"%s\" would have more than %d signatures; an operator can remove some with `asset remove-signature`"
-            .formatted(assetId, SIGNATURES_MAX));
+            .formatted(assetId, AssetLimits.MAX_SIGNATURES));
   }
 
   /** The reason to reject a registration whose signatures do not fit; null if they do. */
@@ -120,7 +119,7 @@ public final class SignatureHandler {
       return null;
     }
     all.addAll(of(sql, command.getAsset().getId()));
-    return all.size() > SIGNATURES_MAX ? tooMany(command.getAsset().getId()) : null;
+    return all.size() > AssetLimits.MAX_SIGNATURES ? tooMany(command.getAsset().getId()) : null;
   }
 
   /** Adds the signatures of a registration. Returns whether one of them is new to the asset. */
@@ -175,7 +174,7 @@ public final class SignatureHandler {
     if (present.contains(signature)) {
       return true;
     }
-    if (present.size() >= SIGNATURES_MAX) {
+    if (present.size() >= AssetLimits.MAX_SIGNATURES) {
       return false;
     }
     sql.updateOne(INSERT, assetId, present.size(), signature.toByteArray());

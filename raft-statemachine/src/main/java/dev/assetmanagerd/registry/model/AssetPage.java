@@ -1,6 +1,7 @@
 package dev.assetmanagerd.registry.model;
 
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.model.AssetCursor;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.registry.model;
 
 import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.model.AssetLimits;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -8,15 +9,13 @@ import org.jspecify.annotations.Nullable;
  * stop every node.
  */
 public final class AssetSize {
-  /** 16 TiB. Half a million such assets fit into 64 bits. */
-  public static final long MAX_BYTES = 1L << 44;
 
   private AssetSize() {}
 
   /** The rejection of a size above the maximum; null if the size is allowed. */
   public static @Nullable Outcome refusal(String field, long bytes, int formatLevel) {
-    return bytes <= MAX_BYTES || !Feature.SIZE_LIMITS.isIn(formatLevel)
+    return bytes <= AssetLimits.MAX_BYTES || !Feature.SIZE_LIMITS.isIn(formatLevel)
         ? null
-        : Outcomes.invalid(field, bytes + " is more than " + MAX_BYTES);
+        : Outcomes.invalid(field, bytes + " is more than " + AssetLimits.MAX_BYTES);
   }
 }

@@ -2,10 +2,10 @@ package dev.assetmanagerd.registry.table;
 
 import com.google.common.collect.Maps;
 import dev.assetmanagerd.channel.v1.Channel;
-import dev.assetmanagerd.channel.v1.ChannelOrBuilder;
 import dev.assetmanagerd.channel.v1.Move;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.model.ChannelRules;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.model.Outcomes;
 import dev.assetmanagerd.registry.sql.Row;
@@ -74,21 +74,16 @@ public final class ChannelRows {
     this.exist = Feature.CHANNELS.isIn(formatLevel);
   }
 
-  /** Whether a text names a channel. No id has a slash. */
-  public static boolean isName(String reference) {
-    return reference.indexOf('/') >= 0;
-  }
-
   /** The id that an id or a channel stands for. A channel without a target stands for itself. */
   public String resolve(String reference) {
-    return exist && isName(reference)
+    return exist && ChannelRules.isName(reference)
         ? sql.first(TARGET, row -> row.text(1), reference).orElse(reference)
         : reference;
   }
 
   /** The rejection of an id or a channel that stands for no asset. */
   public Outcome notFound(String field, String reference) {
-    return exist && isName(reference)
+    return exist && ChannelRules.isName(reference)
         ? Outcomes.rejected(
             Rule.RULE_CHANNEL_NOT_FOUND,
             field,
@@ -162,7 +157,7 @@ public final class ChannelRows {
     Move current = channel.getCurrent();
     sql.updateOne(SAVE, name, type, StoredMessages.encoded(channel));
     sql.update(RELEASE, name);
-    if (isWarming(channel)) {
+    if (ChannelRules.isWarming(channel)) {
       sql.updateOne(HOLD, name, Role.NEXT.number, channel.getWarming().getAssetId());
     }
     if (!channel.hasCurrent()) {
@@ -190,10 +185,6 @@ public final class ChannelRows {
 
   public void delete(String name) {
     sql.updateOne("DELETE FROM channels WHERE name = ?", name);
-  }
-
-  public static boolean isWarming(ChannelOrBuilder channel) {
-    return channel.hasWarming() && channel.getWarming().getError().isEmpty();
   }
 
   private static Channel channel(Row row) {

@@ -1,4 +1,4 @@
-package dev.assetmanagerd.raft;
+package dev.assetmanagerd.base;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

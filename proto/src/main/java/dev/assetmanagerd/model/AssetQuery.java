@@ -1,4 +1,4 @@
-package dev.assetmanagerd.registry.model;
+package dev.assetmanagerd.model;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;

@@ -1,4 +1,4 @@
-package dev.assetmanagerd.registry.model;
+package dev.assetmanagerd.model;
 
 /**
  * The sort key of an asset in a listing.

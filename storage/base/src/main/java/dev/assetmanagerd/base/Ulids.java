@@ -1,4 +1,4 @@
-package dev.assetmanagerd.raft;
+package dev.assetmanagerd.base;
 
 import java.math.BigInteger;
 import java.util.random.RandomGenerator;

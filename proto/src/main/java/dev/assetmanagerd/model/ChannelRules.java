@@ -1,0 +1,17 @@
+package dev.assetmanagerd.model;
+
+import dev.assetmanagerd.channel.v1.ChannelOrBuilder;
+
+/** Reads the names and the states of channels. */
+public final class ChannelRules {
+  private ChannelRules() {}
+
+  /** Whether a text names a channel. No id has a slash. */
+  public static boolean isName(String reference) {
+    return reference.indexOf('/') >= 0;
+  }
+
+  public static boolean isWarming(ChannelOrBuilder channel) {
+    return channel.hasWarming() && channel.getWarming().getError().isEmpty();
+  }
+}
