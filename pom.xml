@@ -223,6 +223,41 @@
       </dependency>
       <dependency>
         <groupId>dev.assetmanagerd</groupId>
+        <artifactId>assetmanagerd-rpc</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.assetmanagerd</groupId>
+        <artifactId>assetmanagerd-client</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.assetmanagerd</groupId>
+        <artifactId>assetmanagerd-cli</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.assetmanagerd</groupId>
+        <artifactId>assetmanagerd-common</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.assetmanagerd</groupId>
+        <artifactId>assetmanagerd-host</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.assetmanagerd</groupId>
+        <artifactId>assetmanagerd-agent</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.assetmanagerd</groupId>
+        <artifactId>assetmanagerd-node</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.assetmanagerd</groupId>
         <artifactId>assetmanagerd-api-server</artifactId>
         <version>${project.version}</version>
       </dependency>

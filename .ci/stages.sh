@@ -28,7 +28,7 @@ stage_lint() {
   deploy/grafana/check
   deploy/ansible/check
   shellcheck -x .ci/* proto/generate-go cluster-tests/clients/run-examples.sh cluster-tests/pull/{fetch-debian,fetch-postgres,make-programs} \
-    api-server/src/main/resources/dev/assetmanagerd/rootfs/init.sh docs/examples/{upload-debian-kernel,qemu-vm,firecracker-tour}
+    api-server/host/src/main/resources/dev/assetmanagerd/rootfs/init.sh docs/examples/{upload-debian-kernel,qemu-vm,firecracker-tour}
   flake8 --max-line-length 120 docs/examples deploy/ansible/roles
   gofmt -d cluster-tests/pull/probe docs/examples/go | diff /dev/null -
   CGO_ENABLED=0 go vet cluster-tests/pull/probe/main.go
@@ -69,7 +69,7 @@ stage_bugs() {
 
 stage_console() { tests_of cluster-tests -Dgroups=console; }
 
-stage_fuzz() { tests_of api-server -Dgroups=fuzz; }
+stage_fuzz() { tests_of api-server/app -Dgroups=fuzz; }
 
 stage_conformance() {
   build
@@ -84,7 +84,7 @@ stage_clients() {
 
 stage_s3() {
   use_s3 garage versitygw seaweedfs rclone
-  tests_of api-server -Dtest='Real*Server*Test,RepairInObjectStoreTest'
+  tests_of api-server/app -Dtest='Real*Server*Test,RepairInObjectStoreTest'
 }
 
 stage_images() {

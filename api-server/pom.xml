@@ -8,30 +8,24 @@
     <version>0.2.0-SNAPSHOT</version>
   </parent>
 
-  <artifactId>assetmanagerd-api-server</artifactId>
+  <artifactId>assetmanagerd-programs</artifactId>
   <name>assetmanagerd :: api-server</name>
+  <description>The node, the agent and the command line</description>
+
+  <packaging>pom</packaging>
+
+  <modules>
+    <module>rpc</module>
+    <module>client</module>
+    <module>cli</module>
+    <module>common</module>
+    <module>host</module>
+    <module>agent</module>
+    <module>node</module>
+    <module>app</module>
+  </modules>
 
   <dependencies>
-    <dependency>
-      <groupId>dev.assetmanagerd</groupId>
-      <artifactId>assetmanagerd-base</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>dev.assetmanagerd</groupId>
-      <artifactId>assetmanagerd-proto</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>dev.assetmanagerd</groupId>
-      <artifactId>assetmanagerd-raft-statemachine</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>dev.assetmanagerd</groupId>
-      <artifactId>assetmanagerd-storage</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>com.linecorp.armeria</groupId>
-      <artifactId>armeria</artifactId>
-    </dependency>
     <dependency>
       <groupId>com.google.api.grpc</groupId>
       <artifactId>proto-google-common-protos</artifactId>
@@ -80,97 +74,9 @@
       <groupId>io.grpc</groupId>
       <artifactId>grpc-util</artifactId>
     </dependency>
-    <dependency> <!-- the tar archives that backups are -->
-      <groupId>org.apache.commons</groupId>
-      <artifactId>commons-compress</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>org.tukaani</groupId>
-      <artifactId>xz</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>com.github.luben</groupId>
-      <artifactId>zstd-jni</artifactId>
-    </dependency>
-    <dependency> <!-- a SHA-256 whose state can be kept, so that an upload is hashed on by another node -->
-      <groupId>org.bouncycastle</groupId>
-      <artifactId>bcprov-jdk18on</artifactId>
-    </dependency>
-    <dependency> <!-- verifies keyless signatures -->
-      <groupId>dev.sigstore</groupId>
-      <artifactId>sigstore-java</artifactId>
-    </dependency>
-    <dependency> <!-- sigstore-java verifies with two of its utility classes, and none of its HTTP -->
-      <groupId>com.google.http-client</groupId>
-      <artifactId>google-http-client</artifactId>
-      <scope>runtime</scope>
-    </dependency>
-    <dependency> <!-- messages and rules of the SPIFFE Workload API -->
-      <groupId>io.spiffe</groupId>
-      <artifactId>java-spiffe-core</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.micrometer</groupId>
-      <artifactId>micrometer-core</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.micrometer</groupId>
-      <artifactId>micrometer-registry-prometheus</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.opentelemetry</groupId>
-      <artifactId>opentelemetry-api</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.opentelemetry</groupId>
-      <artifactId>opentelemetry-context</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.opentelemetry</groupId>
-      <artifactId>opentelemetry-sdk-common</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.opentelemetry</groupId>
-      <artifactId>opentelemetry-sdk-trace</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.opentelemetry</groupId>
-      <artifactId>opentelemetry-exporter-otlp</artifactId>
-      <exclusions>
-        <exclusion> <!-- the JDK has an HTTP client -->
-          <groupId>io.opentelemetry</groupId>
-          <artifactId>opentelemetry-exporter-sender-okhttp</artifactId>
-        </exclusion>
-      </exclusions>
-    </dependency>
-    <dependency>
-      <groupId>io.opentelemetry</groupId>
-      <artifactId>opentelemetry-exporter-sender-jdk</artifactId>
-      <scope>runtime</scope>
-    </dependency>
-    <dependency>
-      <groupId>org.yaml</groupId>
-      <artifactId>snakeyaml</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>info.picocli</groupId>
-      <artifactId>picocli</artifactId>
-    </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-api</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>org.slf4j</groupId>
-      <artifactId>jul-to-slf4j</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>ch.qos.logback</groupId>
-      <artifactId>logback-classic</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>net.java.dev.jna</groupId>
-      <artifactId>jna</artifactId>
     </dependency>
     <dependency>
       <groupId>org.jspecify</groupId>
@@ -180,89 +86,7 @@
       <groupId>com.google.errorprone</groupId>
       <artifactId>error_prone_annotations</artifactId>
     </dependency>
-    <dependency>
-      <groupId>org.xerial</groupId>
-      <artifactId>sqlite-jdbc</artifactId>
-    </dependency>
   </dependencies>
-
-  <build>
-    <plugins>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-antrun-plugin</artifactId>
-        <executions>
-          <execution>
-            <id>build-version</id>
-            <phase>initialize</phase>
-            <goals>
-              <goal>run</goal>
-            </goals>
-            <configuration>
-              <target>
-                <exec executable="sh" outputproperty="printed" logError="true" failonerror="true">
-                  <arg file="${project.basedir}/../deploy/package/version"/>
-                  <arg value="${project.version}"/>
-                </exec>
-                <echo file="${project.build.directory}/version.properties" message="build.version=${printed}"/>
-                <!-- The launcher would take jars of other versions, too. -->
-                <delete dir="${project.build.directory}" includes="assetmanagerd-*.jar,lib/assetmanagerd-*.jar"
-                        excludes="**/*-${project.version}.jar"/>
-              </target>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
-      <plugin>
-        <groupId>org.codehaus.mojo</groupId>
-        <artifactId>properties-maven-plugin</artifactId>
-      </plugin>
-      <plugin>
-        <groupId>io.github.ascopes</groupId>
-        <artifactId>protobuf-maven-plugin</artifactId>
-        <executions>
-          <execution>
-            <goals>
-              <goal>generate-test</goal>
-            </goals>
-          </execution>
-        </executions>
-      </plugin>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-jar-plugin</artifactId>
-        <configuration>
-          <forceCreation>true</forceCreation> <!-- a commit may change nothing but the version -->
-          <archive>
-            <manifest>
-              <mainClass>dev.assetmanagerd.server.Main</mainClass>
-              <addDefaultImplementationEntries>true</addDefaultImplementationEntries>
-            </manifest>
-            <manifestEntries>
-              <Implementation-Version>${build.version}</Implementation-Version>
-            </manifestEntries>
-          </archive>
-        </configuration>
-      </plugin>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-dependency-plugin</artifactId>
-        <executions>
-          <execution>
-            <id>runtime-libraries</id>
-            <phase>package</phase>
-            <goals>
-              <goal>copy-dependencies</goal>
-            </goals>
-            <configuration>
-              <outputDirectory>${project.build.directory}/lib</outputDirectory>
-              <includeScope>runtime</includeScope>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
-    </plugins>
-  </build>
 
   <profiles>
     <profile>
@@ -283,21 +107,6 @@
           <artifactId>netty-pkitesting</artifactId> <!-- makes certificates -->
           <scope>test</scope>
         </dependency>
-        <dependency>
-          <groupId>com.code-intelligence</groupId>
-          <artifactId>jazzer</artifactId> <!-- found on the class path by FuzzingTest, which starts it -->
-          <scope>test</scope>
-        </dependency>
-        <dependency>
-          <groupId>com.code-intelligence</groupId>
-          <artifactId>jazzer-api</artifactId>
-          <scope>test</scope>
-        </dependency>
-        <dependency>
-          <groupId>com.tngtech.archunit</groupId>
-          <artifactId>archunit</artifactId>
-          <scope>test</scope>
-        </dependency>
       </dependencies>
     </profile>
     <profile>
@@ -305,72 +114,6 @@
       <properties>
         <test.forks>5</test.forks> <!-- with three, the cores are idle half of the time -->
       </properties>
-      <build>
-        <plugins>
-          <plugin>
-            <groupId>org.cyclonedx</groupId>
-            <artifactId>cyclonedx-maven-plugin</artifactId>
-            <executions>
-              <execution>
-                <!-- Of what ships: the libraries beside the jar. -->
-                <id>bill-of-materials</id>
-                <phase>package</phase>
-                <goals>
-                  <goal>makeBom</goal>
-                </goals>
-                <configuration>
-                  <outputFormat>json</outputFormat>
-                  <outputName>assetmanagerd.cdx</outputName>
-                  <projectType>application</projectType>
-                  <includeBomSerialNumber>false</includeBomSerialNumber> <!-- it would differ in each build -->
-                  <includeLicenseText>false</includeLicenseText>
-                  <includeProvidedScope>false</includeProvidedScope>
-                  <includeTestScope>false</includeTestScope>
-                  <skipNotDeployed>false</skipNotDeployed>
-                </configuration>
-              </execution>
-            </executions>
-          </plugin>
-          <plugin>
-            <groupId>org.codehaus.mojo</groupId>
-            <artifactId>license-maven-plugin</artifactId>
-            <executions>
-              <execution>
-                <id>licences</id>
-                <phase>package</phase>
-                <goals>
-                  <goal>add-third-party</goal>
-                </goals>
-                <configuration>
-                  <includedScopes>compile,runtime</includedScopes>
-                  <excludedGroups>^dev\.assetmanagerd$</excludedGroups>
-                  <outputDirectory>${project.build.directory}</outputDirectory>
-                  <thirdPartyFilename>THIRD-PARTY.txt</thirdPartyFilename>
-                  <failOnMissing>true</failOnMissing>
-                  <failIfWarning>true</failIfWarning>
-                  <licenseMerges>
-                    <licenseMerge>Apache-2.0|Apache License, Version 2.0|The Apache Software License, Version 2.0|The Apache Software License, version 2.0|The Apache License, Version 2.0|Apache License 2.0|Apache 2.0</licenseMerge>
-                    <licenseMerge>BSD-2-Clause|BSD 2-Clause License</licenseMerge>
-                    <licenseMerge>MIT|MIT license</licenseMerge>
-                  </licenseMerges>
-                  <!-- A library under any other licence fails the build until somebody has looked at it. -->
-                  <includedLicenses>
-                    <includedLicense>0BSD</includedLicense>
-                    <includedLicense>Apache-2.0</includedLicense>
-                    <includedLicense>BSD-2-Clause</includedLicense>
-                    <includedLicense>BSD-3-Clause</includedLicense>
-                    <includedLicense>Bouncy Castle Licence</includedLicense>
-                    <includedLicense>EPL-2.0</includedLicense>
-                    <includedLicense>MIT</includedLicense>
-                    <includedLicense>MIT-0</includedLicense>
-                  </includedLicenses>
-                  <failOnBlacklist>true</failOnBlacklist>
-                </configuration>
-              </execution>
-            </executions>
-          </plugin>
-        </plugins>
-      </build>
     </profile>
   </profiles>
 </project>

@@ -34,7 +34,7 @@ public enum PlantedBug {
       PauseRun.ID,
       ImmutableSet.of(PauseRun.DURABLE),
       new Edit(
-          "api-server/src/main/java/dev/assetmanagerd/agent/SnapshotJournal.java",
+          "api-server/agent/src/main/java/dev/assetmanagerd/agent/SnapshotJournal.java",
           "!files.containsKey(token) && !damaged.contains(token)",
           "true")),
 
@@ -43,7 +43,7 @@ public enum PlantedBug {
       PauseRun.ID,
       ImmutableSet.of(PauseRun.EXACT),
       new Edit(
-          "api-server/src/main/java/dev/assetmanagerd/agent/SnapshotCopy.java",
+          "api-server/agent/src/main/java/dev/assetmanagerd/agent/SnapshotCopy.java",
           "link(history.parent, name,",
           "link(KnownSets.file(history.origin, name).isPresent() ? history.origin : history.parent, name,")),
 
@@ -146,7 +146,7 @@ public enum PlantedBug {
           "made < count && ",
           ""),
       new Edit(
-          "api-server/src/main/java/dev/assetmanagerd/host/prepare/CopiesAhead.java",
+          "api-server/host/src/main/java/dev/assetmanagerd/host/prepare/CopiesAhead.java",
           "() -> assets.exist(checksum)",
           "() -> true")),
 
@@ -155,7 +155,7 @@ public enum PlantedBug {
       "transfer-storm",
       ImmutableSet.of(CheckNames.ONE_SET),
       new Edit(
-          "api-server/src/main/java/dev/assetmanagerd/host/prepare/Layout.java",
+          "api-server/host/src/main/java/dev/assetmanagerd/host/prepare/Layout.java",
           "\"the manifest of set \" + id",
           "\"\"")),
 

@@ -1,0 +1,211 @@
+package dev.assetmanagerd.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.lang.management.ManagementFactory;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.jar.JarEntry;
+import java.util.jar.JarOutputStream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Runs the launcher with a real JVM, and a program that prints the options of that JVM. */
+@Tag("slow")
+class LauncherTest {
+  private static final String OWN = "ASSETMANAGERD_JAVA_OPTS";
+  private static final List<String> VARIABLES =
+      List.of(OWN, "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS");
+  private static final String JAR = "api-server/target/assetmanagerd-api-server-1.jar";
+  private static final String LIBRARY = "api-server/target/lib/assetmanagerd-proto-1.jar";
+
+  @TempDir Path home;
+  private String javaHome = System.getProperty("java.home");
+
+  /** Stands in for {@link Main}. Its {@code dev} starts one node, as the real one does. */
+  public static final class Program {
+    private Program() {}
+
+    public static void main(String[] arguments) throws Exception {
+      if (!arguments[0].equals("dev")) {
+        ManagementFactory.getRuntimeMXBean().getInputArguments().forEach(System.out::println);
+        System.out.println("--- " + String.join(" ", arguments));
+        return;
+      }
+      List<String> node = new ArrayList<>(List.of(System.getProperty("java.home") + "/bin/java"));
+      node.addAll(List.of(System.getProperty("assetmanagerd.node.jvm").strip().split(" +")));
+      node.addAll(List.of("-cp", System.getProperty("java.class.path")));
+      node.addAll(List.of(Program.class.getName(), "serve"));
+      System.exit(new ProcessBuilder(node).inheritIO().start().waitFor());
+    }
+  }
+
+  @BeforeEach
+  void layOutABuiltSourceTree() throws IOException {
+    Files.writeString(
+        home.resolve("assetmanagerd"),
+        Files.readString(Path.of("../../assetmanagerd"))
+            .replace(Main.class.getName(), "'" + Program.class.getName() + "'"));
+    Files.createDirectories(home.resolve(LIBRARY).getParent());
+    String name = Program.class.getName().replace('.', '/') + ".class";
+    try (JarOutputStream jar = new JarOutputStream(Files.newOutputStream(home.resolve(JAR)));
+        InputStream bytes = Program.class.getResourceAsStream("/" + name)) {
+      jar.putNextEntry(new JarEntry(name));
+      bytes.transferTo(jar);
+    }
+    Files.copy(home.resolve(JAR), home.resolve(LIBRARY));
+  }
+
+  @Test
+  void collectorAndHeapOfTheNodeBreakNoCommand() throws Exception {
+    for (String variable : VARIABLES) {
+      Map<String, String> options = Map.of(variable, "-XX:+UseG1GC -Xms512m -Xlog:gc");
+      for (String command : List.of("doctor", "asset")) {
+        assertThat(launch(options, command))
+            .contains("-XX:+UseSerialGC")
+            .doesNotContain("-Xms512m")
+            .allMatch(line -> line.startsWith("-"), "is no line of a log");
+      }
+      for (String command : List.of("serve", "dev")) {
+        assertThat(launch(options, command)).contains("-XX:+UseG1GC", "-Xms512m");
+      }
+    }
+  }
+
+  @Test
+  void portsAndAgentsOfTheRunningNodeBreakNoCommand() throws Exception {
+    try (ServerSocket held = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+      String ports =
+          "-agentlib:jdwp=transport=dt_socket,server=y,suspend=n,address=127.0.0.1:PORT"
+              + " -Dcom.sun.management.jmxremote.port=PORT"
+              + " -Dcom.sun.management.jmxremote.host=127.0.0.1 -Dkept=1";
+      ports = ports.replace("PORT", Integer.toString(held.getLocalPort()));
+      for (String variable : VARIABLES) {
+        assertThat(launch(Map.of(variable, ports), "backup")).contains("-Dkept=1");
+      }
+      assertThat(launch(Map.of(OWN, "-javaagent:node.jar -Dkept=1"), "node")).contains("-Dkept=1");
+      assertThat(launch(Map.of(OWN, ports), "dev")).contains("-Dkept=1");
+    }
+  }
+
+  @Test
+  void commandsKeepPropertiesModulesAndALargerHeap() throws Exception {
+    List<String> got =
+        launch(
+            Map.of(
+                OWN,
+                "-Xmx2g -Dname=O'Brien#1",
+                "JAVA_TOOL_OPTIONS",
+                "-Djavax.net.ssl.trustStore='/my store' -Duser=a\\b -Dquote='\"'",
+                "JDK_JAVA_OPTIONS",
+                "--add-opens java.base/java.io=ALL-UNNAMED"),
+            "import");
+
+    assertThat(got)
+        .containsSubsequence("-Xmx128m", "-Xmx2g")
+        .contains("-Dname=O'Brien#1", "-Djavax.net.ssl.trustStore=/my store", "-Duser=a\\b")
+        .contains("-Dquote=\"", "--add-opens=java.base/java.io=ALL-UNNAMED");
+  }
+
+  @Test
+  void transfersStartWithASmallHeapAndBothCompilers() throws Exception {
+    for (String command : List.of("asset upload", "asset download", "set upload", "set download")) {
+      for (String variable : List.of(OWN, "ASSETMANAGERD_COMMAND_JAVA_OPTS")) {
+        assertThat(launch(Map.of(variable, "-Xmx24m"), command))
+            .containsSubsequence("-Xmx128m", "-Xmx24m")
+            .contains("-Dio.netty.transport.noNative=true")
+            .doesNotContain("-XX:TieredStopAtLevel=1");
+      }
+    }
+  }
+
+  @Test
+  void optionsInAFileCountLikeOthers() throws Exception {
+    Files.writeString(home.resolve("options"), "# the node's\n-XX:+UseG1GC\n-Da=\"b c\"\n");
+    for (String command : List.of("doctor", "dev", "serve")) {
+      assertThat(launch(Map.of(OWN, "@options"), command)).contains("-Da=b c");
+    }
+  }
+
+  @Test
+  void commandsHaveAVariableOfTheirOwn() throws Exception {
+    Map<String, String> options = Map.of("ASSETMANAGERD_COMMAND_JAVA_OPTS", "-XX:+UseG1GC");
+
+    assertThat(launch(options, "import")).contains("-XX:+UseG1GC");
+    assertThat(launch(options, "serve")).doesNotContain("-XX:+UseG1GC");
+  }
+
+  @Test
+  void java25GetsNoAotCacheBesideAnotherOptionForArchives() throws Exception {
+    Path java = Files.createDirectories(home.resolve("jdk/bin")).resolve("java");
+    assertThat(Files.writeString(java, "#!/bin/sh\necho \"$@\"\n").toFile().setExecutable(true))
+        .isTrue();
+    Files.writeString(home.resolve("jdk/release"), "JAVA_VERSION=\"25\"\n");
+    Files.createFile(Files.createDirectories(home.resolve("jdk/lib/server")).resolve("libjvm.so"));
+    javaHome = home.resolve("jdk").toString();
+    run(Map.of(), "touch \"$node\" \"$client\"");
+
+    assertThat(launch(Map.of(), "serve").get(0)).contains("-XX:AOTCache=");
+    for (String variable : VARIABLES) {
+      for (String option : List.of("-Xshare:off", "-XX:SharedArchiveFile=x")) {
+        assertThat(launch(Map.of(variable, option), "serve").get(0)).doesNotContain("AOTCache");
+      }
+    }
+    assertThat(launch(Map.of(), "upload").get(0)).contains("/client-");
+  }
+
+  @Test
+  void connectionOptionsMayStandBeforeTheCommand() throws Exception {
+    assertThat(launch(Map.of(), "--endpoint a:1 -ojson asset --context=p download x --to y"))
+        .endsWith("--- asset download --endpoint a:1 -ojson --context=p x --to y")
+        .doesNotContain("-XX:TieredStopAtLevel=1");
+    assertThat(launch(Map.of(), "--timeout 1m gc --dry-run"))
+        .endsWith("--- gc --timeout 1m --dry-run");
+  }
+
+  /** Marks the archives as begun, so that the launcher makes none in the background. */
+  private List<String> launch(Map<String, String> variables, String command) throws Exception {
+    return run(
+        variables,
+        "mkdir -p \"$node.begun\" \"$client.begun\"; exec bash assetmanagerd " + command);
+  }
+
+  /** Runs a script that has the names of the archives, and returns the lines that it prints. */
+  private List<String> run(Map<String, String> variables, String script) throws Exception {
+    String names =
+        "key=$(stat -c %s.%Z \"$JAVA_HOME/lib/server/libjvm.so\" "
+            + (JAR + " " + LIBRARY)
+            + " | paste -sd-); node=api-server/target/classes-$key.jsa;"
+            + " client=api-server/target/client-$key.jsa; ";
+    Path out = home.resolve("out");
+    Path err = home.resolve("err");
+    ProcessBuilder builder =
+        new ProcessBuilder("bash", "-c", names + script)
+            .directory(home.toFile())
+            .redirectOutput(out.toFile())
+            .redirectError(err.toFile());
+    builder.environment().keySet().retainAll(List.of("PATH"));
+    builder.environment().put("JAVA_HOME", javaHome);
+    builder.environment().putAll(variables);
+    Process process = builder.start();
+    try {
+      assertThat(process.waitFor(1, TimeUnit.MINUTES)).isTrue();
+    } finally {
+      process.destroyForcibly();
+    }
+    assertThat(process.exitValue())
+        .as("%s %s: %s%s", variables, script, Files.readString(out), Files.readString(err))
+        .isZero();
+    return Files.readAllLines(out);
+  }
+}

@@ -1,4 +1,0 @@
-@NullMarked
-package dev.assetmanagerd.backup;
-
-import org.jspecify.annotations.NullMarked;
