@@ -34,6 +34,10 @@
       <groupId>dev.assetmanagerd</groupId>
       <artifactId>assetmanagerd-storage</artifactId>
     </dependency>
+    <dependency> <!-- makes the certificates of a rehearsal -->
+      <groupId>org.bouncycastle</groupId>
+      <artifactId>bcpkix-jdk18on</artifactId>
+    </dependency>
   </dependencies>
 
   <build>

@@ -130,6 +130,13 @@
                 </resource>
                 <resource>
                   <directory>${api-server}</directory>
+                  <targetPath>${root}/usr/lib/assetmanagerd</targetPath>
+                  <includes>
+                    <include>lib/agent.classpath</include>
+                  </includes>
+                </resource>
+                <resource>
+                  <directory>${api-server}</directory>
                   <targetPath>${root}/usr/share/doc/assetmanagerd</targetPath>
                   <includes>
                     <include>THIRD-PARTY.txt</include>

@@ -4,6 +4,8 @@
 rename_jars() {
   for jar in usr/lib/assetmanagerd/lib/*.jar; do mv "$jar" "${jar%.jar}-next.jar"; done
   sed -i '/usr\/lib\/assetmanagerd\/lib/s/[.]jar$/-next.jar/' DEBIAN/md5sums
+  sed -i 's/[.]jar/-next.jar/g' usr/lib/assetmanagerd/lib/agent.classpath
+  sed -i /agent.classpath/d DEBIAN/md5sums
 }
 
 step_hosts() {

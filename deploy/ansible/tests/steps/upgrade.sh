@@ -72,7 +72,7 @@ step_upgrade() {
   grep -q 'Waiting for assetmanagerd-classes' "$WORK/upgrade.log" || fail "upgrade does not say what it waits for"
   for host in 1 5; do
     on "$host" "ls -l /proc/$(property "$host" assetmanagerd-agent MainPID)/fd" | grep -e -next.jar >/dev/null || fail "host $host runs the former agent"
-    on "$host" "grep -q 'classes-.*[.]jsa' /proc/$(property "$host" assetmanagerd-agent MainPID)/maps" || fail "the agent of host $host has no class archive"
+    on "$host" "grep -q '/agent-.*[.]jsa' /proc/$(property "$host" assetmanagerd-agent MainPID)/maps" || fail "the agent of host $host has no class archive"
     on "$host" journalctl --unit assetmanagerd-agent | grep -E 'NoClassDefFound|ClassNotFound|ZipException|NoSuchFile.*jar' && fail "an agent missed its jars"
     more_vms
     on "$host" systemctl restart assetmanagerd-agent

@@ -66,7 +66,9 @@ public final class ProductProgram {
 
   private static Stream<Path> sorted(Path directory) {
     try {
-      return MoreFiles.listFiles(directory).stream().filter(file -> file.toString().endsWith(".jar")).sorted();
+      return MoreFiles.listFiles(directory).stream()
+          .filter(file -> file.toString().endsWith(".jar"))
+          .sorted();
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

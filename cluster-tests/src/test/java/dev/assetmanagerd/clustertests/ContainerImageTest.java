@@ -79,7 +79,7 @@ final class ContainerImageTest {
     run(
         """
         chmod 755 . && mkdir -p program/lib && install -d -o nobody home
-        cp $project/assetmanagerd program/ && cp $project/api-server/target/{lib/*,assetmanagerd-api-server-*}.jar program/lib/
+        cp $project/assetmanagerd program/ && cp $project/api-server/target/{lib/*,assetmanagerd-api-server-*.jar} program/lib/
         echo "{version: 0.1, storage: {filesystem: {rootdirectory: $PWD/registry}}, http: {addr: '$registry'}}" >registry.yml
         cp -r $project/docs $debian/linux-image-*.deb home/
         echo '[fs_types]

@@ -4,6 +4,8 @@ import dev.assetmanagerd.access.MethodRule;
 import dev.assetmanagerd.access.Role;
 import dev.assetmanagerd.api.v1.AcquireAssetRequest;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
+import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.GetAssetRequest;
 import dev.assetmanagerd.api.v1.GetAssetResponse;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
@@ -22,6 +24,7 @@ import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.host.prepare.Preparation;
 import dev.assetmanagerd.lease.v1.AcquireLeasesRequest;
+import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
 import dev.assetmanagerd.lease.v1.ReleaseHolderRequest;
 import dev.assetmanagerd.model.AssetQuery;
 import dev.assetmanagerd.set.v1.AwaitSnapshotRequest;
@@ -31,8 +34,10 @@ import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import io.grpc.Context;
 import io.grpc.Contexts;
+import io.grpc.ForwardingServerCall.SimpleForwardingServerCall;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
+import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
 import io.grpc.ServerServiceDefinition;
 import io.grpc.ServiceDescriptor;
@@ -54,6 +59,9 @@ import java.util.function.Supplier;
  */
 final class AgentApi {
   private static final Set<Role> NOT_CLIENTS = Set.of(Role.NODE, Role.HOST);
+
+  private static final Set<String> OF_EVERY_VM =
+      Set.of("QueryAssets", "PrepareAssets", "AcquireAsset", "ReleaseAsset");
 
   private final ClusterAssets assets;
   private final Cluster cluster;
@@ -128,7 +136,25 @@ final class AgentApi {
               new UnaryForwarding<>(
                   call, request -> answer(method, request, headers), cluster.timer());
     }
-    service.addMethod(method, handler);
+    boolean changesAssets =
+        MethodRule.of(method).changes()
+            && !OF_EVERY_VM.contains(method.getBareMethodName())
+            && !LeaseServiceGrpc.SERVICE_NAME.equals(method.getServiceName());
+    service.addMethod(
+        method,
+        changesAssets
+            ? (call, headers) -> handler.startCall(clearingRecentAnswers(call), headers)
+            : handler);
+  }
+
+  private <Q, S> ServerCall<Q, S> clearingRecentAnswers(ServerCall<Q, S> call) {
+    return new SimpleForwardingServerCall<>(call) {
+      @Override
+      public void sendMessage(S answer) {
+        assets.recent().clear();
+        super.sendMessage(answer);
+      }
+    };
   }
 
   /** The asset service has two names, with the same messages. */
@@ -172,7 +198,11 @@ final class AgentApi {
       AssetQuery query = AssetRequests.query(asked);
       return offline.either(
           scope,
-          online,
+          () ->
+              cast(
+                  assets
+                      .recent()
+                      .orAsk(scope, () -> question(asked, query), () -> cast(online.get()))),
           () -> cast(offline.query(asked.getChannel(), query)),
           answer ->
               asked.getChannel().isEmpty()
@@ -227,6 +257,31 @@ final class AgentApi {
                   .toList());
     }
     return online.get();
+  }
+
+  /**
+   * With automatic builds, a query finds only available assets. Its repetition must start no build.
+   */
+  private RecentAnswers.Question<QueryAssetsResponse> question(
+      QueryAssetsRequest asked, AssetQuery query) {
+    QueryAssetsRequest.Builder plain = asked.toBuilder().clearBuildOptions();
+    if (asked.getBuildOptions().getEnableAutoBuild()
+        && asked.getStatus() == AssetStatus.ASSET_STATUS_UNSPECIFIED) {
+      plain.setStatus(AssetStatus.ASSET_STATUS_AVAILABLE);
+    }
+    QueryAssetsRequest request = plain.build();
+    return new RecentAnswers.Question<>(
+        request,
+        () -> cluster.call(AssetManagerServiceGrpc.getQueryAssetsMethod(), request, new Metadata()),
+        answer ->
+            answer.getAssetsCount() > 0
+                && answer.getTriggeredBuildsCount() == 0
+                && answer.getNextPageToken().isEmpty(),
+        (change, answer) ->
+            change.getId().equals(asked.getChannel())
+                || query.matches(change.getAsset())
+                || answer.getAssetsList().stream()
+                    .anyMatch(asset -> asset.getId().equals(change.getId())));
   }
 
   private CompletableFuture<Nodes.Reply<GetAssetResponse>> ensureLocal(CallScope scope, String id) {

@@ -55,6 +55,7 @@ final class ChangeFollower implements AutoCloseable {
   private final Cluster cluster;
   private final OfflineCatalog catalog;
   private final NewestAssets newest;
+  private final RecentAnswers recent;
   private final StateFile file;
   private final Listener listener;
   private final CountDownLatch stopping = new CountDownLatch(1);
@@ -70,9 +71,11 @@ final class ChangeFollower implements AutoCloseable {
       Cluster cluster,
       OfflineCatalog catalog,
       NewestAssets newest,
+      RecentAnswers recent,
       StateFile file,
       Listener listener) {
     this.newest = newest;
+    this.recent = recent;
     this.cluster = cluster;
     this.catalog = catalog;
     this.file = file;
@@ -152,6 +155,7 @@ final class ChangeFollower implements AutoCloseable {
         call.request(1);
         cluster.nodes().answered();
         response.getChangesList().forEach(catalog::apply);
+        response.getChangesList().forEach(recent::apply);
         // Only now, so that no change falls between the description and the stream.
         refresh(begun ? catalog.staleIds() : catalog.beginWatch());
         if (begun) {

@@ -5,6 +5,7 @@ import dev.assetmanagerd.agent.v1.KnownAsset;
 import dev.assetmanagerd.agent.v1.ResolveAssetsRequest;
 import dev.assetmanagerd.agent.v1.ResolveAssetsResponse;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallHeaders;
@@ -26,6 +27,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 
 /**
  * Takes the assets to prepare from the cluster, or from what this agent knows.
@@ -34,7 +36,8 @@ import java.util.concurrent.CompletableFuture;
  * Resolving counts as use, so the garbage collection leaves the assets alone. If somebody deletes
  * one while its bytes are fetched, the call fails as if the deletion had come first.
  */
-record ClusterAssets(Cluster cluster, OfflineCatalog catalog, OfflineAnswers offline)
+record ClusterAssets(
+    Cluster cluster, OfflineCatalog catalog, OfflineAnswers offline, RecentAnswers recent)
     implements AssetSource {
   /** The request headers of the current call. */
   static final Context.Key<Metadata> HEADERS = Context.key("assetmanagerd-agent-headers");
@@ -44,7 +47,36 @@ record ClusterAssets(Cluster cluster, OfflineCatalog catalog, OfflineAnswers off
     return resolve(scope, request(references).build());
   }
 
+  @Override
+  public List<Found> resolveRecent(CallScope scope, List<String> references) {
+    ResolveAssetsRequest request = request(references).build();
+    return resolve(
+        scope, request, () -> recent.orAsk(scope, () -> question(request), () -> online(request)));
+  }
+
+  /** The id of a snapshot may be used again, and a VM must never resume from an earlier one. */
+  private RecentAnswers.Question<ResolveAssetsResponse> question(ResolveAssetsRequest request) {
+    return new RecentAnswers.Question<>(
+        request,
+        () -> online(request),
+        answer ->
+            answer.getMembersList().stream()
+                .noneMatch(
+                    known -> known.getAsset().getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE),
+        (change, answer) ->
+            request.getAssetIdsList().contains(change.getId())
+                || ids(answer.getAssetsList()).contains(change.getId())
+                || ids(answer.getMembersList()).contains(change.getId()));
+  }
+
   private List<Found> resolve(CallScope scope, ResolveAssetsRequest request) {
+    return resolve(scope, request, () -> online(request));
+  }
+
+  private List<Found> resolve(
+      CallScope scope,
+      ResolveAssetsRequest request,
+      Supplier<CompletableFuture<Nodes.Reply<ResolveAssetsResponse>>> online) {
     if (Answers.earlyHeadersForGo().isPresent()) {
       scope.doing("the cluster is being asked"); // gives a Go client 30 s instead of 10
     }
@@ -52,11 +84,8 @@ record ClusterAssets(Cluster cluster, OfflineCatalog catalog, OfflineAnswers off
     Nodes.Reply<ResolveAssetsResponse> reply =
         Cluster.await(
             scope.wantsLeases()
-                ? online(request)
-                : offline.either(
-                    scope,
-                    () -> online(request),
-                    () -> offline.resolve(request.getAssetIdsList())));
+                ? online.get()
+                : offline.either(scope, online, () -> offline.resolve(request.getAssetIdsList())));
     scope.done();
     noteIndex(scope, reply);
     return reply.message().getAssetsList().stream()

@@ -131,7 +131,13 @@ public final class HostAgent {
             catalog::sparseDigest,
             with.signatures());
     this.offline = new OfflineAnswers(cluster, catalog, file, files, settings.offlineStarts());
-    ClusterAssets assets = new ClusterAssets(cluster, catalog, offline);
+    RecentAnswers recent = new RecentAnswers(settings.readMaxAge(), cluster.timer());
+    with.meters()
+        .counter(
+            "assetmanager_agent_recent_answers",
+            "Reads that this agent has answered by itself within READ_MAX_AGE",
+            recent::count);
+    ClusterAssets assets = new ClusterAssets(cluster, catalog, offline, recent);
     DirectoryRecords directories =
         new DirectoryRecords(settings.directory().resolve("directories"), with.placement());
     SnapshotJournal journal =
@@ -155,7 +161,7 @@ public final class HostAgent {
                 with.placement().copies().orElseThrow(),
                 journal::parentsInUse,
                 with.meters()));
-    this.follower = with.closed(new ChangeFollower(cluster, catalog, newest, file, images));
+    this.follower = with.closed(new ChangeFollower(cluster, catalog, newest, recent, file, images));
     this.leaseQueue =
         with.closed(new LeaseQueue(settings.directory().resolve("leases"), cluster, with.meters()));
     this.reporter =

@@ -88,6 +88,13 @@ record HostAssets(
         .orElseGet(() -> cluster.resolve(scope, references));
   }
 
+  @Override
+  public List<Found> resolveRecent(CallScope scope, List<String> references) {
+    return pendingAmong(references).isPresent()
+        ? resolve(scope, references)
+        : cluster.resolveRecent(scope, references);
+  }
+
   private List<Found> resolve(CallScope scope, List<String> references, Pending pending) {
     String id = pending.entry().getSet().getId();
     List<String> others = new ArrayList<>(references);

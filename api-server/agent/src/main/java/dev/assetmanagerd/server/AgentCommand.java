@@ -11,7 +11,8 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.CountDownLatch;
+import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine.Command;
@@ -31,6 +32,7 @@ final class AgentCommand extends DaemonCommand {
   /** Set by systemd. Only the agent's user can enter it. */
   private static final String RUNTIME_DIRECTORY = "RUNTIME_DIRECTORY";
 
+  private static final Duration WARM_UP_DELAY = Duration.ofSeconds(2);
   private static final Path LAUNCHER_PIPE = Path.of("/proc/self/fd/3");
 
   @Option(
@@ -58,7 +60,8 @@ final class AgentCommand extends DaemonCommand {
             return takeOver(setup);
           }
           if (InheritedSocket.isIn(environment) && environment.containsKey(RUNTIME_DIRECTORY)) {
-            return warmingUp(AgentHandover.start(setup, InheritedSocket.fromSystemd()));
+            AgentHandover handover = AgentHandover.start(setup, InheritedSocket.fromSystemd());
+            return warmingUp(handover, handover::wasCalled);
           }
           InheritedSocket socket =
               InheritedSocket.isIn(environment) ? InheritedSocket.fromSystemd() : null;
@@ -67,17 +70,28 @@ final class AgentCommand extends DaemonCommand {
             agent.accept(socket);
           }
           report.serving(agent::pulse);
-          return warmingUp(agent);
+          return warmingUp(agent, agent::wasCalled);
         });
   }
 
-  /** No other process serves the callers, so they must not wait for the warm-up. */
-  private static Running warmingUp(Running agent) {
+  /**
+   * No other process serves the callers, so the warm-up must not take their CPU. It leaves time for
+   * those that have waited for the start, and ends with the first call. From then on, calls warm
+   * the agent.
+   */
+  private static Running warmingUp(Running agent, BooleanSupplier wasCalled) {
     CompletableFuture<Boolean> ended = new CompletableFuture<>();
-    AtomicBoolean stopping = new AtomicBoolean();
-    Threads.start("warm-up", () -> ended.complete(AgentWarmUp.run(stopping::get)));
+    CountDownLatch stopping = new CountDownLatch(1);
+    BooleanSupplier over = () -> stopping.getCount() == 0 || wasCalled.getAsBoolean();
+    Threads.start(
+        "warm-up",
+        () ->
+            ended.complete(
+                !Await.opens(stopping, WARM_UP_DELAY)
+                    && !over.getAsBoolean()
+                    && AgentWarmUp.run(over)));
     return () -> {
-      stopping.set(true);
+      stopping.countDown();
       agent.close();
       Await.failure(ended, Duration.ofSeconds(1)); // lets it remove its files
     };

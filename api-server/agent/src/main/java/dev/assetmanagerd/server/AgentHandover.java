@@ -64,7 +64,7 @@ final class AgentHandover implements DaemonCommand.Running {
 
   private final Setup setup;
   private final InheritedSocket socket;
-  private AgentServer server;
+  private volatile AgentServer server;
   private Runnable stopListening = () -> {};
 
   private AgentHandover(Setup setup, InheritedSocket socket, AgentServer server) {
@@ -114,6 +114,10 @@ final class AgentHandover implements DaemonCommand.Running {
           "no agent hands over at %s (%s); restart the service instead".formatted(setup.path(), e),
           e);
     }
+  }
+
+  boolean wasCalled() {
+    return server.wasCalled();
   }
 
   private static void expect(ProcessLink old, String word) throws IOException, StartException {

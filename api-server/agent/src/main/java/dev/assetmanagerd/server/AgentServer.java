@@ -100,6 +100,7 @@ final class AgentServer implements DaemonCommand.Running {
   private @Nullable KeptConnections connections;
   private @Nullable Channel acceptor;
   private volatile boolean quiescing;
+  private volatile boolean called;
 
   private AgentServer(AgentConfig config, boolean scratch) {
     this.config = config.common();
@@ -300,7 +301,11 @@ final class AgentServer implements DaemonCommand.Running {
             new CallInterceptor());
     RpcServer.Builder rpc =
         HttpServers.api(config, refusals)
-            .threads((method, request) -> threads)
+            .threads(
+                (method, request) -> {
+                  called = true;
+                  return threads;
+                })
             .interceptOwn(security.access());
     HostAgent.EARLY_HEADERS.forEach(rpc::earlyHeaders);
     for (ServerServiceDefinition service : agent.services()) {
@@ -356,6 +361,10 @@ final class AgentServer implements DaemonCommand.Running {
     }
     quiescing = false;
     return false;
+  }
+
+  boolean wasCalled() {
+    return called;
   }
 
   boolean isConnected() {

@@ -70,8 +70,8 @@ final class AgentWarmUp {
       }
       Deadline end = Deadlines.after(TIMEOUT);
       for (int round = 0; round < ROUNDS && !end.isExpired() && !stopping.getAsBoolean(); round++) {
-        RehearsedCalls.startPath(
-            agent.port(), round % 8 == 0, IMAGE, directory.resolve("jails/vm" + round));
+        new RehearsedCalls(agent.port(), round % 8 == 0, null)
+            .startPath(IMAGE, directory.resolve("jails/vm" + round));
       }
       log.info("warmed up");
       return true;

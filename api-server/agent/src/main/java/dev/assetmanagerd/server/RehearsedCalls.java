@@ -26,16 +26,17 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import javax.net.ssl.HttpsURLConnection;
+import javax.net.ssl.SSLSocketFactory;
+import org.jspecify.annotations.Nullable;
 
 /** The calls with which rehearsals and warm-ups make the JVM load and compile its code. */
-final class RehearsedCalls {
+record RehearsedCalls(int port, boolean json, @Nullable SSLSocketFactory tls) {
   private static final Duration TIMEOUT = Duration.ofMinutes(2);
   private static final String SERVICE = "/deploy.assetmanagerd.v1.AssetManagerService/";
 
-  private RehearsedCalls() {}
-
   /** Makes the calls that a VM waits for, as metald does. */
-  static void startPath(int port, boolean json, String image, Path jail) throws IOException {
+  void startPath(String image, Path jail) throws IOException {
     BuildOptions.Builder build =
         BuildOptions.newBuilder().setEnableAutoBuild(true).setWaitForCompletion(true);
     for (QueryAssetsRequest.Builder query :
@@ -44,52 +45,37 @@ final class RehearsedCalls {
             QueryAssetsRequest.newBuilder()
                 .setType(AssetType.ASSET_TYPE_ROOTFS)
                 .putLabelSelector("docker_image", "a"))) {
-      call(
-          port,
-          json,
-          "QueryAssets",
-          query.setBuildOptions(build),
-          QueryAssetsResponse.newBuilder());
+      call("QueryAssets", query.setBuildOptions(build), QueryAssetsResponse.newBuilder());
     }
+    prepare(jail, "k", image);
+  }
+
+  void prepare(Path jail, String... ids) throws IOException {
     call(
-        port,
-        json,
         "PrepareAssets",
         PrepareAssetsRequest.newBuilder()
-            .addAssetIds("k")
-            .addAssetIds(image)
+            .addAllAssetIds(List.of(ids))
             .setTargetPath(Files.createDirectories(jail.resolve("root")).toString())
             .setPreparedFor("vm"),
         PrepareAssetsResponse.newBuilder());
     MoreFiles.deleteRecursively(jail);
   }
 
-  static void frequentCalls(int port, boolean json) throws IOException {
+  void frequentCalls() throws IOException {
     AcquireAssetResponse.Builder lease = AcquireAssetResponse.newBuilder();
     call(
-        port,
-        json,
         "AcquireAsset",
         AcquireAssetRequest.newBuilder().setAssetId("a").setAcquiredBy("vm").setTtlSeconds(60),
         lease);
     call(
-        port,
-        json,
         "ReleaseAsset",
         ReleaseAssetRequest.newBuilder().setLeaseId(lease.getLeaseId()),
         ReleaseAssetResponse.newBuilder());
-    call(
-        port,
-        json,
-        "GetAsset",
-        GetAssetRequest.newBuilder().setId("a"),
-        GetAssetResponse.newBuilder());
+    call("GetAsset", GetAssetRequest.newBuilder().setId("a"), GetAssetResponse.newBuilder());
   }
 
-  static void call(
-      int port, boolean json, String method, Message.Builder request, Message.Builder response)
-      throws IOException {
-    URLConnection call = open(port, SERVICE + method);
+  void call(String method, Message.Builder request, Message.Builder response) throws IOException {
+    URLConnection call = open(SERVICE + method);
     call.setRequestProperty("content-type", json ? "application/json" : "application/proto");
     call.setDoOutput(true);
     if (json) {
@@ -101,9 +87,14 @@ final class RehearsedCalls {
     }
   }
 
-  static URLConnection open(int port, String path) throws IOException {
+  URLConnection open(String path) throws IOException {
     URLConnection call =
-        URI.create("http://127.0.0.1:" + port + path).toURL().openConnection(Proxy.NO_PROXY);
+        URI.create((tls == null ? "http" : "https") + "://127.0.0.1:" + port + path)
+            .toURL()
+            .openConnection(Proxy.NO_PROXY);
+    if (call instanceof HttpsURLConnection secured) {
+      secured.setSSLSocketFactory(tls);
+    }
     call.setReadTimeout((int) TIMEOUT.toMillis());
     return call;
   }

@@ -64,6 +64,7 @@ public final class CommandRehearsal {
       Arrays.setAll(arguments, i -> arguments[i].replace("FILE", file.toString()));
       Main.commandLineFor(arguments).execute(arguments);
     }
+    Main.commandLineFor("--version").execute("--version");
     System.exit(0);
   }
 

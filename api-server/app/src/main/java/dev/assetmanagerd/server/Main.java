@@ -8,6 +8,7 @@ import dev.assetmanagerd.cli.help.HelpCommand;
 import dev.assetmanagerd.dev.DevCommand;
 import dev.assetmanagerd.process.Logging;
 import dev.assetmanagerd.process.ProgramVersion;
+import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
 import picocli.CommandLine;
@@ -44,6 +45,9 @@ public final class Main implements Callable<Integer> {
   /** Leaves out the commands that these arguments do not need, for a quicker start. */
   static CommandLine commandLineFor(String... arguments) {
     CommandLine root = new CommandLine(CommandSpec.create().name(NAME));
+    if (arguments.length == 1 && List.of("version", "--version", "-V").contains(arguments[0])) {
+      return new CommandLine(new Main()).addSubcommand(new VersionCommand());
+    }
     if (arguments.length > 0 && arguments[0].equals(SERVE)) {
       return reporting(root.addSubcommand(SERVE, new ServeCommand()));
     }

@@ -4,7 +4,6 @@ import com.google.common.collect.ObjectArrays;
 import com.google.common.io.Closer;
 import dev.assetmanagerd.config.AgentConfig;
 import dev.assetmanagerd.config.ConfigText;
-import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.process.Logging;
@@ -60,14 +59,15 @@ public final class NodeRehearsal {
     List<Integer> ports = freePorts();
     List<Callable<NodeServer>> starts = new ArrayList<>();
     for (int node = 0; node < NODES; node++) {
-      NodeConfig config = config(directory, node, ports);
+      NodeConfig config = NodeConfig.read(ofNode(directory, node, NODES, ports));
       starts.add(() -> NodeServer.start(config));
     }
     for (Future<NodeServer> node :
         Executors.newCachedThreadPool().invokeAll(starts, TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
       node.get().firstReady().get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
     }
-    var unusedAgent = AgentServer.start(agentConfig(directory, ports), false, FailPoints.off());
+    var unusedAgent =
+        AgentServer.start(AgentConfig.read(ofAgent(directory, ports)), false, FailPoints.off());
     AgentWarmUp.run(() -> false);
     Path image = Files.writeString(directory.resolve("image"), "an image");
     Path large = Files.write(directory.resolve("large"), largeImage());
@@ -87,11 +87,11 @@ public final class NodeRehearsal {
     int failures = 0;
     for (int round = 0; round < rounds; round++) {
       int node = round % HOSTS; // two of them are followers
-      boolean json = round % 5 == 0;
+      RehearsedCalls calls = new RehearsedCalls(ports.get(node), round % 5 == 0, null);
       Path jail = directory.resolve("jails" + node + "/firecracker/vm" + round);
       try {
-        RehearsedCalls.startPath(ports.get(node), json, round < LARGE_ROUNDS ? "large" : "a", jail);
-        RehearsedCalls.frequentCalls(ports.get(node), json);
+        calls.startPath(round < LARGE_ROUNDS ? "large" : "a", jail);
+        calls.frequentCalls();
       } catch (IOException e) {
         if (++failures > FAILURES_MAX) {
           throw e;
@@ -99,18 +99,18 @@ public final class NodeRehearsal {
       }
     }
     for (String page : List.of("/readyz", "/metrics")) {
-      RehearsedCalls.read(RehearsedCalls.open(ports.get(2 * HOSTS), page));
+      RehearsedCalls.read(new RehearsedCalls(ports.get(2 * HOSTS), false, null).open(page));
     }
   }
 
   /** Returns an image that is large enough for ready copies. */
-  private static byte[] largeImage() {
+  static byte[] largeImage() {
     byte[] bytes = new byte[(int) ReadyCopies.LARGE_BYTES];
     Arrays.fill(bytes, (byte) 1);
     return bytes;
   }
 
-  private static void command(List<Integer> ports, String... words) throws IOException {
+  static void command(List<Integer> ports, String... words) throws IOException {
     String[] arguments = ObjectArrays.concat(words, "--endpoint=127.0.0.1:" + ports.get(0));
     if (Main.commandLineFor(arguments).execute(arguments) != 0) {
       throw new IOException(String.join(" ", words) + " has failed");
@@ -118,7 +118,7 @@ public final class NodeRehearsal {
   }
 
   /** The API ports of all hosts, then their ports for Raft or peers, then those for metrics. */
-  private static List<Integer> freePorts() throws IOException {
+  static List<Integer> freePorts() throws IOException {
     List<Integer> ports = new ArrayList<>();
     try (Closer all = Closer.create()) {
       while (ports.size() < 3 * HOSTS) {
@@ -129,14 +129,14 @@ public final class NodeRehearsal {
     return ports;
   }
 
-  private static NodeConfig config(Path directory, int node, List<Integer> ports)
-      throws ConfigurationException, IOException {
+  static Map<String, String> ofNode(Path directory, int node, int nodes, List<Integer> ports)
+      throws IOException {
     Map<String, Object> settings = new TreeMap<>();
 
     settings.put("NODE_ID", "n" + node);
     settings.put(
         "CLUSTER_PEERS",
-        IntStream.range(0, NODES)
+        IntStream.range(0, nodes)
             .mapToObj(
                 i ->
                     "n%d=127.0.0.1:%d/127.0.0.1:%d"
@@ -151,18 +151,17 @@ public final class NodeRehearsal {
     settings.put("LOCAL_STORAGE_PATH", directory.resolve("blobs"));
     settings.put("BUILDERD_ENABLED", false);
     settings.put("DEFAULT_KERNEL", "none");
-    return NodeConfig.read(environment(settings, directory, node, ports));
+    return environment(settings, directory, node, ports);
   }
 
-  private static AgentConfig agentConfig(Path directory, List<Integer> ports)
-      throws ConfigurationException, IOException {
+  static Map<String, String> ofAgent(Path directory, List<Integer> ports) throws IOException {
     Map<String, Object> settings = new TreeMap<>();
     settings.put("HOST_ID", "host");
     settings.put("AGENT_NODES", "127.0.0.1:" + ports.get(0));
     settings.put("AGENT_PORT", ports.get(NODES));
     settings.put("AGENT_PEER_ADDRESS", "127.0.0.1:" + ports.get(HOSTS + NODES));
     settings.put("AGENT_DIR", directory.resolve("agent"));
-    return AgentConfig.read(environment(settings, directory, NODES, ports));
+    return environment(settings, directory, NODES, ports);
   }
 
   /** Adds the settings that nodes and agents share. */

@@ -12,14 +12,10 @@ import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.lang.ArchRule;
 import java.nio.charset.Charset;
-import java.util.Arrays;
-import java.util.List;
 import java.util.Map;
 import java.util.Random;
-import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -31,12 +27,10 @@ class BoundariesTest {
       new ClassFileImporter()
           .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
           .withImportOption(location -> !location.contains("/s3server/")) // for tests, too
-.withImportOption(location -> !location.contains("-tests.jar"))
+          .withImportOption(location -> !location.contains("-tests.jar"))
           .importPackages("dev.assetmanagerd");
 
   private static final String[] HTTP = {"com.linecorp.armeria..", "java.net.http..", "io.netty.."};
-
-  
 
   @Test
   void allPartsAreLookedAt() {
@@ -49,7 +43,10 @@ class BoundariesTest {
             ROOT + "storage.nfs",
             ROOT + "storage.place",
             ROOT + "storage.s3",
-            ROOT + "storage.scrub", ROOT + "cli", ROOT + "agent", ROOT + "server");
+            ROOT + "storage.scrub",
+            ROOT + "cli",
+            ROOT + "agent",
+            ROOT + "server");
   }
 
   @Test
@@ -63,7 +60,7 @@ class BoundariesTest {
   }
 
   @Test
-void storageServesNoHttp() {
+  void storageServesNoHttp() {
     check(
         noClasses()
             .that()
@@ -109,8 +106,6 @@ void storageServesNoHttp() {
             .orShould()
             .callMethod(System.class, "nanoTime"));
   }
-
-  
 
   @Test
   void onlyTheRaftAdapterKnowsRatisAndOnlyTheRegistryAndWhatIsImportedSqlite() {
@@ -241,6 +236,4 @@ void storageServesNoHttp() {
   private static void check(ArchRule rule) {
     rule.check(PROGRAM);
   }
-
-  
 }

@@ -2,10 +2,12 @@ package dev.assetmanagerd.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assumptions.assumeThat;
 
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.client.Endpoint;
 import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.rootfs.Ext4Writer;
 import dev.assetmanagerd.set.Manifests;
 import dev.assetmanagerd.set.SetUpload;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
@@ -24,6 +26,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.Signature;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
@@ -309,5 +312,24 @@ class SetsTest extends SetFixture {
       }]
     }
     """);
+  }
+
+  @Test
+  void emptyDiskThatAPowerCutHasTornIsMadeAgainUnlessItsVmHasWritten() throws Exception {
+    assumeThat(Ext4Writer.canWriteEmpty()).isTrue();
+    ok(create("torn", "{'name': 'disk', 'empty': true, 'sizeBytes': 16777216}"));
+    TestAgent agent = agent("torn");
+    Path disk = vm(agent, "vm/disk");
+    ok(prepare(agent, "torn", "vm", ""));
+    byte[] whole = Files.readAllBytes(disk);
+
+    write(disk, 4096, new byte[4096]);
+    ok(prepare(agent.start(), "torn", "vm", ""));
+    assertThat(Arrays.mismatch(Files.readAllBytes(disk), whole)).isEqualTo(-1);
+
+    write(disk, 4096, new byte[4096]);
+    write(disk, 15 * MIB, new byte[] {7});
+    ok(prepare(agent, "torn", "vm", ""));
+    assertThat(Files.readAllBytes(disk)[15 * MIB]).isEqualTo((byte) 7);
   }
 }

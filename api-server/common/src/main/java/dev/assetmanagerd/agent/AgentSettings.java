@@ -23,6 +23,7 @@ public record AgentSettings(
     Path directory,
     Duration offlineStarts,
     boolean offlineLeases,
+    Duration readMaxAge,
     BlobCacheOptions cache,
     PrepareOptions prepare,
     PrefetchOptions prefetch) {}

@@ -133,6 +133,12 @@ public final class CallScope {
         : Await.FOREVER;
   }
 
+  /** Whether the caller has said nothing about the age of what it reads. */
+  public boolean hasDefaultConsistency() {
+    return headers.minIndex().isEmpty()
+        && headers.freshness().equals(new Freshness.Linearizable(false));
+  }
+
   /** Marks the answer as given without the cluster. Returns false if it was marked already. */
   public boolean answersOffline(Duration age) {
     boolean first = offlineAge == null;

@@ -76,6 +76,7 @@ public record AgentConfig(
             directory,
             values.get(AgentOptions.OFFLINE_STARTS),
             values.get(AgentOptions.OFFLINE_LEASES),
+            values.get(AgentOptions.READ_MAX_AGE),
             common.storage().cache(),
             common.prepare(),
             common.rollouts().prefetch());

@@ -37,5 +37,10 @@ public final class AgentOptions {
           .help(
               "Whether the agent also answers `AcquireAsset` without the cluster, and takes the lease when that is back. On in new installations.");
 
+  public static final Option<Duration> READ_MAX_AGE =
+      ALL.add("READ_MAX_AGE", OptionTypes.DURATION_OR_ZERO, "0")
+          .help(
+              "The agent answers a repeated query or prepare by itself while the cluster's answer is at most this old. A rollback can take that long to reach the host. `0`: it always asks the cluster.");
+
   private AgentOptions() {}
 }

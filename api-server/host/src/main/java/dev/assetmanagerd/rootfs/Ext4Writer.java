@@ -82,7 +82,7 @@ public final class Ext4Writer {
     Files.writeString(directory.resolve("mke2fs.conf"), CONFIG);
     run(
         directory,
-        "mke2fs -q -F -t ext4 -T default -b 4096 -I 256 -i 16384 -m 0 -L %s -U %s -O has_journal,^resize_inode,sparse_super2 -E lazy_itable_init=1,lazy_journal_init=1,num_backup_sb=0,root_owner=0:0 disk %s"
+        "mke2fs -q -F -t ext4 -T default -b 4096 -I 256 -i 16384 -m 0 -L %s -U %s -O has_journal,^resize_inode,sparse_super2 -E lazy_itable_init=1,lazy_journal_init=1,num_backup_sb=0,root_owner=0:0,hash_seed=%<s disk %s"
             .formatted(header.label(), header.uuid(), sizeBytes / BLOCK_BYTES),
         0);
     return directory.resolve("disk");

@@ -1,23 +1,34 @@
 package dev.assetmanagerd.clustertests.bench;
 
 import com.google.common.base.Stopwatch;
+import com.google.common.collect.LinkedListMultimap;
+import com.google.common.collect.ListMultimap;
 import dev.assetmanagerd.clustertests.ChildProcess;
 import dev.assetmanagerd.clustertests.ClusterOptions;
+import dev.assetmanagerd.clustertests.Encryption;
 import dev.assetmanagerd.clustertests.ProcessMemory;
 import dev.assetmanagerd.clustertests.TestCluster;
 import dev.assetmanagerd.clustertests.bench.Metald.Wait;
 import dev.assetmanagerd.clustertests.network.Host;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.Callable;
+import javax.net.SocketFactory;
 
 /**
- * Measures what an agent costs its host, and what a VM waits for there, beside a follower and etcd.
+ * Measures what an agent costs its host, and what a VM waits for there. This tree and 7c82a1b0 each
+ * have a cluster, and take turns with etcd.
  */
 final class AgentBench {
+  private static final String ETCD = "etcd without TLS: three reads and a put";
+
   private final Report report;
   private final Path directory;
   private final boolean quick;
@@ -28,66 +39,126 @@ final class AgentBench {
     this.quick = quick;
   }
 
-  void run() throws Exception {
-    report.heading("One agent");
-    Optional<Path> binary = EtcdCluster.binary();
-    if (binary.isEmpty()) {
-      report.line("Left out: etcd is not installed (Debian: etcd-server).");
-      return;
+  /** The cluster of one version. */
+  private record Tree(String name, TestCluster cluster, Agents agents, Optional<SelfSignedTls> tls)
+      implements AutoCloseable {
+    Running start(int number, String... optionAndValue) throws IOException {
+      Map<String, String> options =
+          new HashMap<>(Map.of("OTEL_ENABLED", Boolean.toString(tls.isPresent())));
+      if (optionAndValue.length > 0) {
+        options.put(optionAndValue[0], optionAndValue[1]);
+      }
+      Host host = agents.get(number);
+      ChildProcess process =
+          agents.startReal(host, tls.isPresent() ? tls.get() : Encryption.NONE, options);
+      LightHttp http =
+          new LightHttp(
+              host.apiAddress(),
+              tls.map(SelfSignedTls::sockets).orElseGet(SocketFactory::getDefault));
+      return new Running(process, http, new Metald(http, agents.jails(host)));
     }
-    try (TestCluster cluster =
-            TestCluster.start(
-                ClusterOptions.of(3, directory),
-                Path.of(System.getProperty("bench.launcher.new")));
-        EtcdCluster etcd = EtcdCluster.start(binary.get(), directory.resolve("etcd"));
-        Agents agents = new Agents(cluster, directory.resolve("agents"), 1);
-        LightHttp toFollower = new LightHttp(cluster.follower().apiAddress());
-        LightHttp member = new LightHttp(etcd.follower())) {
-      StartBench.uploadVm(cluster, StartBench.ext4Image(directory));
-      startPath(
-          agents,
-          new Metald(toFollower, cluster.jailerDirectory())::vm,
-          () -> StartBench.readsAndPut(member));
-      restarts(agents);
+
+    @Override
+    public void close() {
+      agents.close();
+      cluster.close();
     }
   }
 
-  /**
-   * An earlier process of the agent warms the nodes and fills the cache, as on a host that is
-   * upgraded.
-   */
-  private void startPath(Agents agents, Callable<Wait> follower, Callable<Wait> etcd)
-      throws Exception {
-    Host host = agents.first();
-    List<List<String>> rows = new ArrayList<>();
-    try (ChildProcess process = agents.startReal(host);
-        LightHttp toAgent = new LightHttp(host.apiAddress())) {
-      Metald agent = new Metald(toAgent, agents.jails(host));
-      for (int i = 0; i < (quick ? 30 : 400); i++) {
-        var unused = List.of(follower.call(), agent.vm(), etcd.call());
+  private record Running(ChildProcess process, LightHttp http, Metald metald)
+      implements AutoCloseable {
+    double mib() {
+      return new ProcessMemory(process.pid()).residentBytes() / (double) (1 << 20);
+    }
+
+    double cpuSeconds() {
+      return ProcessHandle.of(process.pid())
+              .flatMap(own -> own.info().totalCpuDuration())
+              .orElseThrow()
+              .toMillis()
+          / 1e3;
+    }
+
+    @Override
+    public void close() throws IOException {
+      http.close();
+      process.close();
+    }
+  }
+
+  void run() throws Exception {
+    Path binary =
+        EtcdCluster.binary()
+            .orElseThrow(() -> new IOException("etcd is not installed (Debian: etcd-server)"));
+    Path image = StartBench.ext4Image(directory);
+    try (EtcdCluster etcd = EtcdCluster.start(binary, directory.resolve("etcd"));
+        LightHttp member = new LightHttp(etcd.follower())) {
+      for (boolean tls : List.of(false, true)) {
+        report.heading(
+            tls ? "An agent with TLS, and with tracing but no collector" : "An agent without TLS");
+        try (Tree old = tree("old", tls, image);
+            Tree ours = tree("new", tls, image)) {
+          warm(old, ours, () -> StartBench.readsAndPut(member));
+          restarts(old, ours);
+          firstSeconds(ours, () -> StartBench.readsAndPut(member));
+        }
       }
-      List<Wait> atFollower = new ArrayList<>();
-      List<Wait> atAgent = new ArrayList<>();
-      List<Wait> atEtcd = new ArrayList<>();
+    }
+  }
+
+  private Tree tree(String which, boolean tls, Path image) throws Exception {
+    String launcher = System.getProperty("bench.launcher." + which);
+    Path home = Files.createDirectories(directory.resolve(which + (tls ? "-tls" : "")));
+    Encryption ofNodes = tls ? new SelfSignedTls(home, "node") : Encryption.NONE;
+    Optional<SelfSignedTls> client =
+        tls ? Optional.of(new SelfSignedTls(home, "client")) : Optional.empty();
+    TestCluster cluster =
+        TestCluster.start(ClusterOptions.of(3, home).withEncryption(ofNodes), Path.of(launcher));
+    StartBench.uploadVm(cluster, image);
+    var unused =
+        MeasuredCommand.ofLine(
+            launcher
+                + " set create vmlinux=kernel rootfs.ext4=rootfs --shared vmlinux --shared rootfs.ext4 --empty disk=10GiB --id set --endpoint "
+                + cluster.leader().apiAddress()
+                + client.map(SelfSignedTls::commandOptions).orElse(""),
+            home);
+    return new Tree(
+        which.equals("old") ? "7c82a1b0" : "this tree",
+        cluster,
+        new Agents(cluster, home.resolve("agents"), 2, launcher),
+        client);
+  }
+
+  private void warm(Tree old, Tree ours, Callable<Wait> etcd) throws Exception {
+    try (Running before = old.start(0);
+        Running usual = ours.start(0);
+        Running recent = ours.start(1, "READ_MAX_AGE", "5s")) {
+      Map<String, Callable<Wait>> ways = new LinkedHashMap<>();
+      ways.put(ETCD, etcd);
+      ways.put("three calls, 7c82a1b0", before.metald()::vm);
+      ways.put("three calls", usual.metald()::vm);
+      ways.put("three calls, READ_MAX_AGE", recent.metald()::vm);
+      ways.put("a set, 7c82a1b0", () -> before.metald().vmOfSet("set"));
+      ways.put("a set", () -> usual.metald().vmOfSet("set"));
+      ways.put("a set, READ_MAX_AGE", () -> recent.metald().vmOfSet("set"));
+      for (int i = 0; i < (quick ? 30 : 200); i++) {
+        for (Callable<Wait> way : ways.values()) {
+          var unused = way.call();
+        }
+      }
+      ListMultimap<String, Wait> waits = LinkedListMultimap.create();
       for (int round = 0; round < (quick ? 1 : 5); round++) {
-        StartBench.takeTurn(atFollower, follower);
-        StartBench.takeTurn(atAgent, agent::vm);
-        StartBench.takeTurn(atEtcd, etcd);
+        for (var way : ways.entrySet()) {
+          StartBench.takeTurn(waits.get(way.getKey()), way.getValue());
+        }
       }
-      rows.add(row("follower, warm", atFollower, atEtcd));
-      rows.add(row("agent, warm", atAgent, atEtcd));
-      report.line("The warm agent has %.0f MiB.", residentMib(process));
+      report.table(
+          List.of("p50, p99 ms", "query", "prepare", "whole path", "× etcd"),
+          ways.keySet().stream().map(name -> row(name, waits.get(name), waits.get(ETCD))).toList());
+      report.line(
+          "The warm agent has %.0f MiB, %.2f times that of 7c82a1b0.",
+          usual.mib(), usual.mib() / before.mib());
     }
-    try (ChildProcess process = agents.startReal(host);
-        LightHttp toAgent = new LightHttp(host.apiAddress())) {
-      Metald agent = new Metald(toAgent, agents.jails(host));
-      List<Wait> atAgent = new ArrayList<>();
-      List<Wait> atEtcd = new ArrayList<>();
-      StartBench.alternate(30, agent::vm, atAgent, etcd, atEtcd);
-      rows.add(row("agent, first 30 s", atAgent, atEtcd));
-      report.line("After 30 s, it has %.0f MiB.", residentMib(process));
-    }
-    report.table(List.of("p50, p99 ms", "query", "prepare", "whole path", "× etcd"), rows);
   }
 
   private static List<String> row(String name, List<Wait> waits, List<Wait> others) {
@@ -99,28 +170,36 @@ final class AgentBench {
         StartBench.ratio(waits, others));
   }
 
-  private void restarts(Agents agents) throws IOException {
-    Host host = agents.first();
-    List<Double> seconds = new ArrayList<>();
-    List<Double> resident = new ArrayList<>();
-    List<Double> firstVm = new ArrayList<>();
-    for (int round = 0; round < (quick ? 1 : 5); round++) {
-      Stopwatch time = Stopwatch.createStarted();
-      try (ChildProcess process = agents.startReal(host);
-          LightHttp toAgent = new LightHttp(host.apiAddress())) {
-        seconds.add(time.elapsed().toMillis() / 1e3);
-        resident.add(residentMib(process));
-        firstVm.add(new Metald(toAgent, agents.jails(host)).vm().whole());
+  private void restarts(Tree old, Tree ours) throws IOException {
+    ListMultimap<String, Double> figures = LinkedListMultimap.create();
+    for (int round = 0; round < (quick ? 1 : 3); round++) {
+      for (Tree tree : List.of(old, ours)) {
+        Stopwatch time = Stopwatch.createStarted();
+        try (Running agent = tree.start(0)) {
+          var unused = agent.metald().vm();
+          figures.put("s, " + tree.name(), time.elapsed().toMillis() / 1e3);
+          figures.put("s of CPU, " + tree.name(), agent.cpuSeconds());
+          figures.put("MiB, " + tree.name(), agent.mib());
+        }
       }
     }
-    report.line(
-        "After a restart, it is ready in %s s, with %s MiB. The first VM waits %s ms.",
-        new Spread(seconds).text("%.2f"),
-        new Spread(resident).text("%.0f"),
-        new Spread(firstVm).text("%.0f"));
+    report.table(
+        List.of("from a restart to the first VM", "median (range)"),
+        figures.keySet().stream()
+            .sorted()
+            .map(name -> List.of(name, new Spread(figures.get(name)).text("%.2f")))
+            .toList());
   }
 
-  private static double residentMib(ChildProcess process) {
-    return new ProcessMemory(process.pid()).residentBytes() / (double) (1 << 20);
+  private void firstSeconds(Tree tree, Callable<Wait> etcd) throws Exception {
+    try (Running agent = tree.start(0)) {
+      List<Wait> ours = new ArrayList<>();
+      List<Wait> theirs = new ArrayList<>();
+      int seconds = quick ? 5 : 30;
+      StartBench.alternate(seconds, agent.metald()::vm, ours, etcd, theirs);
+      report.line(
+          "In the first %d s, three calls take %s times etcd's time.",
+          seconds, StartBench.ratio(ours, theirs));
+    }
   }
 }

@@ -35,6 +35,7 @@ final class Agents implements AutoCloseable {
   private final TestCluster cluster;
   private final Path directory;
   private final int count;
+  private final String launcher;
   private final Loopback network = new Loopback();
   private final int lightPort = network.newHost("light").apiPort();
   private final List<Host> realHosts =
@@ -44,6 +45,11 @@ final class Agents implements AutoCloseable {
 
   /** Starts nothing yet. */
   Agents(TestCluster cluster, Path directory, int count) {
+    this(cluster, directory, count, System.getProperty("bench.launcher.new"));
+  }
+
+  Agents(TestCluster cluster, Path directory, int count, String launcher) {
+    this.launcher = launcher;
     this.cluster = cluster;
     this.directory = directory;
     this.count = count;
@@ -125,7 +131,7 @@ final class Agents implements AutoCloseable {
     ChildProcess process =
         ChildProcess.start(
             host.name(),
-            List.of(System.getProperty("bench.launcher.new"), "agent"),
+            List.of(launcher, "agent"),
             environment(host.name(), host.raftAddress(), own),
             log);
     HttpRequest ready =
@@ -156,7 +162,7 @@ final class Agents implements AutoCloseable {
     settings.put("AGENT_DIR", home.toString());
     settings.put("PREPARE_ROOTS", Files.createDirectories(home.resolve("jails")).toString());
     settings.putIfAbsent("TLS_MODE", "disabled");
-    settings.put("OTEL_ENABLED", "false");
+    settings.putIfAbsent("OTEL_ENABLED", "false");
     return settings.entrySet().stream()
         .collect(Collectors.toMap(setting -> PREFIX + setting.getKey(), Map.Entry::getValue));
   }

@@ -9,6 +9,8 @@ import java.io.InputStreamReader;
 import java.net.Socket;
 import java.nio.CharBuffer;
 import java.nio.charset.StandardCharsets;
+import javax.net.SocketFactory;
+import javax.net.ssl.SSLSocket;
 
 /** Calls over one HTTP/1.1 connection, with so little code that it needs no warming up. */
 final class LightHttp implements Closeable {
@@ -19,11 +21,18 @@ final class LightHttp implements Closeable {
   private final BufferedReader in;
 
   LightHttp(String address) throws IOException {
+    this(address, SocketFactory.getDefault());
+  }
+
+  LightHttp(String address, SocketFactory sockets) throws IOException {
     this.address = address;
     HostAndPort server = HostAndPort.fromString(address);
-    socket = new Socket(server.getHost(), server.getPort());
+    socket = sockets.createSocket(server.getHost(), server.getPort());
     socket.setTcpNoDelay(true);
     socket.setSoTimeout(30_000);
+    if (socket instanceof SSLSocket secured) {
+      secured.startHandshake(); // servers wait only seconds for it
+    }
     in =
         new BufferedReader(
             new InputStreamReader(socket.getInputStream(), StandardCharsets.ISO_8859_1));

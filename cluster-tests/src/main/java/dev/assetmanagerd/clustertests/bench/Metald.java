@@ -54,6 +54,12 @@ final class Metald {
     return new Wait(queries / 2, prepare, queries + prepare);
   }
 
+  /** Creates a VM from a set, as other orchestrators do. */
+  Wait vmOfSet(String id) throws IOException {
+    double millis = prepare(List.of(id));
+    return new Wait(0, millis, millis);
+  }
+
   /** Creates a VM from these assets, and deletes it. Returns the milliseconds of the prepare. */
   double prepare(List<String> ids) throws IOException {
     String vm = "vm-" + UUID.randomUUID();

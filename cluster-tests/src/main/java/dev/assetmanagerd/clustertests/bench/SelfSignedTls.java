@@ -14,6 +14,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Map;
+import javax.net.SocketFactory;
 
 /** Mutual TLS with a certificate from openssl. All of one directory trust each other. */
 final class SelfSignedTls implements Encryption {
@@ -49,6 +50,10 @@ final class SelfSignedTls implements Encryption {
 
   private SslContextBuilder client() {
     return SslContextBuilder.forClient().keyManager(certificate, key).trustManager(trusted);
+  }
+
+  SocketFactory sockets() {
+    return http.context().getSocketFactory();
   }
 
   String commandOptions() {

@@ -17,15 +17,13 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
 
 /**
- * Prepares a set with a shared base of 1 GiB and an empty disk of 10 GiB at an agent, beside cp and
- * etcd.
+ * Prepares a set with a shared base of 1 GiB and an empty disk of 10 GiB at an agent, beside cp.
  */
 record SetBench(Report report, Path directory) {
   private static final String LAUNCHER = System.getProperty("bench.launcher.new");
@@ -52,10 +50,6 @@ record SetBench(Report report, Path directory) {
               + agents.jails(agents.first()).resolve("first")
               + at);
       bursts(agents, files.resolve("base"));
-      Optional<Path> etcd = EtcdCluster.binary();
-      if (etcd.isPresent()) {
-        single(agents, etcd.get());
-      }
     }
   }
 
@@ -91,20 +85,6 @@ record SetBench(Report report, Path directory) {
         new Spread(bursts).text("%.2f"),
         new Spread(mib).text("%.0f"),
         new Spread(bursts).over(new Spread(copies)).text("%.2f"));
-  }
-
-  private void single(Agents agents, Path binary) throws Exception {
-    try (EtcdCluster etcd = EtcdCluster.start(binary, directory.resolve("etcd"));
-        LightHttp member = new LightHttp(etcd.follower());
-        LightHttp agent = new LightHttp(agents.first().apiAddress())) {
-      List<Wait> ours = new ArrayList<>();
-      List<Wait> theirs = new ArrayList<>();
-      StartBench.alternate(
-          20, () -> prepare(agents, agent), ours, () -> StartBench.readsAndPut(member), theirs);
-      report.line(
-          "One prepare takes %s ms (p50, p99), %s times three reads and a put of etcd.",
-          StartBench.percentiles(ours, Wait::whole), StartBench.ratio(ours, theirs));
-    }
   }
 
   private static Wait prepare(Agents agents, LightHttp agent) throws IOException {

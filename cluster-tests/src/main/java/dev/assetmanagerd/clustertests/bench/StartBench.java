@@ -108,7 +108,12 @@ final class StartBench {
   private static void upload(Node node, AssetType type, Map<String, String> labels, InputStream in)
       throws Exception {
     UploadAssetMetadata metadata =
-        UploadAssetMetadata.newBuilder().setName("vm").setType(type).putAllLabels(labels).build();
+        UploadAssetMetadata.newBuilder()
+            .setId(type == AssetType.ASSET_TYPE_KERNEL ? "kernel" : "rootfs")
+            .setName("vm")
+            .setType(type)
+            .putAllLabels(labels)
+            .build();
     try (in) {
       var unused = Uploads.overGrpc(node.channel(), metadata, in, Duration.ofMinutes(1));
     }

@@ -84,7 +84,7 @@ final class AllowedRoots {
         created != null && !Files.exists(path, LinkOption.NOFOLLOW_LINKS) && make(path, created);
     HeldPath next = held.add(parent.child(name));
     Inode found = next.inode();
-    if (found.attributes().isSymbolicLink()) {
+    if (found.isSymbolicLink()) {
       requireTrusted(found.uid(), next.name(), directory);
       requireTrusted(parent.inode().uid(), next.name(), directory); // they could replace the link
       return follow(path, next.name(), directory, held);
@@ -142,7 +142,7 @@ final class AllowedRoots {
   }
 
   private static void requireDirectory(HeldPath path) throws IOException {
-    if (!path.inode().attributes().isDirectory()) {
+    if (!path.inode().isDirectory()) {
       throw new PlacementException(Reason.IN_THE_WAY, path.name(), "is not a directory", null);
     }
   }

@@ -105,7 +105,7 @@ final class CopyDirectory implements AutoCloseable {
       log.trace("{} exists", path);
     }
     Inode inode = Inode.read(path, Set.of(LinkOption.NOFOLLOW_LINKS));
-    if (!inode.attributes().isDirectory() || inode.uid() != Inode.ownUid()) {
+    if (!inode.isDirectory() || inode.uid() != Inode.ownUid()) {
       return false;
     }
     if (!ContentStamp.isPossibleIn(path)) {
@@ -181,7 +181,7 @@ final class CopyDirectory implements AutoCloseable {
     } catch (NoSuchFileException e) {
       return "";
     }
-    return inode.attributes().isRegularFile() && inode.links() == 1 && inode.uid() == Inode.ownUid()
+    return inode.isRegularFile() && inode.links() == 1 && inode.uid() == Inode.ownUid()
         ? ContentStamp.read(copy)
         : "";
   }

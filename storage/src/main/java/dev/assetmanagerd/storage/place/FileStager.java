@@ -11,6 +11,7 @@ import dev.assetmanagerd.storage.place.PlacementException.Reason;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.RandomAccessFile;
+import java.nio.ByteBuffer;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
@@ -25,12 +26,16 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Creates the files of a request in a staging directory, except those that are already in place.
  */
 final class FileStager {
+
+  private static final int MAX_EMPTY_DATA_BYTES = 32 << 20;
 
   private final Reflink reflink;
   private final Copier copier;
@@ -101,7 +106,7 @@ final class FileStager {
     // checked.
     try (HeldPath held = HeldPath.ofAny(target, name)) {
       Inode existing = held == null ? null : held.inode();
-      if (existing != null && existing.attributes().isDirectory()) {
+      if (existing != null && existing.isDirectory()) {
         throw new PlacementException(Reason.IN_THE_WAY, name, "is a directory", null);
       }
       if (item.origin().isEmpty() && !Origins.of(existing).isEmpty()) {
@@ -123,7 +128,10 @@ final class FileStager {
             || !access.owner().map(existing::isOf).orElse(true)) {
           throw inTheWay(item, name, existing);
         }
-        return staged(null, existing.size());
+        return item.source() instanceof PlacementSource.OfBlocks blocks
+                && isPartOf(blocks, existing)
+            ? stageBlocks(item, blocks)
+            : staged(null, existing.size());
       }
       return item.source() instanceof PlacementSource.OfBlocks blocks
           ? stageBlocks(item, blocks)
@@ -144,6 +152,46 @@ final class FileStager {
         Reason.IN_THE_WAY, name, what + "; use a new directory, or empty this one", null);
   }
 
+  /**
+   * No VM waits for the flush of an empty disk, so a power cut can leave a part of one: a file that
+   * lacks bytes of a new disk, and has no others. A guest's first flush covers the whole file.
+   */
+  private static boolean isPartOf(PlacementSource.OfBlocks blocks, Inode existing)
+      throws IOException {
+    if (existing.size() != 0 && existing.size() != blocks.sizeBytes()) {
+      return false;
+    }
+    TreeMap<Long, ByteBuffer> whole = new TreeMap<>(blocks.data());
+    long missing =
+        whole.values().stream()
+            .mapToLong(
+                part -> IntStream.range(0, part.limit()).filter(i -> part.get(i) != 0).count())
+            .sum();
+    try (RandomAccessFile file = new RandomAccessFile(existing.path().toFile(), "r")) {
+      for (SparseFiles.Data data : SparseFiles.findData(existing.path())) {
+        if (data.bytes() > MAX_EMPTY_DATA_BYTES) {
+          return false;
+        }
+        byte[] bytes = new byte[(int) data.bytes()];
+        file.seek(data.start());
+        file.readFully(bytes);
+        for (int i = 0; i < bytes.length; i++) {
+          if (bytes[i] != 0) {
+            long at = data.start() + i;
+            var part = whole.floorEntry(at);
+            if (part == null
+                || at - part.getKey() >= part.getValue().limit()
+                || part.getValue().get((int) (at - part.getKey())) != bytes[i]) {
+              return false;
+            }
+            missing--;
+          }
+        }
+      }
+    }
+    return missing > 0;
+  }
+
   private Staged stageBlocks(PlacementItem item, PlacementSource.OfBlocks blocks)
       throws IOException {
     Path temp = staging.newFile();
@@ -153,14 +201,14 @@ final class FileStager {
         SparseFiles.write(file.getChannel(), data.getValue().duplicate(), data.getKey());
       }
     }
-    Origins.putAndFlush(temp, item.origin());
+    Origins.put(temp, item.origin());
     handOver(temp, access.permissions(), access.owner());
     return new Staged(PlacementMethod.COPIED, temp, blocks.sizeBytes());
   }
 
   static Inode source(Path source) throws IOException {
     Inode inode = Inode.of(source);
-    if (inode == null || !inode.attributes().isRegularFile()) {
+    if (inode == null || !inode.isRegularFile()) {
       throw new PlacementException(Reason.SOURCE_MISSING, source, "is not a regular file", null);
     }
     return inode;
@@ -317,7 +365,7 @@ final class FileStager {
         && (writable
             ? isGuestsOwn(existing, permissions)
             : existing.permissions().equals(permissions))
-        && existing.attributes().isRegularFile()
+        && existing.isRegularFile()
         && existing.size() == source.bytes().length
         && Arrays.equals(read(existing.path(), source.bytes().length + 1), source.bytes())) {
       return staged(null, source.bytes().length);
@@ -375,7 +423,7 @@ final class FileStager {
   private static boolean isSameContent(
       PlacementSource.OfFile file, Inode source, Inode existing, boolean writable)
       throws IOException {
-    return existing.attributes().isRegularFile()
+    return existing.isRegularFile()
         && existing.size() == source.size()
         && ContentStamp.matches(existing.path(), file, writable);
   }

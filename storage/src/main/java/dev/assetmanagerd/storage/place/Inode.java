@@ -6,7 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFileAttributes;
+import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermission;
 import java.util.Map;
 import java.util.Objects;
@@ -17,12 +17,12 @@ import org.jspecify.annotations.Nullable;
  * The file or directory at a path. Symbolic links are not followed.
  *
  * @param path where it was found; valid as long as nobody replaces it
- * @param attributes kind, size and permissions
- * @param uid its owner
- * @param gid its group
- * @param links number of hard links
+ * @param attributes from one system call, because a VM waits for dozens of these
  */
-record Inode(Path path, PosixFileAttributes attributes, int uid, int gid, int links) {
+record Inode(Path path, Map<String, Object> attributes) {
+  private static final String NAMES =
+      "unix:mode,uid,gid,nlink,size,fileKey,permissions,lastModifiedTime";
+  private static final int KIND = 0170000;
   private static final int OWN_UID = Math.toIntExact(new UnixSystem().getUid());
 
   /** Returns null if there is nothing. */
@@ -35,14 +35,7 @@ record Inode(Path path, PosixFileAttributes attributes, int uid, int gid, int li
   }
 
   static Inode read(Path path, Set<LinkOption> how) throws IOException {
-    LinkOption[] options = how.toArray(LinkOption[]::new);
-    Map<String, Object> more = Files.readAttributes(path, "unix:uid,gid,nlink", options);
-    return new Inode(
-        path,
-        Files.readAttributes(path, PosixFileAttributes.class, options),
-        number(more, "uid"),
-        number(more, "gid"),
-        number(more, "nlink"));
+    return new Inode(path, Files.readAttributes(path, NAMES, how.toArray(LinkOption[]::new)));
   }
 
   /** The user that this process runs as. */
@@ -50,23 +43,56 @@ record Inode(Path path, PosixFileAttributes attributes, int uid, int gid, int li
     return OWN_UID;
   }
 
-  private static int number(Map<String, Object> attributes, String name) {
-    return ((Number) Objects.requireNonNull(attributes.get(name), name)).intValue();
+  private Object get(String name) {
+    return Objects.requireNonNull(attributes.get(name), name);
+  }
+
+  int uid() {
+    return (int) get("uid");
+  }
+
+  int gid() {
+    return (int) get("gid");
+  }
+
+  int links() {
+    return (int) get("nlink");
   }
 
   long size() {
-    return attributes.size();
+    return (long) get("size");
   }
 
+  FileTime lastModifiedTime() {
+    return (FileTime) get("lastModifiedTime");
+  }
+
+  @SuppressWarnings("unchecked") // the attribute has this type
   Set<PosixFilePermission> permissions() {
-    return attributes.permissions();
+    return (Set<PosixFilePermission>) get("permissions");
+  }
+
+  boolean isRegularFile() {
+    return ((int) get("mode") & KIND) == 0100000;
+  }
+
+  boolean isDirectory() {
+    return ((int) get("mode") & KIND) == 0040000;
+  }
+
+  boolean isSymbolicLink() {
+    return ((int) get("mode") & KIND) == 0120000;
+  }
+
+  boolean isOther() {
+    return !isRegularFile() && !isDirectory() && !isSymbolicLink();
   }
 
   boolean isOf(FileOwner owner) {
-    return uid == owner.uid() && gid == owner.gid();
+    return uid() == owner.uid() && gid() == owner.gid();
   }
 
   boolean isSameAs(Inode other) {
-    return Objects.equals(attributes.fileKey(), other.attributes.fileKey());
+    return get("fileKey").equals(other.get("fileKey"));
   }
 }

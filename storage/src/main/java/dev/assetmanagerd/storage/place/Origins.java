@@ -38,7 +38,7 @@ final class Origins {
     ByteBuffer found = ByteBuffer.allocate(MAX_BYTES);
     try {
       return file != null
-              && file.attributes().isRegularFile()
+              && file.isRegularFile()
               && ContentStamp.view(file.path()).read(ATTRIBUTE, found) > 0
           ? UTF_8.decode(found.flip()).toString().replaceAll("[^ -~]", "?")
           : "";

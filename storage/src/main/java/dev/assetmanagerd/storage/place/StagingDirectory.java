@@ -73,7 +73,7 @@ final class StagingDirectory implements AutoCloseable {
     try {
       Inode inode = found.inode();
       ours =
-          inode.attributes().isDirectory()
+          inode.isDirectory()
               && inode.uid() == Inode.ownUid()
               && OURS_ALONE.containsAll(inode.permissions());
     } finally {
@@ -97,7 +97,9 @@ final class StagingDirectory implements AutoCloseable {
     try (HeldPath ours = held) {
       if (ours != null) {
         removeFilesOf(ours);
-        removeLogged(directory);
+        if (!directory.toFile().delete()) { // this follows no link
+          removeLogged(directory);
+        }
       }
     }
   }

@@ -54,7 +54,7 @@ public final class VmFile {
   }
 
   public long modifiedNanos() {
-    return inode.attributes().lastModifiedTime().to(TimeUnit.NANOSECONDS);
+    return inode.lastModifiedTime().to(TimeUnit.NANOSECONDS);
   }
 
   /** The parts that are no holes. */

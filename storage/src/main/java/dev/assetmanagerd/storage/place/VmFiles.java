@@ -70,7 +70,7 @@ public final class VmFiles implements AutoCloseable {
   public VmFile file(String name) throws IOException {
     TargetNames.checkName(name);
     HeldPath file = held.add(directory.child(Path.of(name)));
-    if (!file.inode().attributes().isRegularFile()) {
+    if (!file.inode().isRegularFile()) {
       throw new PlacementException(Reason.IN_THE_WAY, file.name(), "is not a regular file", null);
     }
     return new VmFile(file);

@@ -110,16 +110,16 @@ class HostileOwnerTest {
       Files.delete(file);
       fifo(file);
 
-      assertThat(held.inode().attributes().isRegularFile()).isTrue();
+      assertThat(held.inode().isRegularFile()).isTrue();
       assertThat(held.inode().size()).isEqualTo(content.length);
       assertThat(held.path()).hasBinaryContent(content);
     }
     try (HeldPath held = HeldPath.of(file, file)) {
-      assertThat(held.inode().attributes().isOther()).as("a FIFO").isTrue();
+      assertThat(held.inode().isOther()).as("a FIFO").isTrue();
     }
     Path link = Files.createSymbolicLink(target.resolve("link"), Path.of("/dev/zero"));
     try (HeldPath held = HeldPath.of(link, link)) {
-      assertThat(held.inode().attributes().isSymbolicLink()).isTrue();
+      assertThat(held.inode().isSymbolicLink()).isTrue();
     }
     assertThat(HeldPath.ofAny(target.resolve("nothing"), Path.of("nothing"))).isNull();
   }

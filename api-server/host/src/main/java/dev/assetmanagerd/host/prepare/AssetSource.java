@@ -175,6 +175,11 @@ public interface AssetSource {
    */
   List<Found> resolve(CallScope scope, List<String> references);
 
+  /** The same, but the moment may be as long ago as this host allows. */
+  default List<Found> resolveRecent(CallScope scope, List<String> references) {
+    return resolve(scope, references);
+  }
+
   /**
    * Resolves ids and channels by taking leases on their assets. Checks the leases that the caller
    * {@linkplain CallScope#wantsLeases wants to keep}.

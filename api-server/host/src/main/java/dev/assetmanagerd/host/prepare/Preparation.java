@@ -161,7 +161,8 @@ public final class Preparation {
 
   /** Returns empty if nothing was placed, and the call needs leases. */
   private Optional<PrepareAssetsResponse> withoutLeases(Call call) throws IOException {
-    Layout layout = layout(call, cluster.resolve(call.scope(), call.request().getAssetIdsList()));
+    Layout layout =
+        layout(call, cluster.resolveRecent(call.scope(), call.request().getAssetIdsList()));
     if (!layout.assets().stream().allMatch(files::needsNoFetch)) {
       return Optional.empty();
     }
