@@ -45,7 +45,10 @@ public final class ProductProgram {
   /** Returns the class path of the program in another built source tree. */
   static String classPathOf(Path tree) {
     Path target = tree.resolve("api-server/target");
-    return target.resolve("classes") + File.pathSeparator + target.resolve("lib/*");
+    // Only trees from before the modules have classes there.
+    return Stream.of("classes", "*", "lib/*")
+        .map(name -> target.resolve(name).toString())
+        .collect(Collectors.joining(File.pathSeparator));
   }
 
   /**

@@ -162,6 +162,12 @@ class LauncherTest {
       }
     }
     assertThat(launch(Map.of(), "upload").get(0)).contains("/client-");
+    run(
+        Map.of(),
+        "touch \"${client/client/agent}\"; echo lib/own.jar >api-server/target/lib/agent.classpath");
+    assertThat(launch(Map.of(), "agent").get(0))
+        .contains("/agent-", "/target/lib/own.jar:", "AgentMain agent")
+        .doesNotContain("lib/* ");
   }
 
   @Test

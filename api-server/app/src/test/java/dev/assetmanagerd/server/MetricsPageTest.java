@@ -7,6 +7,7 @@ import com.google.common.collect.Sets;
 import com.google.gson.Gson;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.process.FailPoints;
+import dev.assetmanagerd.process.ProgramVersion;
 import java.io.IOException;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
@@ -110,7 +111,8 @@ class MetricsPageTest {
     try (TestAgent agent = new TestAgent(directory, "a1", node).start()) {
       MetricsPage page = MetricsPage.of(agent.api);
       assertThat(page.types()).containsAllEntriesOf(own);
-      assertThat(page.value("assetmanager_build_info{version=\"development\"}")).isEqualTo(1);
+      assertThat(page.value("assetmanager_build_info{version=\"" + ProgramVersion.text() + "\"}"))
+          .isEqualTo(1);
       assertThat(page.own()).isSubsetOf(Sets.union(own.keySet(), ofNodes));
     }
     Pattern name = Pattern.compile(OF_AGENTS + "\\w+");

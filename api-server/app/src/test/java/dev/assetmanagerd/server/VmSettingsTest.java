@@ -105,9 +105,12 @@ class VmSettingsTest extends SnapshotFixture {
     assertThat(store(agent, "paused", MEMORY)).doesNotContain("warnings");
     ok(agent.prepare("paused"));
     assertThat(agent.lastVm().resolve(SettingsFile.NAME)).content().contains(SECRET);
+    ok(prepare(agent, "paused", "again", ""));
     assertThat(prepare(agent, "paused", "again", ", 'settings': {}").body())
         .contains("only to a boot");
     assertThat(vm(agent, "again/" + SettingsFile.NAME)).content().doesNotContain(SECRET);
+    ok(prepare(agent, "paused", "again", ""));
+    assertThat(vm(agent, "again/" + SettingsFile.NAME)).content().contains(SECRET);
   }
 
   @Test
@@ -135,6 +138,23 @@ class VmSettingsTest extends SnapshotFixture {
     assertThat(prepare(agent, "bare", "vm", SETTINGS).body())
         .contains("failed_precondition", "--init");
     assertThat(vm(agent, "vm")).doesNotExist();
+  }
+
+  @Test
+  void volumeStaysWhenALaterPrepareDoesNotMountIt() throws Exception {
+    TestAgent agent = agent("volume", ROOMY);
+    String disk = ", 'disks': [{'name': 'data', 'emptyBytes': 16777216}]";
+    String mount = ", 'settings': {'mounts': [{'disk': 'data', 'path': '/data'}]}";
+    assertThat(prepare(agent, "set", "vm", disk + mount).body()).contains("no empty disk is left");
+    write(vm(agent, "vm/data"), 15 * MIB, new byte[] {7});
+
+    ok(prepare(agent, "set", "vm", disk));
+    ok(prepare(agent, "set", "vm", disk + mount));
+
+    assertThat(Files.readAllBytes(vm(agent, "vm/data"))[15 * MIB]).isEqualTo((byte) 7);
+    ok(prepare(agent, "set", "late", disk));
+    assertThat(prepare(agent, "set", "late", disk + mount).body())
+        .contains("that the settings mount", "this one file");
   }
 
   @Test

@@ -124,7 +124,7 @@ final class FileStager {
         return staged;
       }
       if (existing != null && !item.origin().isEmpty()) {
-        if (!Origins.of(existing).equals(item.origin())
+        if (!Origins.of(existing).startsWith(item.origin())
             || !access.owner().map(existing::isOf).orElse(true)) {
           throw inTheWay(item, name, existing);
         }
@@ -142,6 +142,17 @@ final class FileStager {
   private static PlacementException inTheWay(
       PlacementItem item, Path name, @Nullable Inode existing) {
     String found = Origins.of(existing);
+    if (item.source() instanceof PlacementSource.OfBlocks
+        && !found.isEmpty()
+        && item.origin().startsWith(found + " ")) {
+      return new PlacementException(
+          Reason.IN_THE_WAY,
+          name,
+          "was not placed as "
+              + item.origin()
+              + "; delete this one file if the VM does not need it, or use another name",
+          null);
+    }
     String what =
         found.isEmpty()
             ? "exists"

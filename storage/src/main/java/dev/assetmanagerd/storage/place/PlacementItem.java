@@ -11,8 +11,8 @@ import java.nio.file.Path;
  * @param mode how the file will be used
  * @param secret whether only the VM's user may read it
  * @param extendTo the size of a copy, if that is more than its source has
- * @param origin if not empty, no file is replaced. One that was placed with this origin stays, with
- *     all that the VM has written to it. Any other fails the request
+ * @param origin if not empty, no file is replaced. One whose origin begins with this text stays,
+ *     with all that the VM has written to it. Any other fails the request
  */
 public record PlacementItem(
     PlacementSource source,

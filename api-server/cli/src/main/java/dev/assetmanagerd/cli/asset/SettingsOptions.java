@@ -137,7 +137,7 @@ final class SettingsOptions {
       throw new CallFailedException(
           Status.Code.INVALID_ARGUMENT,
           place
-              + ": must be NAME=VALUE without a space in NAME, or the name of an exported variable");
+              + ": must be NAME=VALUE, without \"export\" or a space before the =. NAME alone must be set in this command's environment");
     }
     settings.putEnv(parts[0], value);
   }

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.host.prepare;
 
+import com.google.common.collect.Maps;
 import com.google.common.collect.Sets;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.Mount;
@@ -15,6 +16,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 
@@ -65,6 +67,10 @@ final class GuestSetup {
           "the settings apply only to a boot; a VM that resumes keeps those that it has booted with");
     }
     VmSettings settings = request.getSettings();
+    if (settings.getMountsCount() > 0 && !hasWritableRoot()) {
+      warnings.add(
+          "the root is shared, and no empty disk is left to take its writes, so the VM can mount only at directories that the image has; add an empty disk that is not mounted");
+    }
     byte[] bytes =
         SettingsFile.write(
             settings, settings.getMountsList().stream().map(this::forGuest).toList());
@@ -75,6 +81,17 @@ final class GuestSetup {
         true,
         0,
         "");
+  }
+
+  private boolean hasWritableRoot() {
+    Set<String> scratch =
+        Sets.union(
+            layout.emptyDisks.keySet(),
+            Maps.filterValues(headers, header -> header.label().equals(Ext4Header.SCRATCH_LABEL))
+                .keySet());
+    return !scratch.stream().allMatch(this::isMounted)
+        || layout.entries.stream()
+            .noneMatch(entry -> entry.file().getShared() && hasInit(entry.file().getName()));
   }
 
   /** Without a root file system in the call, the caller may have placed it in another way. */

@@ -52,7 +52,9 @@ final class Layout {
 
     PlacementItem item(Path source) {
       String origin =
-          file.getShared() || (!isMember() && file.getExtendToBytes() == 0)
+          file.getShared()
+                  || file.getName().equals(SettingsFile.NAME)
+                  || (!isMember() && file.getExtendToBytes() == 0)
               ? ""
               : "a copy of "
                   + placedAs
