@@ -82,10 +82,15 @@ public final class PeerChannel implements AutoCloseable {
 
   /** Like {@link #connected}, but calls wait for the new attempt. For calls that nobody repeats. */
   public synchronized ManagedChannel reconnected() {
-    if (channel != null && channel.getState(false) == ConnectivityState.TRANSIENT_FAILURE) {
+    if (channel != null && hasFailed()) {
       channel.enterIdle();
     }
     return connected();
+  }
+
+  /** gRPC fails the calls of an attempt to connect a moment before this says so. */
+  synchronized boolean hasFailed() {
+    return channel != null && channel.getState(false) == ConnectivityState.TRANSIENT_FAILURE;
   }
 
   private ManagedChannel open() {

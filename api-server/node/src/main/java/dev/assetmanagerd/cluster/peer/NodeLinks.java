@@ -35,6 +35,7 @@ import io.grpc.stub.MetadataUtils;
 import io.grpc.stub.StreamObserver;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
@@ -85,6 +86,11 @@ public final class NodeLinks implements PeerLink, AutoCloseable {
   /** Returns whether this node knows another member with this id. */
   boolean knows(String nodeId) {
     return channels.containsKey(nodeId);
+  }
+
+  /** Whether the last attempt to connect to a member has failed. */
+  boolean hasFailed(String nodeId) {
+    return Optional.ofNullable(channels.get(nodeId)).filter(PeerChannel::hasFailed).isPresent();
   }
 
   /** The other members, by id. */

@@ -233,6 +233,7 @@ class LeaderForwardingTest {
     SocketAddress address = secondServer.getListenSockets().get(0);
     secondServer.shutdownNow().awaitTermination();
     assertUnavailable(failure(stub()), "node n2");
+    await().until(() -> firstLinks.hasFailed("n2"));
 
     secondServer =
         NettyServerBuilder.forAddress(address)
