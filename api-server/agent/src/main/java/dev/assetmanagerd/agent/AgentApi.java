@@ -193,7 +193,10 @@ final class AgentApi {
       MethodDescriptor<Q, S> method, Q request, Metadata received) {
     CallScope scope = CallScope.current();
     Supplier<CompletableFuture<Nodes.Reply<S>>> online =
-        () -> cluster.call(method, request, Cluster.passedOn(method, received));
+        () ->
+            request instanceof QueryAssetsRequest && scope.hasDefaultConsistency()
+                ? cluster.readAtLeader(method, request, Cluster.passedOn(method, received))
+                : cluster.call(method, request, Cluster.passedOn(method, received));
     if (request instanceof QueryAssetsRequest asked) {
       AssetQuery query = AssetRequests.query(asked);
       return offline.either(

@@ -20,7 +20,16 @@ record Cluster(Nodes nodes, ScheduledExecutorService timer) {
   /** Makes a call for the current caller. Cancelling the future cancels it. */
   <Q, S> CompletableFuture<Nodes.Reply<S>> call(
       MethodDescriptor<Q, S> method, Q request, Metadata headers) {
-    return new FailoverCall<>(nodes, timer, method, request, headers).start();
+    return new FailoverCall<>(nodes, timer, method, request, headers).start(nodes.home());
+  }
+
+  /**
+   * Like {@link #call}, for a linearizable read that a VM waits for. A follower would have to ask
+   * the leader first.
+   */
+  <Q, S> CompletableFuture<Nodes.Reply<S>> readAtLeader(
+      MethodDescriptor<Q, S> method, Q request, Metadata headers) {
+    return new FailoverCall<>(nodes, timer, method, request, headers).start(nodes.leaderOrHome());
   }
 
   /** Makes a call of the agent itself, and waits for it. */

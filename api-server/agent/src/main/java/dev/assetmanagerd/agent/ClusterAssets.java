@@ -1,5 +1,8 @@
 package dev.assetmanagerd.agent;
 
+import static org.awaitility.Awaitility.await;
+
+import com.google.common.collect.Lists;
 import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
 import dev.assetmanagerd.agent.v1.KnownAsset;
 import dev.assetmanagerd.agent.v1.ResolveAssetsRequest;
@@ -48,17 +51,38 @@ record ClusterAssets(
   }
 
   @Override
-  public List<Found> resolveRecent(CallScope scope, List<String> references) {
+  public Reading beginToResolve(CallScope scope, List<String> references) {
     ResolveAssetsRequest request = request(references).build();
-    return resolve(
-        scope, request, () -> recent.orAsk(scope, () -> question(request), () -> online(request)));
+    var reply =
+        ask(
+            scope,
+            request,
+            () ->
+                recent.orAsk(
+                    scope, () -> question(request), () -> online(request, /* atLeader= */ true)));
+    Optional<ResolveAssetsResponse> guess =
+        reply.isDone() ? Optional.empty() : offline.guess(references);
+    return new Reading(
+        guess.map(ClusterAssets::found),
+        () -> found(await(scope, reply)),
+        () -> isSame(guess.orElseThrow(), await(scope, reply)));
+  }
+
+  private static boolean isSame(ResolveAssetsResponse guess, ResolveAssetsResponse answer) {
+    List<KnownAsset> members =
+        answer.getMembersList().stream().map(OfflineCatalog::withoutCounters).toList();
+    return guess
+            .getAssetsList()
+            .equals(Lists.transform(answer.getAssetsList(), OfflineCatalog::withoutCounters))
+        && members.containsAll(guess.getMembersList())
+        && guess.getMembersList().containsAll(members);
   }
 
   /** The id of a snapshot may be used again, and a VM must never resume from an earlier one. */
   private RecentAnswers.Question<ResolveAssetsResponse> question(ResolveAssetsRequest request) {
     return new RecentAnswers.Question<>(
         request,
-        () -> online(request),
+        () -> online(request, /* atLeader= */ false),
         answer ->
             answer.getMembersList().stream()
                 .noneMatch(
@@ -70,38 +94,43 @@ record ClusterAssets(
   }
 
   private List<Found> resolve(CallScope scope, ResolveAssetsRequest request) {
-    return resolve(scope, request, () -> online(request));
+    return found(await(scope, ask(scope, request, () -> online(request, /* atLeader= */ false))));
   }
 
-  private List<Found> resolve(
+  private CompletableFuture<Nodes.Reply<ResolveAssetsResponse>> ask(
       CallScope scope,
       ResolveAssetsRequest request,
       Supplier<CompletableFuture<Nodes.Reply<ResolveAssetsResponse>>> online) {
+    return scope.wantsLeases()
+        ? online.get()
+        : offline.either(scope, online, () -> offline.resolve(request.getAssetIdsList()));
+  }
+
+  private static ResolveAssetsResponse await(
+      CallScope scope, CompletableFuture<Nodes.Reply<ResolveAssetsResponse>> call) {
+    scope.done();
     if (Answers.earlyHeadersForGo().isPresent()) {
       scope.doing("the cluster is being asked"); // gives a Go client 30 s instead of 10
     }
-
-    Nodes.Reply<ResolveAssetsResponse> reply =
-        Cluster.await(
-            scope.wantsLeases()
-                ? online.get()
-                : offline.either(scope, online, () -> offline.resolve(request.getAssetIdsList())));
+    Nodes.Reply<ResolveAssetsResponse> reply = Cluster.await(call);
     scope.done();
     noteIndex(scope, reply);
-    return reply.message().getAssetsList().stream()
-        .map(known -> found(known, reply.message().getMembersList()))
-        .toList();
+    return reply.message();
   }
 
   /** Asks the cluster, and remembers its answer. */
   CompletableFuture<Nodes.Reply<ResolveAssetsResponse>> online(List<String> references) {
-    return online(request(references).build());
+    return online(request(references).build(), /* atLeader= */ false);
   }
 
   private CompletableFuture<Nodes.Reply<ResolveAssetsResponse>> online(
-      ResolveAssetsRequest request) {
+      ResolveAssetsRequest request, boolean atLeader) {
     long changes = catalog.changesSeen();
-    var call = cluster.call(AgentServiceGrpc.getResolveAssetsMethod(), request, new Metadata());
+    var method = AgentServiceGrpc.getResolveAssetsMethod();
+    var call =
+        atLeader
+            ? cluster.readAtLeader(method, request, new Metadata())
+            : cluster.call(method, request, new Metadata());
     var learned =
         call.thenApply(
             reply -> {
@@ -139,6 +168,12 @@ record ClusterAssets(
               + asset.getId()
               + ": it has no checksum, so an agent cannot verify its bytes; upload it again");
     }
+  }
+
+  private static List<Found> found(ResolveAssetsResponse answer) {
+    return answer.getAssetsList().stream()
+        .map(known -> found(known, answer.getMembersList()))
+        .toList();
   }
 
   static Found found(KnownAsset known, List<KnownAsset> members) {

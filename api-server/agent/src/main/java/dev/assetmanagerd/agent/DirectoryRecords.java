@@ -94,7 +94,7 @@ final class DirectoryRecords {
   void prepared(AssetSource.PlacedSet placed, KnownSet set) {
     PrepareAssetsRequest request = placed.request();
     try (VmFiles directory = placement.open(Path.of(request.getTargetPath()))) {
-      Optional<DirectoryRecord> before = find(directory).filter(any -> !placed.isNew());
+      Optional<DirectoryRecord> before = placed.isNew() ? Optional.empty() : find(directory);
       DirectoryRecord.Builder record =
           before.isPresent()
               ? before.get().toBuilder()
@@ -142,10 +142,14 @@ final class DirectoryRecords {
           Path file = root.resolve(identity);
           try {
             CheckedFiles.createDirectory(root);
-            Files.move(
-                Files.write(DurableFiles.temporaryOf(file), CheckedFiles.encode(record)),
-                file,
-                StandardCopyOption.ATOMIC_MOVE);
+            if (before == null) {
+              Files.write(file, CheckedFiles.encode(record)); // a part of it fails its checksum
+            } else {
+              Files.move(
+                  Files.write(DurableFiles.temporaryOf(file), CheckedFiles.encode(record)),
+                  file,
+                  StandardCopyOption.ATOMIC_MOVE);
+            }
           } catch (IOException e) {
             DurableFiles.discard(file); // an outdated record would name the wrong parent
             log.warn("a restart would lose the history of {}: {}", record.getPath(), e.toString());

@@ -85,7 +85,7 @@ final class FailoverCall<Q, S> {
   }
 
   /** Cancelling the future ends all attempts. */
-  CompletableFuture<Nodes.Reply<S>> start() {
+  CompletableFuture<Nodes.Reply<S>> start(String firstNode) {
     var unused = result.whenComplete((reply, failure) -> steps.execute(this::cleanUp));
     steps.execute(
         () -> {
@@ -93,7 +93,7 @@ final class FailoverCall<Q, S> {
           if (nodes.outage().isPresent()) {
             check();
           } else {
-            send(nodes.home());
+            send(firstNode);
             checkAfter(FIRST_CHECK);
           }
         });

@@ -89,10 +89,10 @@ record HostAssets(
   }
 
   @Override
-  public List<Found> resolveRecent(CallScope scope, List<String> references) {
+  public Reading beginToResolve(CallScope scope, List<String> references) {
     return pendingAmong(references).isPresent()
-        ? resolve(scope, references)
-        : cluster.resolveRecent(scope, references);
+        ? AssetSource.super.beginToResolve(scope, references)
+        : cluster.beginToResolve(scope, references);
   }
 
   private List<Found> resolve(CallScope scope, List<String> references, Pending pending) {

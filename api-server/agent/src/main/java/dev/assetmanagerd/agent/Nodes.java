@@ -2,6 +2,8 @@ package dev.assetmanagerd.agent;
 
 import com.google.common.base.Joiner;
 import com.google.common.base.Throwables;
+import com.google.common.cache.Cache;
+import com.google.common.cache.CacheBuilder;
 import com.google.common.collect.Maps;
 import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
 import dev.assetmanagerd.agent.v1.PingRequest;
@@ -16,6 +18,7 @@ import dev.assetmanagerd.cluster.peer.SentTracer;
 import dev.assetmanagerd.tls.ChannelSecurity;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
+import io.grpc.Context;
 import io.grpc.Deadline;
 import io.grpc.ForwardingClientCall.SimpleForwardingClientCall;
 import io.grpc.Metadata;
@@ -43,7 +46,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The nodes of the cluster, and the one that gets the calls: the home. The home stays until it
- * fails. Thread-safe; futures complete on network threads.
+ * fails. Only the reads that a VM waits for go to the leader. Thread-safe; futures complete on
+ * network threads.
  */
 final class Nodes implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(Nodes.class);
@@ -64,6 +68,13 @@ final class Nodes implements AutoCloseable {
   private final AtomicReference<CompletableFuture<String>> search =
       new AtomicReference<>(CompletableFuture.completedFuture(""));
   private volatile List<String> addresses = List.of();
+
+  private volatile String leader = "";
+
+  /** Leaders whose connection is still open, because it was used a moment ago. */
+  private final Cache<String, Boolean> inUse =
+      CacheBuilder.newBuilder().expireAfterAccess(Duration.ofSeconds(30)).build();
+
   private volatile long answeredNanos;
   private volatile @Nullable String outage;
   private volatile Runnable moved = () -> {};
@@ -115,6 +126,25 @@ final class Nodes implements AutoCloseable {
 
   String home() {
     return Objects.requireNonNull(home.get());
+  }
+
+  /** No VM waits for a handshake with the leader, and an idle agent keeps no connection to it. */
+  String leaderOrHome() {
+    String node = leader;
+    if (inUse.getIfPresent(node) != null) {
+      return node;
+    }
+    if (addresses.contains(node) && !node.equals(home())) {
+      Context.ROOT.run(
+          () -> {
+            var unused = ping(node).thenRun(() -> inUse.put(node, true));
+          });
+    }
+    return home();
+  }
+
+  void leader(String node) {
+    leader = node;
   }
 
   void onMove(Runnable listener) {
@@ -178,6 +208,7 @@ final class Nodes implements AutoCloseable {
   }
 
   private void search(CompletableFuture<String> found) {
+    inUse.invalidateAll(); // the leader may be the node that is slow
     String first = home();
     Map<String, String> reasons = new ConcurrentSkipListMap<>();
     AtomicBoolean won = new AtomicBoolean();

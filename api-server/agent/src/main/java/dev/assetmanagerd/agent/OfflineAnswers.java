@@ -145,6 +145,9 @@ final class OfflineAnswers {
       return result;
     }
     CompletableFuture<Nodes.Reply<S>> call = online.get();
+    if (call.isDone() && !call.isCompletedExceptionally()) {
+      return call;
+    }
     Deadline last = Deadlines.after(within(FailoverCall.timeout()));
     Future<?> waiting =
         after(
@@ -260,7 +263,20 @@ final class OfflineAnswers {
   }
 
   ResolveAssetsResponse resolve(List<String> references) {
-    List<KnownAsset> found = references.stream().map(this::asset).toList();
+    return withMembers(references.stream().map(this::asset).toList());
+  }
+
+  /** What the cluster will probably answer for a set. */
+  Optional<ResolveAssetsResponse> guess(List<String> references) {
+    return references.size() == 1
+        ? catalog
+            .find(references.get(0))
+            .filter(known -> SetContent.isSet(known.getAsset()))
+            .map(set -> withMembers(List.of(set)))
+        : Optional.empty();
+  }
+
+  private ResolveAssetsResponse withMembers(List<KnownAsset> found) {
     return ResolveAssetsResponse.newBuilder()
         .addAllAssets(found)
         .addAllMembers(

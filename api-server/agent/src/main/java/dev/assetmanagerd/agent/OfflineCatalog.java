@@ -130,7 +130,7 @@ final class OfflineCatalog {
   }
 
   /** These change with every VM, and would have the file written each time. */
-  private static KnownAsset withoutCounters(KnownAsset known) {
+  static KnownAsset withoutCounters(KnownAsset known) {
     return known.toBuilder()
         .setAsset(known.getAsset().toBuilder().clearReferenceCount().clearLastAccessedAt())
         .build();

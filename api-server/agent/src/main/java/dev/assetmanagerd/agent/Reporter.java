@@ -169,13 +169,14 @@ final class Reporter implements AutoCloseable {
     refusal = null;
     answers.accept(response);
     nodes.members(response.getMembersList());
+    nodes.leader(response.getLeader());
     catalog.members(response.getMembersList());
     begun.clear();
     for (var order : response.getOrdersMap().entrySet()) {
       images.prefetch(order.getValue());
       begun.add(order.getKey());
     }
-    // The leader has enough to do with the writes.
+    // The leader has enough to do without watches, reports and downloads.
     if (response.getLeads() || nextSpread.isExpired()) {
       nextSpread = Deadlines.after(SPREAD_INTERVAL);
       nodes.spreadOver(

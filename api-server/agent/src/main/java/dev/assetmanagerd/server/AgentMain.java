@@ -10,6 +10,7 @@ public final class AgentMain {
 
   public static void main(String[] arguments) {
     Logging.silenceLibraries();
+    HeapTrimmer.start();
     System.exit(
         new CommandLine(CommandSpec.create().name("assetmanagerd"))
             .addSubcommand(new AgentCommand())

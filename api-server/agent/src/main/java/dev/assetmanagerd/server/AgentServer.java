@@ -304,7 +304,10 @@ final class AgentServer implements DaemonCommand.Running {
             .threads(
                 (method, request) -> {
                   called = true;
-                  return threads;
+                  // A VM waits for these two, and their handlers never block.
+                  return method.endsWith("/QueryAssets") || method.endsWith("/PrepareAssets")
+                      ? Runnable::run
+                      : threads;
                 })
             .interceptOwn(security.access());
     HostAgent.EARLY_HEADERS.forEach(rpc::earlyHeaders);

@@ -56,7 +56,7 @@ public record AgentRehearsal(Path directory) {
     try {
       new AgentRehearsal(Path.of(arguments[0]).toAbsolutePath())
           .run(List.of(arguments).subList(1, arguments.length));
-    } catch (Exception e) {
+    } catch (Exception | Error e) { // other threads would keep the process alive
       System.err.println("assetmanagerd: the agent's rehearsal has failed: " + e);
       System.exit(DaemonCommand.EXIT_FAILED);
     }

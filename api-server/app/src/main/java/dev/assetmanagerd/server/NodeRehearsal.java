@@ -45,7 +45,7 @@ public final class NodeRehearsal {
   public static void main(String[] arguments) {
     try {
       rehearse(Path.of(arguments[0]).toAbsolutePath(), Integer.parseInt(arguments[1]));
-    } catch (Exception e) {
+    } catch (Exception | Error e) { // other threads would keep the process alive
       System.err.println("assetmanagerd: the rehearsal has failed: " + e);
       System.exit(DaemonCommand.EXIT_FAILED);
     }
@@ -82,6 +82,8 @@ public final class NodeRehearsal {
         "--type=rootfs",
         "--label=docker_image=a");
     command(ports, "asset", "prepare", "a", "--target=" + directory.resolve("jails0/vm"));
+    command(ports, "cluster", "upgrade");
+    command(ports, "set", "create", "k=k", "root=large", "--shared=k", "--shared=root", "--id=set");
     command(ports, "cluster", "status");
     command(ports, "gc", "--dry-run");
     int failures = 0;
@@ -92,6 +94,9 @@ public final class NodeRehearsal {
       try {
         calls.startPath(round < LARGE_ROUNDS ? "large" : "a", jail);
         calls.frequentCalls();
+        if (node == NODES) {
+          calls.prepare(jail, "set");
+        }
       } catch (IOException e) {
         if (++failures > FAILURES_MAX) {
           throw e;

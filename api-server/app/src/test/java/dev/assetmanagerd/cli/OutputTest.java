@@ -387,7 +387,7 @@ class OutputTest {
   private CliRun shell(String script) throws Exception {
     // Logback warns on standard output if it finds several logback-test.xml.
     String program =
-        "am() { \"$JAVA\" %s -Dlogback.configurationFile=logback.xml $OPTIONS %s \"$@\"; }; "
+        "am() { \"$JAVA\" %s -Dlogback.configurationFile= $OPTIONS %s \"$@\"; }; "
             .formatted(
                 String.join(" ", TestJvm.options("-XX:TieredStopAtLevel=1")), Main.class.getName());
     Path out = directory.resolve("shell.out");

@@ -26,7 +26,7 @@ import org.slf4j.event.KeyValuePair;
  * the time as a number.
  */
 final class JsonLines extends EncoderBase<ILoggingEvent> {
-  private static final DateTimeFormatter TIME =
+  static final DateTimeFormatter TIME =
       DateTimeFormatter.ofPattern("yyyy-MM-dd'T'HH:mm:ss.SSSXXX").withZone(ZoneOffset.UTC);
 
   /** Stack traces are cut to this length, because some collectors drop longer lines. */

@@ -82,7 +82,7 @@ final class LevelRules {
   void apply(String level, Map<String, String> others) {
     Level root = Level.valueOf(others.getOrDefault(Logger.ROOT_LOGGER_NAME, level));
     context.getLogger(Logger.ROOT_LOGGER_NAME).setLevel(root);
-    set("dev.assetmanagerd", null); // logback.xml has a level for commands
+    set("dev.assetmanagerd", null); // LogDefaults has a level for commands
     boolean quiet = root.isGreaterOrEqual(Level.INFO);
     NOISY.forEach(name -> set(name, quiet ? atLeast(Level.WARN, root) : null));
     REPETITIVE.forEach(name -> set(name, quiet ? atLeast(Level.ERROR, root) : null));

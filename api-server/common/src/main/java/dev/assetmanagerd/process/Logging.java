@@ -2,8 +2,8 @@ package dev.assetmanagerd.process;
 
 import ch.qos.logback.classic.LoggerContext;
 import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.Appender;
 import ch.qos.logback.core.OutputStreamAppender;
+import ch.qos.logback.core.encoder.Encoder;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -38,18 +38,27 @@ public final class Logging {
 
   /** Switches the log to lines of JSON, for programs. */
   public static void writeJson() {
-    LoggerContext context = (LoggerContext) LoggerFactory.getILoggerFactory();
-    context
-        .getLoggerList()
-        .forEach(logger -> logger.iteratorForAppenders().forEachRemaining(Logging::writeJson));
+    encodeWith(new JsonLines());
   }
 
-  private static void writeJson(Appender<ILoggingEvent> appender) {
-    if (appender instanceof OutputStreamAppender<ILoggingEvent> stream) {
-      JsonLines encoder = new JsonLines();
-      encoder.setContext(stream.getContext());
-      encoder.start();
-      stream.setEncoder(encoder);
+  /** For a command that runs a node's code. */
+  public static void writeAsWarnings() {
+    encodeWith(new TextLines(/* ofCommand= */ true));
+  }
+
+  private static void encodeWith(Encoder<ILoggingEvent> encoder) {
+    LoggerContext context = (LoggerContext) LoggerFactory.getILoggerFactory();
+    encoder.setContext(context);
+    encoder.start();
+    for (var logger : context.getLoggerList()) {
+      logger
+          .iteratorForAppenders()
+          .forEachRemaining(
+              appender -> {
+                if (appender instanceof OutputStreamAppender<ILoggingEvent> stream) {
+                  stream.setEncoder(encoder);
+                }
+              });
     }
   }
 

@@ -2,7 +2,6 @@ package dev.assetmanagerd.process;
 
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.LoggerContext;
-import ch.qos.logback.classic.PatternLayout;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.UnsynchronizedAppenderBase;
 import java.util.ArrayDeque;
@@ -20,9 +19,6 @@ public final class RecentLog implements AutoCloseable {
   private static final int SIZE_MAX = 2 << 20;
 
   private static final int EVENT_SIZE_MAX = 16 << 10;
-
-  private static final String PATTERN =
-      "%d{yyyy-MM-dd'T'HH:mm:ss.SSSXXX, UTC} %-5level [%thread] %logger{0} - %msg %kvp{DOUBLE}%n";
 
   private final LoggerContext context;
   private final Keeper keeper = new Keeper();
@@ -61,21 +57,19 @@ public final class RecentLog implements AutoCloseable {
    * under which other threads log, so this could otherwise deadlock.
    */
   private static final class Keeper extends UnsynchronizedAppenderBase<ILoggingEvent> {
-    private final PatternLayout layout = new PatternLayout();
+
     private final Deque<String> events = new ArrayDeque<>();
     private int size;
 
     void begin(LoggerContext context) {
-      layout.setContext(context);
-      layout.setPattern(PATTERN);
-      layout.start();
+
       setContext(context);
       start();
     }
 
     @Override
     protected void append(ILoggingEvent event) {
-      String whole = layout.doLayout(event);
+      String whole = TextLines.of(event, "[" + event.getThreadName() + "] ");
       String text =
           whole.length() <= EVENT_SIZE_MAX ? whole : whole.substring(0, EVENT_SIZE_MAX) + "…\n";
       synchronized (events) {

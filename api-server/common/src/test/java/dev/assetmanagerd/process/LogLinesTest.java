@@ -5,15 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.LoggerContext;
-import ch.qos.logback.classic.joran.JoranConfigurator;
-import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.classic.spi.LoggingEvent;
-import ch.qos.logback.core.OutputStreamAppender;
 import com.google.gson.Gson;
 import com.google.gson.JsonObject;
 import io.grpc.Context;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.concurrent.atomic.AtomicLong;
@@ -68,26 +64,24 @@ class LogLinesTest {
 
   @Test
   void textLineEndsWithTheIdsOfTheTrace() throws Exception {
-    LoggerContext context = new LoggerContext();
-    JoranConfigurator configurator = new JoranConfigurator();
-    configurator.setContext(context);
-    configurator.doConfigure(Path.of("src", "main", "resources", "logback.xml").toFile());
-    Logger root = context.getLogger(Logger.ROOT_LOGGER_NAME);
-    var appender = (OutputStreamAppender<ILoggingEvent>) root.getAppender("STDERR");
+
     LoggingEvent event = event("said", new Object[0]);
 
-    assertThat(text(appender, event)).isEqualTo("2026-03-02T09:14:07.512Z WARN  place - said\n");
+    assertThat(TextLines.of(event, "")).isEqualTo("2026-03-02T09:14:07.512Z WARN  place - said\n");
     assertThat(
             new LogContext("r1", "0af7651916cd43dd8448eb211c80319c", "b7ad6b7169203331")
                 .attachTo(Context.ROOT)
-                .call(() -> text(appender, event)))
+                .call(() -> TextLines.of(event, "")))
         .isEqualTo(
             "2026-03-02T09:14:07.512Z WARN  place - said"
                 + " trace_id=0af7651916cd43dd8448eb211c80319c span_id=b7ad6b7169203331\n");
   }
 
-  private static String text(OutputStreamAppender<ILoggingEvent> appender, LoggingEvent event) {
-    return new String(appender.getEncoder().encode(event), StandardCharsets.UTF_8);
+  @Test
+  void commandPrintsAWarningWithoutTimeOrClass() {
+    assertThat(new TextLines(true).encode(event("said", new Object[0])))
+        .asString()
+        .isEqualTo("warning: said\n");
   }
 
   @Test

@@ -49,6 +49,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.Executor;
+import java.util.concurrent.ThreadPoolExecutor;
 
 /** Answers the calls that agents make for their own work. */
 public final class AgentService implements AgentServiceGrpc.AsyncService {
@@ -83,9 +84,13 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
     this.raft = raft;
     this.answering = node.threads(Threads.pool("agent-answer-%d", 2));
     // A store that hangs on metadata must not take the threads of all calls.
-    this.threads =
+    Executor many =
         node.threads(
             Threads.pool("agent-resolve-%d", RESOLVING_MAX, new ArrayBlockingQueue<>(QUEUED_MAX)));
+    // That pool takes turns, so each call would find its thread new or out of the CPU's cache.
+    ThreadPoolExecutor few = node.threads(Threads.unqueued("agent-resolve-first-%d", 2));
+    few.setRejectedExecutionHandler((task, busy) -> many.execute(task));
+    this.threads = few;
   }
 
   @Override

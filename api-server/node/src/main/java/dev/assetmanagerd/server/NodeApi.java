@@ -4,6 +4,7 @@ import com.google.common.base.Ticker;
 import com.linecorp.armeria.server.ServerBuilder;
 import dev.assetmanagerd.access.ClientCalls;
 import dev.assetmanagerd.access.Refusals;
+import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
 import dev.assetmanagerd.cluster.peer.CallGate;
 import dev.assetmanagerd.cluster.peer.LeaderForwarding;
 import dev.assetmanagerd.config.NodeConfig;
@@ -20,6 +21,7 @@ import dev.assetmanagerd.telemetry.CallMetrics;
 import io.grpc.ServerServiceDefinition;
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.stream.Stream;
@@ -40,9 +42,11 @@ final class NodeApi {
    */
   private static final int CALL_THREADS = 200;
 
-  /** Every read at a follower waits for this call, whose handler never blocks. */
-  private static final String READ_INDEX =
-      "/" + NodeServiceGrpc.getReadIndexMethod().getFullMethodName();
+  /** Reads at followers and starts of VMs wait for these calls, whose handlers never block. */
+  private static final Set<String> BRIEF =
+      Set.of(
+          "/" + NodeServiceGrpc.getReadIndexMethod().getFullMethodName(),
+          "/" + AgentServiceGrpc.getResolveAssetsMethod().getFullMethodName());
 
   private final NodeResources resources;
   private final NodeMember member;
@@ -71,7 +75,7 @@ final class NodeApi {
     Executor threads = parts.add(new WarmThreads("call", CALL_THREADS));
     this.rpc =
         path.toOwn(HttpServers.api(resources.config(), refusals))
-            .threads((method, request) -> method.equals(READ_INDEX) ? Runnable::run : threads)
+            .threads((method, request) -> BRIEF.contains(method) ? Runnable::run : threads)
             .addServices(services)
             // Unknown fields in commands of a newer node must be refused here, not dropped.
             .keepUnknownFields(NodeServiceGrpc.SERVICE_NAME)

@@ -42,4 +42,9 @@ public record DiskStat(long type, long inodes, long freeInodes) {
   public boolean timesMappedWrites() {
     return type == EXT || type == XFS || type == BTRFS;
   }
+
+  /** Whether this kind of file system never has reflinks. */
+  boolean lacksReflinks() {
+    return type == EXT;
+  }
 }

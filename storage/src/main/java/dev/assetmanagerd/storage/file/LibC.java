@@ -1,61 +1,69 @@
 package dev.assetmanagerd.storage.file;
 
 import com.sun.jna.LastErrorException;
-import com.sun.jna.Library;
 import com.sun.jna.Native;
 import com.sun.jna.NativeLong;
 import com.sun.jna.Platform;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
-/** The functions of the C library that the JDK does not offer. */
-public interface LibC extends Library {
+/**
+ * The functions of the C library that the JDK does not offer. A VM waits for dozens of calls, so
+ * they are mapped directly, without a proxy.
+ */
+public final class LibC {
   /** Null if the library cannot be called. */
-  @Nullable LibC INSTANCE = load();
+  public static final @Nullable LibC INSTANCE = load();
 
-  int AT_FDCWD = -100;
-  int AT_SYMLINK_FOLLOW = 0x400;
-  int ENXIO = 6;
-  int SEEK_DATA = 3;
-  int SEEK_HOLE = 4;
-  int O_RDONLY = 0;
-  int O_WRONLY = 1;
-  int O_CLOEXEC = 0x80000; // the same on x86-64 and AArch64
+  public static final int AT_FDCWD = -100;
+  public static final int AT_SYMLINK_FOLLOW = 0x400;
+  public static final int ENXIO = 6;
+  public static final int SEEK_DATA = 3;
+  public static final int SEEK_HOLE = 4;
+  public static final int O_RDONLY = 0;
+  public static final int O_WRONLY = 1;
+  public static final int O_CLOEXEC = 0x80000; // the same on x86-64 and AArch64
 
-  int open(String path, int flags) throws LastErrorException;
+  private LibC() {}
 
-  int close(int fd);
+  public native int open(String path, int flags) throws LastErrorException;
 
-  int ioctl(int fd, NativeLong request, int argument);
+  public native int close(int fd);
 
-  long lseek(int fd, long offset, int whence) throws LastErrorException;
+  public native int ioctl(int fd, NativeLong request, int argument);
 
-  int sync_file_range(int fd, long offset, long length, int flags) throws LastErrorException;
+  public native long lseek(int fd, long offset, int whence) throws LastErrorException;
 
-  int posix_fadvise(int fd, long offset, long length, int advice);
+  public native int sync_file_range(int fd, long offset, long length, int flags)
+      throws LastErrorException;
 
-  long mmap(long address, long length, int protection, int flags, int fd, long offset);
+  public native int posix_fadvise(int fd, long offset, long length, int advice);
 
-  int mincore(long address, long length, byte[] pages);
+  public native long mmap(
+      long address, long length, int protection, int flags, int fd, long offset);
 
-  int munmap(long address, long length);
+  public native int mincore(long address, long length, byte[] pages);
 
-  int linkat(int fromDirectory, String from, int toDirectory, String to, int flags);
+  public native int munmap(long address, long length);
 
-  int name_to_handle_at(int directory, String path, byte[] handle, int[] mount, int flags);
+  public native int linkat(int fromDirectory, String from, int toDirectory, String to, int flags);
 
-  int statfs(String path, long[] result);
+  public native int name_to_handle_at(
+      int directory, String path, byte[] handle, int[] mount, int flags);
 
-  long getxattr(String path, String name, byte[] value, long size);
+  public native int statfs(String path, long[] result);
 
-  int setxattr(String path, String name, byte[] value, long size, int flags);
+  public native long getxattr(String path, String name, byte[] value, long size);
+
+  public native int setxattr(String path, String name, byte[] value, long size, int flags);
 
   private static @Nullable LibC load() {
     if (!Platform.isLinux()) {
       return null;
     }
     try {
-      return Native.load("c", LibC.class);
+      Native.register(LibC.class, "c");
+      return new LibC();
     } catch (LinkageError e) {
       // JNA first unpacks its own library, which it cannot load from a temporary directory that is
       // mounted noexec.

@@ -19,6 +19,9 @@ final class LinuxReflink implements Reflink {
 
   @Override
   public boolean tryClone(Path source, Path target) throws IOException {
+    if (DiskStat.of(source).filter(DiskStat::lacksReflinks).isPresent() && !Files.exists(target)) {
+      return false;
+    }
     Files.createFile(
         target, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
     boolean cloned = shareExtents(source, target);

@@ -89,7 +89,9 @@ final class AllowedRoots {
       requireTrusted(parent.inode().uid(), next.name(), directory); // they could replace the link
       return follow(path, next.name(), directory, held);
     }
-    requireDirectory(next);
+    if (!found.isDirectory()) {
+      throw notADirectory(next.name());
+    }
     if (made) {
       Files.setPosixFilePermissions(next.path(), PERMISSIONS); // regardless of the umask
     }
@@ -141,10 +143,8 @@ final class AllowedRoots {
     }
   }
 
-  private static void requireDirectory(HeldPath path) throws IOException {
-    if (!path.inode().isDirectory()) {
-      throw new PlacementException(Reason.IN_THE_WAY, path.name(), "is not a directory", null);
-    }
+  private static PlacementException notADirectory(Path path) {
+    return new PlacementException(Reason.IN_THE_WAY, path, "is not a directory", null);
   }
 
   private HeldPath follow(Path path, Path link, Path directory, HeldPaths held) throws IOException {
@@ -156,7 +156,7 @@ final class AllowedRoots {
           Reason.OUTSIDE_ROOTS, directory, "symbolic link " + link + " cannot be followed", e);
     }
     if (!Files.isDirectory(real, LinkOption.NOFOLLOW_LINKS)) {
-      throw new PlacementException(Reason.IN_THE_WAY, link, "is not a directory", null);
+      throw notADirectory(link);
     }
     for (Path root : roots) {
       if (Files.exists(root) && real.startsWith(root.toRealPath())) {
@@ -177,7 +177,9 @@ final class AllowedRoots {
     for (Path name : root.relativize(directory)) {
       if (!name.toString().isEmpty()) {
         current = held.add(current.child(name));
-        requireDirectory(current);
+        if (!current.inode().isDirectory()) {
+          throw notADirectory(current.name());
+        }
       }
     }
     return current;

@@ -8,6 +8,7 @@ import dev.assetmanagerd.storage.file.Reflink;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.place.ReadyCopies.Ready;
 import java.io.IOException;
+import java.nio.file.AtomicMoveNotSupportedException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
@@ -152,7 +153,7 @@ final class CopyDirectory implements AutoCloseable {
    * Moves a finished copy away.
    *
    * @param target does not exist yet
-   * @return false if there is none
+   * @return false if there is none, or the target is under another mount
    */
   boolean move(PlacementSource.OfFile source, Path target) throws IOException {
     List<String> valid = source.validStamps();
@@ -163,6 +164,8 @@ final class CopyDirectory implements AutoCloseable {
       try {
         Files.move(copy, target, StandardCopyOption.ATOMIC_MOVE);
         return true;
+      } catch (AtomicMoveNotSupportedException e) {
+        return false;
       } catch (NoSuchFileException e) {
         if (Files.exists(copy)) {
           throw e; // the VM's directory is gone
@@ -280,9 +283,16 @@ final class CopyDirectory implements AutoCloseable {
   }
 
   private List<Path> finished(String content) throws IOException {
-    return DurableFiles.list(path, content + ".*").stream()
-        .filter(file -> !file.toString().endsWith(UNFINISHED))
-        .toList();
+    // A VM waits here, and any other glob would have to be compiled.
+
+    List<Path> files = DurableFiles.list(path, "*");
+    files.removeIf(
+        file -> {
+          String name = String.valueOf(file.getFileName());
+          return !(content.equals("*") ? name.contains(".") : name.startsWith(content + "."))
+              || name.endsWith(UNFINISHED);
+        });
+    return files;
   }
 
   /** Returns whether the disk has room for a copy that nobody needs yet. */

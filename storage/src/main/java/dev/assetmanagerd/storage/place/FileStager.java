@@ -80,18 +80,21 @@ final class FileStager {
    *
    * @param directory will have the files
    * @param name of the directory for messages
+   * @param present the names of the items that the directory has
    * @return the files in the order of the items
    */
-  List<Staged> stage(List<PlacementItem> items, Path directory, Path name) throws IOException {
+  List<Staged> stage(List<PlacementItem> items, Path directory, Path name, Set<String> present)
+      throws IOException {
     List<Staged> staged = new ArrayList<>();
     for (PlacementItem item : items) {
-      staged.add(stage(item, directory.resolve(item.fileName()), name.resolve(item.fileName())));
+      String file = item.fileName();
+      staged.add(stage(item, directory.resolve(file), name.resolve(file), present.contains(file)));
     }
     List<Copy> copies =
         unfinished.stream().filter(file -> !file.cloned()).map(Unfinished::copy).toList();
     Set<Path> ready = copies.isEmpty() ? Set.of() : copier.copy(copies);
     for (Unfinished file : unfinished) {
-      finish(file);
+      finish(file, ready.contains(file.copy().file()));
     }
     staged.replaceAll(
         file ->
@@ -101,10 +104,11 @@ final class FileStager {
     return staged;
   }
 
-  private Staged stage(PlacementItem item, Path target, Path name) throws IOException {
+  private Staged stage(PlacementItem item, Path target, Path name, boolean present)
+      throws IOException {
     // The owner of the directory may replace the file at any time, so it is held while it is
     // checked.
-    try (HeldPath held = HeldPath.ofAny(target, name)) {
+    try (HeldPath held = present ? HeldPath.ofAny(target, name) : null) {
       Inode existing = held == null ? null : held.inode();
       if (existing != null && existing.isDirectory()) {
         throw new PlacementException(Reason.IN_THE_WAY, name, "is a directory", null);
@@ -237,7 +241,7 @@ final class FileStager {
     return staged(made, source.size());
   }
 
-  private static void finish(Unfinished file) throws IOException {
+  private static void finish(Unfinished file, boolean wasReady) throws IOException {
     Copy copy = file.copy();
     checkSize(copy.source().path(), file.sizeBytes(), copy.file());
     if (file.item().mode() == PlacementMode.LINK) {
@@ -249,7 +253,7 @@ final class FileStager {
       }
     }
     if (file.item().origin().isEmpty()) {
-      stamp(copy, file.cloned(), file.stamp());
+      stamp(copy, file.cloned() || wasReady, file.stamp());
     } else {
       Origins.putAndFlush(copy.file(), file.item().origin());
     }
@@ -259,13 +263,15 @@ final class FileStager {
   /**
    * After a power cut, a file may have its stamp but not its bytes. So a copy is flushed before it
    * is stamped. A small one gets neither, because comparing its bytes costs a repeated request less
-   * than a flush costs every request. A clone is only metadata, which is written in order.
+   * than a flush costs every request.
+   *
+   * @param durable true for a ready copy, and for a clone, whose metadata is written in order
    */
-  private static void stamp(Copy copy, boolean cloned, String stamp) throws IOException {
-    if (!cloned && !ReadyCopies.isLarge(copy.source())) {
+  private static void stamp(Copy copy, boolean durable, String stamp) throws IOException {
+    if (!durable && !ReadyCopies.isLarge(copy.source())) {
       return;
     }
-    if (!cloned && !copy.source().validStamps().contains(ContentStamp.read(copy.file()))) {
+    if (!durable && !copy.source().validStamps().contains(ContentStamp.read(copy.file()))) {
       DurableFiles.syncFile(copy.file());
     }
     ContentStamp.put(copy.file(), stamp);

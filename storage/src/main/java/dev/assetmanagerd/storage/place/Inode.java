@@ -8,6 +8,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermission;
+import java.util.EnumSet;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -20,8 +21,7 @@ import org.jspecify.annotations.Nullable;
  * @param attributes from one system call, because a VM waits for dozens of these
  */
 record Inode(Path path, Map<String, Object> attributes) {
-  private static final String NAMES =
-      "unix:mode,uid,gid,nlink,size,fileKey,permissions,lastModifiedTime";
+  private static final String NAMES = "unix:mode,uid,gid,nlink,size,fileKey,ctime,lastModifiedTime";
   private static final int KIND = 0170000;
   private static final int OWN_UID = Math.toIntExact(new UnixSystem().getUid());
 
@@ -67,9 +67,21 @@ record Inode(Path path, Map<String, Object> attributes) {
     return (FileTime) get("lastModifiedTime");
   }
 
-  @SuppressWarnings("unchecked") // the attribute has this type
+  FileTime changeTime() {
+    return (FileTime) get("ctime");
+  }
+
   Set<PosixFilePermission> permissions() {
-    return (Set<PosixFilePermission>) get("permissions");
+    Set<PosixFilePermission> granted = EnumSet.noneOf(PosixFilePermission.class);
+    int mode = (int) get("mode");
+    int bit = 0400;
+    for (PosixFilePermission permission : PosixFilePermission.values()) {
+      if ((mode & bit) != 0) {
+        granted.add(permission);
+      }
+      bit >>= 1;
+    }
+    return granted;
   }
 
   boolean isRegularFile() {

@@ -204,6 +204,21 @@ public final class Placement {
   public List<PlacedFile> place(
       Path targetDirectory, List<PlacementItem> items, FileAccess access, BooleanSupplier awaited)
       throws PlacementException {
+    return place(targetDirectory, items, access, awaited, () -> {});
+  }
+
+  /**
+   * The same, with a last check.
+   *
+   * @param confirm runs when all files are made, and none has its name; if it throws, none appears
+   */
+  public List<PlacedFile> place(
+      Path targetDirectory,
+      List<PlacementItem> items,
+      FileAccess access,
+      BooleanSupplier awaited,
+      Runnable confirm)
+      throws PlacementException {
     checkTarget(targetDirectory);
     TargetNames.check(items);
     Path directory = targetDirectory.normalize();
@@ -218,7 +233,7 @@ public final class Placement {
           FileStager.source(file.path());
         }
       }
-      return new PlacementRequest(roots, reflink, copier, access, turn::isAwaited)
+      return new PlacementRequest(roots, reflink, copier, access, turn::isAwaited, confirm)
           .run(directory, items, abandonedBefore());
     } catch (PlacementException e) {
       throw e;

@@ -4,13 +4,17 @@ import dev.assetmanagerd.storage.file.Reflink;
 import dev.assetmanagerd.storage.place.FileStager.Staged;
 import java.io.IOException;
 import java.io.InterruptedIOException;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.DirectoryIteratorException;
 import java.nio.file.DirectoryNotEmptyException;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.FileTime;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
@@ -36,6 +40,7 @@ final class PlacementRequest {
   private final Copier copier;
   private final FileAccess access;
   private final BooleanSupplier awaited;
+  private final Runnable confirm;
 
   /** Directories first, outer before inner, then files. */
   private final List<Created> created = new ArrayList<>();
@@ -45,7 +50,9 @@ final class PlacementRequest {
       Reflink reflink,
       Copier copier,
       FileAccess access,
-      BooleanSupplier awaited) {
+      BooleanSupplier awaited,
+      Runnable confirm) {
+    this.confirm = confirm;
     this.roots = roots;
     this.reflink = reflink;
     this.copier = copier;
@@ -79,25 +86,33 @@ final class PlacementRequest {
   private List<Staged> place(
       HeldPath real, Path directory, List<PlacementItem> items, FileTime abandonedBefore)
       throws IOException {
-    StagingDirectory.sweep(real.path(), abandonedBefore);
+    Set<String> before = present(real, items);
+    if (!before.isEmpty()) {
+      StagingDirectory.sweep(real.path(), abandonedBefore);
+    }
     List<Staged> staged;
     try (StagingDirectory staging = new StagingDirectory(real.path())) {
       staged =
-          new FileStager(reflink, copier, access, staging).stage(items, real.path(), directory);
-      checkAwaited(real, items, staged);
+          new FileStager(reflink, copier, access, staging)
+              .stage(items, real.path(), directory, before);
+      confirm.run();
+      Set<String> present = present(real, items);
+      checkAwaited(real, items, staged, present);
       for (int i = 0; i < items.size(); i++) {
-        publish(staged.get(i), real.path().resolve(items.get(i).fileName()));
+        String name = items.get(i).fileName();
+        publish(staged.get(i), real.path().resolve(name), !present.contains(name));
       }
     }
     return staged;
   }
 
   /** Runs before the first rename, so that either all files are replaced or none. */
-  private void checkAwaited(HeldPath real, List<PlacementItem> items, List<Staged> staged)
+  private void checkAwaited(
+      HeldPath real, List<PlacementItem> items, List<Staged> staged, Set<String> present)
       throws IOException {
     for (int i = 0; i < items.size(); i++) {
       String name = items.get(i).fileName();
-      if (staged.get(i).temp() != null && exists(real.path().resolve(name))) {
+      if (staged.get(i).temp() != null && present.contains(name)) {
         if (!awaited.getAsBoolean()) {
           throw new InterruptedIOException(
               name + " would be replaced, but the caller no longer waits");
@@ -123,13 +138,34 @@ final class PlacementRequest {
     }
   }
 
-  private static boolean exists(Path target) {
-    return Files.exists(target, LinkOption.NOFOLLOW_LINKS);
+  /**
+   * Lists the items and the temporary files that a directory has. Asking for each missing one would
+   * cost an exception.
+   */
+  private static Set<String> present(HeldPath directory, List<PlacementItem> items)
+      throws IOException {
+    Set<String> names = new HashSet<>();
+    try (DirectoryStream<Path> files = Files.newDirectoryStream(directory.path())) {
+      for (Path file : files) {
+        String name = String.valueOf(file.getFileName());
+        if (TargetNames.isTemp(file)
+            || items.stream().anyMatch(item -> item.fileName().equals(name))) {
+          names.add(name);
+        }
+      }
+    } catch (AccessDeniedException | DirectoryIteratorException e) {
+      // Writing to a directory needs no right to list it.
+      items.stream()
+          .map(PlacementItem::fileName)
+          .filter(name -> Files.exists(directory.path().resolve(name), LinkOption.NOFOLLOW_LINKS))
+          .forEach(names::add);
+    }
+    return names;
   }
 
-  private void publish(Staged file, Path target) throws IOException {
+  private void publish(Staged file, Path target, boolean isNew) throws IOException {
     if (file.temp() != null) {
-      boolean isNew = !exists(target);
+
       Inode inode = Inode.read(file.temp(), Set.of(LinkOption.NOFOLLOW_LINKS));
       Files.move(file.temp(), target, StandardCopyOption.ATOMIC_MOVE);
       if (isNew) {

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Takes the large files of one request from the {@link ReadyCopies}. For one thread. */
+/** Takes the files of one request from the {@link ReadyCopies}. For one thread. */
 final class ReadyCopier implements Copier {
   private static final Logger log = LoggerFactory.getLogger(ReadyCopier.class);
 
@@ -50,6 +50,9 @@ final class ReadyCopier implements Copier {
       log.debug("No copies can be kept for {}: {}", target, e.toString());
       return AT_ONCE.copy(copies);
     }
+    if (copies.size() == 1 && directory.move(copies.get(0).source(), copies.get(0).file())) {
+      return Set.of(copies.get(0).file());
+    }
     if (!directory.reaches(staging)) {
       return AT_ONCE.copy(copies);
     }
@@ -61,7 +64,12 @@ final class ReadyCopier implements Copier {
     }
     Set<Path> taken = take(directory, large);
     for (Copy copy : copies) {
-      if (!large.contains(copy)) {
+      if (large.contains(copy)) {
+        continue;
+      }
+      if (directory.move(copy.source(), copy.file())) {
+        taken.add(copy.file());
+      } else {
         copyAtOnce(directory, copy);
       }
     }

@@ -37,8 +37,11 @@ import org.slf4j.LoggerFactory;
  * <p>Thread-safe; blocks for I/O.
  */
 public final class ReadyCopies implements AutoCloseable {
-  /** Less data than this is copied at once, because that takes no longer than a few flushes. */
+  /** With less data, a VM waits for no job and no flush: if no copy is ready, it makes its own. */
   public static final long LARGE_BYTES = 16 << 20;
+
+  /** With less data, making a copy is as quick as finding a ready one. */
+  public static final long MIN_BYTES = 2 << 20;
 
   private static final Logger log = LoggerFactory.getLogger(ReadyCopies.class);
   private static final int THREADS = 4;
@@ -108,9 +111,13 @@ public final class ReadyCopies implements AutoCloseable {
   }
 
   static boolean isLarge(PlacementSource.OfFile source) throws IOException {
+    return hasData(source, LARGE_BYTES);
+  }
+
+  private static boolean hasData(PlacementSource.OfFile source, long minBytes) throws IOException {
     return !source.content().isEmpty()
         && !Sha256.isMadeUp(source.content())
-        && SparseFiles.dataBytes(source.path()) >= LARGE_BYTES;
+        && SparseFiles.dataBytes(source.path()) >= minBytes;
   }
 
   /** Estimates when the copies of these contents that are being made will be finished. */
@@ -152,7 +159,7 @@ public final class ReadyCopies implements AutoCloseable {
       String sparseDigest,
       BooleanSupplier wanted)
       throws IOException {
-    if (!isLarge(source)) {
+    if (!hasData(source, MIN_BYTES)) {
       return;
     }
     CopyDirectory directory = directoryOf(target.normalize());

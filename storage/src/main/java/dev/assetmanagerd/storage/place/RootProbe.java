@@ -8,6 +8,7 @@ import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
+import java.util.Set;
 
 /** Tests how files of one directory can be placed into another, and cleans up. */
 final class RootProbe {
@@ -50,7 +51,7 @@ final class RootProbe {
       throws IOException {
     Path empty = targets.newFile().resolveSibling("");
     return new FileStager(reflink, Copier.AT_ONCE, access, targets)
-        .stage(List.of(new PlacementItem(source, "probe", mode)), empty, empty)
+        .stage(List.of(new PlacementItem(source, "probe", mode)), empty, empty, Set.of())
         .get(0)
         .method();
   }

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.storage.place;
 
 import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.storage.place.PlacementException.Reason;
 import java.io.IOException;
 import java.nio.file.DirectoryIteratorException;
@@ -15,7 +16,7 @@ import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Set;
-import java.util.UUID;
+import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -34,8 +35,15 @@ final class StagingDirectory implements AutoCloseable {
   private static final Set<PosixFilePermission> OURS_ALONE =
       PosixFilePermissions.fromString("rwx------");
 
+  /**
+   * The last close of a deleted directory frees its block, for which the kernel may wait for the
+   * disk.
+   */
+  private static final Executor CLOSER = Threads.pool("staging-closer", 1);
+
   private final Path directory;
   private @Nullable HeldPath held;
+  private int files;
 
   /**
    * @param parent existing directory on the file system of the targets
@@ -54,7 +62,7 @@ final class StagingDirectory implements AutoCloseable {
       ours = make();
       held = ours;
     }
-    return ours.path().resolve(UUID.randomUUID().toString());
+    return ours.path().resolve("file-" + files++);
   }
 
   private HeldPath make() throws IOException {
@@ -94,13 +102,17 @@ final class StagingDirectory implements AutoCloseable {
   /** Removes the directory with its files. If that fails, a later request removes it. */
   @Override
   public void close() {
-    try (HeldPath ours = held) {
-      if (ours != null) {
-        removeFilesOf(ours);
-        if (!directory.toFile().delete()) { // this follows no link
-          removeLogged(directory);
-        }
+    HeldPath ours = held;
+    if (ours == null) {
+      return;
+    }
+    try {
+      removeFilesOf(ours);
+      if (!directory.toFile().delete()) { // this follows no link
+        removeLogged(directory);
       }
+    } finally {
+      CLOSER.execute(ours::close);
     }
   }
 

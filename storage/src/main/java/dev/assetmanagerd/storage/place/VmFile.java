@@ -31,17 +31,12 @@ public final class VmFile {
 
   private final HeldPath held;
   private final Inode inode;
-  private final Object changed;
+
   private @Nullable List<Data> data;
 
-  VmFile(HeldPath held) throws IOException {
+  VmFile(HeldPath held, Inode inode) {
     this.held = held;
-    this.changed = changeTime();
-    this.inode = held.inode();
-  }
-
-  private Object changeTime() throws IOException {
-    return Files.getAttribute(held.path(), "unix:ctime");
+    this.inode = inode;
   }
 
   public long sizeBytes() {
@@ -181,7 +176,7 @@ public final class VmFile {
 
   /** Call it when all files of the VM are copied. */
   public void requireUnchanged() throws IOException {
-    if (!changed.equals(changeTime())) {
+    if (!inode.changeTime().equals(held.inode().changeTime())) {
       throw changed();
     }
   }

@@ -70,10 +70,11 @@ public final class VmFiles implements AutoCloseable {
   public VmFile file(String name) throws IOException {
     TargetNames.checkName(name);
     HeldPath file = held.add(directory.child(Path.of(name)));
-    if (!file.inode().isRegularFile()) {
+    Inode inode = file.inode();
+    if (!inode.isRegularFile()) {
       throw new PlacementException(Reason.IN_THE_WAY, file.name(), "is not a regular file", null);
     }
-    return new VmFile(file);
+    return new VmFile(file, inode);
   }
 
   @Override

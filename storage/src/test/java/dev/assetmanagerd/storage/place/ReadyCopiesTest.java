@@ -147,6 +147,18 @@ class ReadyCopiesTest {
   }
 
   @Test
+  void filesOfAFewMiBGetReadyCopiesToo() throws IOException {
+    byte[] few = Arrays.copyOf(content, (int) ReadyCopies.MIN_BYTES);
+    image = new PlacementSource.OfFile(Files.write(image.path(), few), sha256(few));
+
+    copies.keep(1, vm("any"), image);
+
+    assertThat(place("vm-1")).isEqualTo(PlacementMethod.READY);
+    assertThat(place("vm-1")).isEqualTo(PlacementMethod.UNCHANGED);
+    assertThat(place("vm-2")).isEqualTo(PlacementMethod.COPIED);
+  }
+
+  @Test
   void smallFilesAreCopiedAtOnce() throws IOException {
     Files.write(image.path(), new byte[] {1});
 

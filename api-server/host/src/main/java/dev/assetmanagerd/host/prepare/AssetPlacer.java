@@ -42,11 +42,15 @@ import org.slf4j.LoggerFactory;
 final class AssetPlacer {
   private static final Logger log = LoggerFactory.getLogger(AssetPlacer.class);
 
+  /**
+   * @param confirm runs before the files get their names, and throws to prevent that
+   */
   record Call(
       CallScope scope,
       PrepareAssetsRequest request,
       VmDirectory directory,
-      Deadline fetchDeadline) {}
+      Deadline fetchDeadline,
+      Runnable confirm) {}
 
   private final AssetSource cluster;
 
@@ -82,6 +86,20 @@ final class AssetPlacer {
     this.ahead = ahead;
     this.options = options;
     this.failPoints = failPoints;
+  }
+
+  /** Whether a wrong guess would waste no copy, grant no right, and count no refusal. */
+  boolean isHarmless(Layout guess) {
+    return guess.entries.stream()
+            .allMatch(
+                entry ->
+                    entry.file().getShared()
+                        && !entry.file().getSecret()
+                        && files.needsNoFetch(entry.asset()))
+        && guess.found.stream()
+            .allMatch(
+                found ->
+                    found.refusal().isEmpty() && found.refusalBy(signatures.policy()).isEmpty());
   }
 
   /**
@@ -165,7 +183,7 @@ final class AssetPlacer {
         .doing(
             "the files are being copied",
             () -> placement.copies().map(ready -> ready.timeLeft(contents)).orElse(Duration.ZERO));
-    List<PlacedFile> placed = directory.place(items, awaited);
+    List<PlacedFile> placed = directory.place(items, awaited, call.confirm());
     counters.placed(placed);
     if (layout.chosen.isPresent()) {
       cluster.placed(

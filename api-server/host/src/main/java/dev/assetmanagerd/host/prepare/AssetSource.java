@@ -22,6 +22,8 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 /**
@@ -175,10 +177,20 @@ public interface AssetSource {
    */
   List<Found> resolve(CallScope scope, List<String> references);
 
-  /** The same, but the moment may be as long ago as this host allows. */
-  default List<Found> resolveRecent(CallScope scope, List<String> references) {
-    return resolve(scope, references);
+  /** Begins the same, but the moment may be as long ago as this host allows. */
+  default Reading beginToResolve(CallScope scope, List<String> references) {
+    return new Reading(Optional.empty(), () -> resolve(scope, references), () -> false);
   }
+
+  /**
+   * A read that may be on its way.
+   *
+   * @param guess what this host expects
+   * @param answer waits for the answer
+   * @param wasGuessed waits for it too, and says whether the guess was right
+   */
+  record Reading(
+      Optional<List<Found>> guess, Supplier<List<Found>> answer, BooleanSupplier wasGuessed) {}
 
   /**
    * Resolves ids and channels by taking leases on their assets. Checks the leases that the caller

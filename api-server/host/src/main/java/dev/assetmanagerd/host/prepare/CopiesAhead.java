@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.ScheduledExecutorService;
@@ -101,16 +102,18 @@ public final class CopiesAhead implements AutoCloseable {
    * @param count how many copies are to be ready
    */
   void want(Asset asset, Path target, int count) throws IOException {
-    if (copies.isEmpty() || count == 0 || asset.getSizeBytes() < ReadyCopies.LARGE_BYTES) {
+    if (copies.isEmpty() || count == 0 || asset.getSizeBytes() < ReadyCopies.MIN_BYTES) {
       return;
     }
     Wish wish = new Wish(asset.getChecksum(), copies.get().rootOf(target), count);
     if (queued.add(wish)) {
-      threads.execute(
-          () -> {
-            queued.remove(wish);
-            keep(copies.get(), asset, target, count);
-          });
+      // The copy would take the CPU from the answer that a VM waits for.
+      CompletableFuture.delayedExecutor(5, TimeUnit.MILLISECONDS, threads)
+          .execute(
+              () -> {
+                queued.remove(wish);
+                keep(copies.get(), asset, target, count);
+              });
     }
   }
 
@@ -130,12 +133,12 @@ public final class CopiesAhead implements AutoCloseable {
   public boolean areMadeOf(Asset asset) {
     return options.ahead() > 0
         && options.mode(asset.getType()) == PlacementMode.COPY
-        && asset.getSizeBytes() >= ReadyCopies.LARGE_BYTES;
+        && asset.getSizeBytes() >= ReadyCopies.MIN_BYTES;
   }
 
   /** Number of ready copies that VMs can get of an asset. Blocks for I/O. */
   public int count(Asset asset) throws IOException {
-    if (copies.isEmpty() || asset.getSizeBytes() < ReadyCopies.LARGE_BYTES) {
+    if (copies.isEmpty() || asset.getSizeBytes() < ReadyCopies.MIN_BYTES) {
       return 0;
     }
     return files

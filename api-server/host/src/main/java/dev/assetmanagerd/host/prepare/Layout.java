@@ -2,7 +2,9 @@ package dev.assetmanagerd.host.prepare;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.google.common.cache.CacheBuilder;
 import com.google.common.collect.Iterables;
+import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.Disk;
@@ -33,6 +35,10 @@ import java.util.Optional;
 /** The files that one call asks for: those of its assets, of its set, and its disks. */
 final class Layout {
   private static final int MAX_NAME_BYTES = 255;
+
+  /** Printing JSON would take a VM longer than linking its files. */
+  private static final Map<Variant, ByteString> WRITTEN =
+      CacheBuilder.newBuilder().maximumSize(64).<Variant, ByteString>build().asMap();
 
   /**
    * The file of an asset.
@@ -155,10 +161,10 @@ final class Layout {
     chosen = Optional.of(Map.entry(set, variant));
     nameOfAsset.put(id, names.claim(Manifests.FILE_NAME, set.asset()));
     byte[] json =
-        Manifests.write(
-                Manifest.newBuilder()
-                    .addVariants(earlier.map(Map.Entry::getValue).orElse(variant))
-                    .build())
+        WRITTEN
+            .computeIfAbsent(
+                earlier.map(Map.Entry::getValue).orElse(variant),
+                placed -> Manifests.write(Manifest.newBuilder().addVariants(placed).build()))
             .toByteArray();
     manifest =
         Optional.of(

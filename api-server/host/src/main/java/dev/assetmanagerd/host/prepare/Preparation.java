@@ -27,6 +27,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -39,6 +40,9 @@ import java.util.function.BooleanSupplier;
  * <p>A VM should not wait for the log. So a call first tries without leases: it reads the assets,
  * and places the bytes that this host has. A deletion meanwhile counts as later. If bytes are
  * missing or take long to copy, the call starts again under leases.
+ *
+ * <p>While the read is on its way, the files that this host expects are made out of the VM's sight.
+ * They get their names only if the answer is the expected one.
  */
 public final class Preparation {
 
@@ -152,7 +156,7 @@ public final class Preparation {
                 .addAllAssetIds(
                     references.stream().map(one -> newest.getOrDefault(one, one)).toList())
                 .build();
-    Call call = new Call(scope, byId, directory, fetchDeadline());
+    Call call = new Call(scope, byId, directory, fetchDeadline(), () -> {});
     Optional<PrepareAssetsResponse> quick =
         scope.wantsLeases() ? Optional.empty() : withoutLeases(call);
     PrepareAssetsResponse response = quick.isPresent() ? quick.get() : underLeases(call, byId);
@@ -161,8 +165,34 @@ public final class Preparation {
 
   /** Returns empty if nothing was placed, and the call needs leases. */
   private Optional<PrepareAssetsResponse> withoutLeases(Call call) throws IOException {
-    Layout layout =
-        layout(call, cluster.resolveRecent(call.scope(), call.request().getAssetIdsList()));
+    AssetSource.Reading reading =
+        cluster.beginToResolve(call.scope(), call.request().getAssetIdsList());
+    AtomicBoolean confirmed = new AtomicBoolean();
+    Runnable confirm =
+        () -> {
+          if (!reading.wasGuessed().getAsBoolean()) {
+            throw new CancellationException("the guess was wrong");
+          }
+          confirmed.set(true);
+        };
+    try {
+      Optional<Layout> guessed =
+          reading.guess().map(guess -> layout(call, guess)).filter(placer::isHarmless);
+      if (guessed.isPresent()) {
+        return withoutLeases(
+            new Call(call.scope(), call.request(), call.directory(), call.fetchDeadline(), confirm),
+            guessed.get());
+      }
+    } catch (IOException | RuntimeException e) {
+      if (confirmed.get()) {
+        throw e;
+      }
+    }
+    return withoutLeases(call, layout(call, reading.answer().get()));
+  }
+
+  private Optional<PrepareAssetsResponse> withoutLeases(Call call, Layout layout)
+      throws IOException {
     if (!layout.assets().stream().allMatch(files::needsNoFetch)) {
       return Optional.empty();
     }

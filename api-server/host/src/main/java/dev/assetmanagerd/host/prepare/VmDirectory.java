@@ -51,10 +51,10 @@ public final class VmDirectory {
         && !access.permissions().contains(PosixFilePermission.OTHERS_WRITE);
   }
 
-  /** See {@link Placement#place(Path, List, FileAccess, BooleanSupplier)}. */
-  List<PlacedFile> place(List<PlacementItem> items, BooleanSupplier awaited) {
+  /** See {@link Placement#place(Path, List, FileAccess, BooleanSupplier, Runnable)}. */
+  List<PlacedFile> place(List<PlacementItem> items, BooleanSupplier awaited, Runnable confirm) {
     try {
-      return placement.place(path, items, access, awaited);
+      return placement.place(path, items, access, awaited, confirm);
     } catch (PlacementException e) {
       throw refused(e);
     }
