@@ -437,6 +437,7 @@ public final class ServiceFixture implements AutoCloseable {
     try {
       Path file = blobDirectory.resolve(location);
       Files.createDirectories(file.resolve("..").normalize());
+      Files.deleteIfExists(file); // blobs are read-only
       Files.write(file, bytes);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
