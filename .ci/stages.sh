@@ -1,4 +1,4 @@
-# shellcheck shell=bash disable=SC2154 # run sets seed and work, and tools.sh sets tools
+# shellcheck shell=bash disable=SC2154 # run sets seed, chosen and work, and tools.sh sets tools
 # The stages of .ci/run. Each can run alone.
 
 last_release=7c82a1b0
@@ -27,23 +27,26 @@ stage_lint() {
   deploy/prometheus/check
   deploy/grafana/check
   deploy/ansible/check
-  shellcheck -x .ci/* proto/generate-go cluster-tests/clients/run-examples.sh cluster-tests/pull/{fetch-debian,fetch-postgres,make-programs} \
+  shellcheck -x .ci/* proto/generate-* cluster-tests/clients/run-examples.sh cluster-tests/pull/{fetch-debian,fetch-postgres,make-programs} \
     api-server/host/src/main/resources/dev/assetmanagerd/rootfs/init.sh docs/examples/{upload-debian-kernel,qemu-vm,firecracker-tour}
   flake8 --max-line-length 120 docs/examples deploy/ansible/roles
   gofmt -d cluster-tests/pull/probe docs/examples/go | diff /dev/null -
   CGO_ENABLED=0 go vet cluster-tests/pull/probe/main.go
   cluster-tests/console/check
+  proto/generate-reference --check
   # Maven would not compile again what other stages have built.
   copy_sources "$work/lint"
   cd "$work/lint" && mvn -B -ntp -T1 -Plint test-compile
 }
 
 stage_slow() {
+  local others='images | recovery | console | fuzz | bugs | scale'
+  [[ $chosen != *' images '* ]] || others+=' | vm' # that stage begins with the same VMs
   use_s3 minio
   use_guests
   use_release $last_release
   use_newer_jdk
-  mvn -B -ntp verify -Pfull -Dgroups='slow | histories' -DexcludedGroups='images | console | fuzz | bugs | scale'
+  mvn -B -ntp verify -Pfull -Dgroups='slow | histories' -DexcludedGroups="$others"
   touch "$work/built"
 }
 
@@ -65,6 +68,12 @@ stage_faults() { chaos all --faults 2 --seed "$seed" --second-try; }
 stage_bugs() {
   tests_of cluster-tests -Dgroups=bugs
   chaos bugs
+}
+
+stage_recovery() {
+  use_s3 minio
+  use_newer_jdk
+  tests_of cluster-tests -Dgroups=recovery
 }
 
 stage_console() { tests_of cluster-tests -Dgroups=console; }

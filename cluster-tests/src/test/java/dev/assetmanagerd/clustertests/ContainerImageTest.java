@@ -37,6 +37,7 @@ import org.junit.jupiter.api.io.TempDir;
  * The scripts know the addresses as {@code $registry}, {@code $node} and {@code $agent}.
  */
 @Tag("slow")
+@Tag("vm")
 @Timeout(420)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
@@ -334,12 +335,9 @@ final class ContainerImageTest {
   @Test
   @Order(2)
   void commandsOfThePageOnSettingsPrintWhatItShows() throws Exception {
-    String[] parts =
-        Files.readString(PROJECT.resolve("docs/operations/vm-settings.md"))
-            .replaceAll("\\b8(\\d{3})\\b", "7$1")
-            .split("```(bash|text)?\n", -1);
+    Guide.Step step = Guide.of("docs/operations/vm-settings.md").steps().get(0);
 
-    assertThat(run("cd home\n" + parts[1]).replace("\r", "")).endsWith(parts[3]);
+    assertThat(run(here(step.commands())).replace("\r", "")).endsWith(step.shown());
   }
 
   private static final String MICROVM =
@@ -450,22 +448,30 @@ final class ContainerImageTest {
         .contains("first answers 200", "one answers 200", "two answers 200");
   }
 
-  /** Returns a block of the page "Snapshots", after the first one and the given variables. */
-  private static String snapshotLines(int block, String variables) throws IOException {
-    String[] parts =
-        Files.readString(PROJECT.resolve("docs/operations/snapshots.md"))
-            .replaceAll("\\b8(\\d{3})\\b", "7$1")
-            .replace("sudo ", "")
-            .split("```(bash)?\n", -1);
-    return String.join("\n", "cd home", parts[1], variables, parts[2 * block + 1]);
+  /** Gives the commands of a page this test's directory and ports. */
+  private static String here(String commands) {
+    return "cd home; exec 2>&1\n"
+        + commands.replaceAll("\\b8(\\d{3})\\b", "7$1").replace("sudo ", "");
   }
 
-  private void runAsNobody(String script) throws Exception {
-    run("setpriv --reuid=nobody --regid=nogroup --clear-groups bash -e <<'.'\n" + script + ".");
+  private static Guide.Step ofSnapshots(int number) throws IOException {
+    return Guide.of("docs/operations/snapshots.md").steps().get(number);
+  }
+
+  private void follow(Guide.Step step) throws Exception {
+    String user =
+        step.commands().contains("sudo ")
+            ? ""
+            : "setpriv --reuid=nobody --regid=nogroup --clear-groups env HOME=$PWD/home";
+    step.check(run(user + " bash -e <<'.'\n" + here(step.commands()) + "."));
   }
 
   private void resume(String clone, int port) throws Exception {
-    run(snapshotLines(3, "clone=$PWD/.dev/a2/jails/%s port=%d".formatted(clone, port)));
+    run(
+        here(ofSnapshots(2).commands())
+            .replace("vm:web", "web-1")
+            .replace("/clone", "/" + clone)
+            .replace("7082", "" + port));
   }
 
   private void write(int port, String file, String text) throws Exception {
@@ -479,12 +485,14 @@ final class ContainerImageTest {
   @Test
   @Order(10)
   void clonesAtAnotherAgentShareTheMemoryButNotTheirWritesAndNeedNoNode() throws Exception {
-    runAsNobody(snapshotLines(1, ""));
+    follow(ofSnapshots(0));
     write(7081, "/dev/shm/value", "only-in-memory");
     write(7081, "/var/tmp/value", "first");
-    runAsNobody(snapshotLines(2, ""));
+    follow(ofSnapshots(1));
     write(7081, "/dev/shm/value", "too-late");
 
+    follow(ofSnapshots(2));
+    follow(ofSnapshots(3));
     run("assetmanagerd set download vm:web --to downloaded");
     resume("one", 7071);
     resume("two", 7072);
@@ -507,11 +515,17 @@ final class ContainerImageTest {
 
     String nodes = run("pgrep -f 'Main serve' -P " + Objects.requireNonNull(dev).pid());
     assertThat(nodes).hasLineCount(3);
-    run("kill -9 " + nodes.replace('\n', ' '));
-    resume("offline", 7073);
+    run("kill -STOP " + nodes.replace('\n', ' '));
+    try {
+      resume("offline", 7073);
+    } finally {
+      run("kill -CONT " + nodes.replace('\n', ' '));
+    }
     assertThat(memoryAndDisk(7073)).isEqualTo("only-in-memory first");
     assertThat(run(inClones + "stat -c %i {one,two,offline}/memory | uniq")).hasLineCount(1);
     run("cmp downloaded/memory home/.dev/a2/jails/one/memory");
+
+    follow(ofSnapshots(4));
   }
 
   @Test

@@ -10,52 +10,44 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/**
- * Runs the tours of the API and of the page on rollouts: every {@code bash} block between the
- * markers {@code tour:start} and {@code tour:end}, in one shell that stops at the first failing
- * command.
- */
+/** Runs the guides that need no VM, one after the other, as a new user would. */
 @Tag("slow")
 @Timeout(420)
 final class TourTest {
-  private static final Path PROJECT = Path.of("..").toAbsolutePath().normalize();
+  private static final List<String> PAGES =
+      List.of(
+          "README.md",
+          "docs/operations/rollout.md",
+          "docs/api/leases.md",
+          "docs/operations/garbage-collection.md",
+          "docs/operations/backup.md",
+          "docs/api/tour.md");
   private static final Duration TOUR_MAX = Duration.ofMinutes(4);
   private static final Duration STOP_MAX = Duration.ofMinutes(1);
-  private static final Pattern BLOCK =
-      Pattern.compile("^```bash\\n(.*?)^```$", Pattern.DOTALL | Pattern.MULTILINE);
+
   private static final List<Integer> PORTS =
-      List.of(8083, 8183, 8283, 8084, 8184, 8284, 9467, 9567, 9667);
+      List.of(8083, 8183, 8283, 8084, 8184, 8284, 9467, 9567, 9667, 8093, 8193, 8583, 8584);
 
   @TempDir Path work;
 
   @Test
   void toursRunAsWritten() throws IOException {
     assumeThat(PORTS).as("ports of the tour").allMatch(FreePorts::isFree);
-    Files.writeString(
-        work.resolve("tour.sh"),
-        "set -eux -o pipefail\ncd "
-            + work
-            + "\n"
-            + tour("docs/api/tour.md")
-            + tour("docs/operations/rollout.md"));
+
     launcher();
     Path devLog = work.resolve("dev.log");
-    Path tourLog = work.resolve("tour.log");
+
     String inWork = "cd " + work + " && exec ";
-    List<String> dev = List.of("bash", "-c", inWork + "./assetmanagerd dev");
-    List<String> tour = List.of("bash", work.resolve("tour.sh").toString());
+    List<String> dev = List.of("bash", "-c", inWork + "./assetmanagerd dev --agents 2");
     try (ChildProcess nodes = ChildProcess.start("dev", dev, Map.of(), devLog)) {
       awaitReady(nodes, devLog);
-      try (ChildProcess shell = ChildProcess.start("tour", tour, Map.of(), tourLog)) {
-        assertThat(shell.await(TOUR_MAX)).as("tour ended\n%s", read(tourLog)).isTrue();
-        assertThat(shell.exitCode()).as("%s\n%s", read(tourLog), read(devLog)).isZero();
+      for (String page : PAGES) {
+        follow(Guide.of(page));
       }
       nodes.terminate();
       assertThat(nodes.await(STOP_MAX)).as("dev stops\n%s", read(devLog)).isTrue();
@@ -84,19 +76,20 @@ final class TourTest {
             });
   }
 
-  private static String tour(String page) throws IOException {
-    String text = Files.readString(PROJECT.resolve(page));
-    int start = text.indexOf("<!-- tour:start -->");
-    int end = text.indexOf("<!-- tour:end -->");
-    assertThat(start).as("%s has the marker tour:start", page).isNotNegative();
-    assertThat(end).as("%s has the marker tour:end", page).isGreaterThan(start);
-    StringBuilder script = new StringBuilder();
-    Matcher blocks = BLOCK.matcher(text.substring(start, end));
-    while (blocks.find()) {
-      script.append(blocks.group(1));
+  private void follow(Guide guide) {
+    Path log = work.resolve(Path.of(guide.page()).getFileName() + ".log");
+    String script =
+        "cd " + work + "; PATH=$PWD:$PATH; trap 'jobs -pr | xargs -r kill' EXIT\n" + guide.script();
+    try (ChildProcess shell =
+        ChildProcess.start(
+            "tour", List.of("bash", "-euo", "pipefail", "-c", script), Map.of(), log)) {
+      assertThat(shell.await(TOUR_MAX)).as("%s ends\n%s", guide.page(), read(log)).isTrue();
+      assertThat(shell.exitCode()).as("%s\n%s", guide.page(), read(log)).isZero();
     }
-    assertThat(script).as("bash blocks of the tour").isNotEmpty();
-    return script.toString();
+    assertThat(read(log))
+        .as("commands print no log lines")
+        .doesNotContainPattern("Z (INFO|WARN|ERROR) ");
+    guide.steps().forEach(step -> step.check(read(log)));
   }
 
   private static String read(Path log) {

@@ -38,6 +38,9 @@ public final class Main implements Callable<Integer> {
       System.exit(DaemonCommand.EXIT_REFUSED);
     }
     Logging.silenceLibraries();
+    if (arguments.length > 0 && List.of("doctor", "backup").contains(arguments[0])) {
+      Logging.writeAsWarnings();
+    }
     StandardOutput output = StandardOutput.install();
     System.exit(output.execute(commandLineFor(arguments), arguments));
   }

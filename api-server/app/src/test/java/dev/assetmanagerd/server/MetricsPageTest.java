@@ -2,6 +2,7 @@ package dev.assetmanagerd.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.base.Splitter;
 import com.google.common.collect.Maps;
 import com.google.common.collect.Sets;
 import com.google.gson.Gson;
@@ -16,7 +17,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -38,7 +38,6 @@ class MetricsPageTest {
   private static final String ASSETS = "asset.v1.AssetManagerService/";
   private static final Path DOCUMENTATION = Path.of("../..", "docs", "operations", "metrics.md");
   private static final Pattern NAME = Pattern.compile("`(assetmanager_\\w+)");
-  private static final Pattern TYPE = Pattern.compile("\\((histogram|summary|untyped)\\) \\|$");
 
   /** Needs another member or TLS. Other tests cover these metrics. */
   private static final Set<String> NOT_ON_A_PLAIN_NODE_ALONE =
@@ -242,14 +241,11 @@ class MetricsPageTest {
     Map<String, String> documented = new TreeMap<>();
     for (String line : Files.readAllLines(DOCUMENTATION)) {
       if (line.startsWith("| `assetmanager_")) {
-        Optional<String> type = TYPE.matcher(line).results().map(found -> found.group(1)).findAny();
+        String type = Splitter.on(" | ").splitToList(line).get(1);
         NAME.matcher(line)
             .results()
             .map(found -> found.group(1))
-            .forEach(
-                name ->
-                    documented.put(
-                        name, type.orElse(name.endsWith("_total") ? "counter" : "gauge")));
+            .forEach(name -> documented.put(name, type));
       }
     }
     assertThat(documented.keySet()).containsAll(NOT_ON_A_PLAIN_NODE_ALONE);

@@ -18,6 +18,7 @@ import dev.assetmanagerd.storage.index.BlockIndex;
 import dev.assetmanagerd.transfer.v1.WriteUploadHeader;
 import dev.assetmanagerd.transfer.v1.WriteUploadRequest;
 import java.io.IOException;
+import java.io.StringWriter;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -157,8 +158,12 @@ class MovingTheStoreTest {
     upload("missing", 300);
     assertThat(next.resolve(missing)).exists();
     Files.delete(next.resolve("taken"));
-    node.run("store", "move", "--skip-damaged");
+    StringWriter said = new StringWriter();
+    node.run(said, "store", "move", "--skip-damaged");
 
+    assertThat(said.toString()).contains("skipped: asset damaged;").containsOnlyOnce("skipped:");
+    assertThatThrownBy(() -> node.run("asset", "prefetch", "damaged"))
+        .hasMessageContaining("upload them again");
     assertThat(node.run("asset", "get", "damaged", "-o", "json")).contains("ASSET_STATUS_ERROR");
     assertThat(node.run("asset", "undelete", "deleted", "-o", "json"))
         .contains("ASSET_STATUS_ERROR");
@@ -179,7 +184,8 @@ class MovingTheStoreTest {
             () -> node.run("asset", "register", "taken", "--name=x", "--type=disk-image"))
         .hasMessageContaining("unavailable");
     assertThatThrownBy(() -> node.run("store", "status"))
-        .hasMessageContainingAll("has moved to " + next, "configure that store");
+        .hasMessageContainingAll(
+            "has moved to " + next, "configure that store", "_LOCAL_STORAGE_PATH");
   }
 
   @Test

@@ -148,9 +148,13 @@ public final class TestNode {
   /** Runs a client command that must succeed, and returns its output. */
   @CanIgnoreReturnValue
   String run(String... words) {
+    return run(new StringWriter(), words);
+  }
+
+  @CanIgnoreReturnValue
+  String run(StringWriter err, String... words) {
     String[] arguments = ObjectArrays.concat(words, "--endpoint=127.0.0.1:" + port);
     StringWriter out = new StringWriter();
-    StringWriter err = new StringWriter();
     int exitCode =
         Main.commandLineFor(arguments)
             .setOut(new PrintWriter(out))

@@ -1,31 +1,17 @@
 package dev.assetmanagerd.config;
 
-import com.google.common.base.Splitter;
 import dev.assetmanagerd.text.DurationText;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
-import java.util.Set;
 import java.util.stream.Collectors;
 
 /** Writes the configuration for people: the reference page, and the values in use. */
 public final class ConfigText {
-  private static final Set<String> EVIDENT_TYPES =
-      Set.of(
-          "true or false",
-          "duration",
-          "number",
-          "fraction",
-          "port",
-          "path",
-          "paths",
-          "text",
-          "name",
-          "host",
-          "host names");
 
   private ConfigText() {}
 
@@ -48,7 +34,7 @@ public final class ConfigText {
                 .formatted(Option.PREFIX));
     for (OptionGroup group : NodeConfig.GROUPS) {
       page.append("\n## ").append(group.title()).append("\n\n");
-      page.append("| variable and default | meaning |\n|---|---|\n");
+      page.append("| variable | type | default | meaning |\n|---|---|---|---|\n");
       OptionGroup.optionsOf(List.of(group)).forEach(option -> page.append(row(option)));
     }
     page.append("\n## Agents\n\nAn [agent](operations/agents.md) has these options, those under ")
@@ -63,7 +49,7 @@ public final class ConfigText {
                 .collect(Collectors.joining(", ")))
         .append(
             ".\nIts `CACHE_DIR` is `cache` in `AGENT_DIR` by default, its `SHUTDOWN_TIMEOUT` is 5s, and its `OTEL_PROMETHEUS_PORT` is 9468.\n\n")
-        .append("| variable and default | meaning |\n|---|---|\n");
+        .append("| variable | type | default | meaning |\n|---|---|---|---|\n");
     OptionGroup.optionsOf(List.of(AgentOptions.ALL)).forEach(option -> page.append(row(option)));
     return page.toString();
   }
@@ -111,21 +97,11 @@ public final class ConfigText {
   }
 
   private static String row(Option<?> option) {
-    String value = option.defaultText() == null ? "" : option.defaultText();
+    String value = Objects.requireNonNullElse(option.defaultText(), "");
     String names =
-        option.variables().stream()
-            .map(name -> code(name.equals(option.variable()) ? name + "=" + value : name))
-            .collect(Collectors.joining(", also "));
-    return "| %s | %s%s |\n".formatted(names, option.help(), values(option));
-  }
-
-  /** Names the type, unless the default or the help shows it. */
-  private static String values(Option<?> option) {
-    String type = option.type().label();
-    boolean shown =
-        EVIDENT_TYPES.contains(type)
-            || Splitter.on(", ").splitToStream(type).allMatch(option.help()::contains);
-    return shown ? "" : " (" + type + ")";
+        option.variables().stream().map(ConfigText::code).collect(Collectors.joining(", also "));
+    return "| %s | %s | %s | %s |\n"
+        .formatted(names, option.type().label(), value.isEmpty() ? "" : code(value), option.help());
   }
 
   private static String code(String text) {

@@ -30,7 +30,7 @@ public final class LeaseOptions {
   public static final Option<Boolean> CONFINE_HOSTS =
       ALL.add("CONFINE_HOSTS", OptionTypes.BOOL, "false")
           .help(
-              "Whether calls through an agent may change only the leases and sessions of that host. Needs format level 6. On in new installations.");
+              "Whether calls through an agent may change only the leases and sessions of that host. On in new installations.");
 
   private LeaseOptions() {}
 

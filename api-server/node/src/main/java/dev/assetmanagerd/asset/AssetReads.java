@@ -19,6 +19,7 @@ import dev.assetmanagerd.model.AssetQuery;
 import dev.assetmanagerd.model.ChannelRules;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.AssetPage;
+import dev.assetmanagerd.registry.model.AssetStates;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import io.grpc.Context;
 import io.grpc.Deadline;
@@ -98,11 +99,7 @@ public final class AssetReads {
   private void requireBytes(Asset asset) {
     if (asset.getStatus() != AssetStatus.ASSET_STATUS_AVAILABLE) {
       throw ApiErrors.failedPrecondition(
-          "id: the asset "
-              + ApiErrors.quoted(asset.getId())
-              + " is "
-              + asset.getStatus()
-              + ", not AVAILABLE");
+          "id: " + AssetStates.notAvailable(asset.getId(), asset.getStatus()));
     }
     try {
       if (!files.isHere(asset) && files.reader(asset).stat(asset.getLocation()).isEmpty()) {

@@ -24,6 +24,7 @@ import dev.assetmanagerd.prefetch.v1.LocateAssetResponse;
 import dev.assetmanagerd.prefetch.v1.PrefetchAssetRequest;
 import dev.assetmanagerd.prefetch.v1.PrefetchAssetResponse;
 import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
+import dev.assetmanagerd.registry.model.AssetStates;
 import io.grpc.Deadline;
 import io.grpc.stub.StreamObserver;
 import java.util.List;
@@ -74,11 +75,7 @@ public final class PrefetchService
     Asset asset = asset(request.getAssetId());
     if (asset.getStatus() != AssetStatus.ASSET_STATUS_AVAILABLE) {
       throw ApiErrors.failedPrecondition(
-          "asset_id: asset "
-              + ApiErrors.quoted(asset.getId())
-              + " is "
-              + asset.getStatus()
-              + ", not AVAILABLE");
+          "asset_id: " + AssetStates.notAvailable(asset.getId(), asset.getStatus()));
     }
     access.touched(asset.getId());
     List<Host> hosts = fleet.prefetch(asset, selector);

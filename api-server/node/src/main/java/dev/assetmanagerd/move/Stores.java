@@ -3,6 +3,7 @@ package dev.assetmanagerd.move;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.StoreInUse;
 import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.config.ConfigText;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.host.files.LocalCopies;
 import dev.assetmanagerd.log.v1.StoreState;
@@ -103,19 +104,32 @@ public final class Stores {
         store = next.get();
       } else {
         refusal =
-            "the cluster has moved to %s, which has the file %s; configure that store"
-                .formatted(state.getFinished().getTargetName(), Store.marker(id));
+            "the cluster has moved to %s, which has the file %s; configure that store with %s"
+                .formatted(
+                    state.getFinished().getTargetName(),
+                    Store.marker(id),
+                    variables(state.getFinished().getTarget()));
       }
     }
     if (refusalBeforeMove.isEmpty() && state.hasRunning() && store.isTargetOf(state.getMoveId())) {
       refusal =
-          "the move to it has not finished; configure the former store, and this one in NEXT_STORE_FILE";
+          "the move to it has not finished; configure the former store with %s, and this one in NEXT_STORE_FILE"
+              .formatted(variables(state.getRunning().getSource()));
     }
     if (!store.equals(choice.store())) {
       log.info("the cluster has moved to the store {}", store.name());
     }
     choice = new Choice(state, store, refusal);
     return choice;
+  }
+
+  private static String variables(StorageBackend backend) {
+    return ConfigText.variable("STORAGE_BACKEND")
+        + switch (backend) {
+          case STORAGE_BACKEND_S3 -> "=s3, _S3_BUCKET and _S3_PREFIX";
+          case STORAGE_BACKEND_NFS -> "=nfs and _NFS_PATH";
+          default -> "=local and _LOCAL_STORAGE_PATH";
+        };
   }
 
   /** The store to use now. Only a node with two stores pays for asking the registry each time. */

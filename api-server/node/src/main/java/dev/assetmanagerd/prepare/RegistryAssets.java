@@ -17,6 +17,7 @@ import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.TouchAssets;
 import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.registry.model.AssetStates;
 import dev.assetmanagerd.registry.model.Idle;
 import dev.assetmanagerd.set.SetContent;
 import dev.assetmanagerd.storage.blob.BlobReader;
@@ -144,7 +145,7 @@ public final class RegistryAssets implements AssetSource {
               .orElseThrow(() -> ApiErrors.notFound(field + ": no asset has the id " + quoted));
       if (asset.getStatus() != AssetStatus.ASSET_STATUS_AVAILABLE) {
         throw ApiErrors.failedPrecondition(
-            field + ": the asset " + quoted + " is " + asset.getStatus() + ", not AVAILABLE");
+            field + ": " + AssetStates.notAvailable(id, asset.getStatus()));
       }
       if (!ids.add(id)) {
         throw ApiErrors.invalid(

@@ -14,6 +14,7 @@ import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.RenewLeases;
 import dev.assetmanagerd.registry.audit.Audit;
+import dev.assetmanagerd.registry.model.AssetStates;
 import dev.assetmanagerd.registry.model.EntryTime;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.model.Outcomes;
@@ -244,9 +245,7 @@ final class LeaseHandler {
     AssetStatus status = asset.getStatus();
     if (status != AssetStatus.ASSET_STATUS_AVAILABLE) {
       return Outcomes.rejected(
-          Rule.RULE_ASSET_NOT_AVAILABLE,
-          field,
-          "the asset \"" + asset.getId() + "\" is " + status + ", not AVAILABLE");
+          Rule.RULE_ASSET_NOT_AVAILABLE, field, AssetStates.notAvailable(asset.getId(), status));
     }
     return null;
   }

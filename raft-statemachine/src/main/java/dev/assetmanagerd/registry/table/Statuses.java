@@ -3,6 +3,7 @@ package dev.assetmanagerd.registry.table;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.registry.model.AssetStates;
 import dev.assetmanagerd.registry.model.Outcomes;
 import dev.assetmanagerd.registry.sql.Row;
 import dev.assetmanagerd.registry.sql.Sql;
@@ -32,7 +33,7 @@ public final class Statuses {
         : Outcomes.rejected(
             Rule.RULE_ASSET_NOT_AVAILABLE,
             "asset_id",
-            "the asset \"" + assetId + "\" is " + status.get() + ", not AVAILABLE");
+            AssetStates.notAvailable(assetId, status.get()));
   }
 
   private static Optional<AssetStatus> status(Sql sql, String assetId) {

@@ -1,5 +1,9 @@
 package dev.assetmanagerd.cli.store;
 
+import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
+import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.api.v1.ListAssetsRequest;
+import dev.assetmanagerd.api.v1.ListAssetsResponse;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.Table;
@@ -117,7 +121,30 @@ public final class StoreCommands {
         NodeClient.pause(PAUSE, false);
         status = poll(client);
       }
+      if (skipDamaged && !noWait && !id.isEmpty()) {
+        nameSkipped(client);
+      }
       return print(status, text(status));
+    }
+
+    /** A finished move has no list of blobs any more, but it has marked their assets. */
+    private void nameSkipped(NodeClient client) {
+      ListAssetsRequest.Builder request =
+          ListAssetsRequest.newBuilder().setStatus(AssetStatus.ASSET_STATUS_ERROR);
+      do {
+        ListAssetsResponse page =
+            client.read(AssetManagerServiceGrpc.getListAssetsMethod(), request.build());
+        page.getAssetsList()
+            .forEach(
+                asset ->
+                    err()
+                        .println(
+                            "skipped: asset "
+                                + asset.getId()
+                                + "; upload its bytes again, or delete it"));
+        request.setPageToken(page.getNextPageToken());
+      } while (!request.getPageToken().isEmpty());
+      err().flush();
     }
 
     private static StoreStatus poll(NodeClient client) {

@@ -21,7 +21,7 @@ final class Rotation {
           PauseRun.ID,
           "kill-one+kill-all",
           "partition-leader+one-way-leader");
-  private static final int MORE_WITH_AGENT = 2;
+  private static final int MORE_WITH_AGENT = 1;
   private static final int MORE_FAULTS = 2;
 
   private Rotation() {}
