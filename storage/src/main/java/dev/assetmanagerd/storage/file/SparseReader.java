@@ -110,11 +110,11 @@ public final class SparseReader implements SparseChannel {
 
   /** Sets where the next read begins. */
   public void seek(long offset) {
-    if (offset != position) {
-      position = offset;
+    if (offset < position) {
       holeEnd = 0;
       dataEnd = 0;
     }
+    position = offset;
   }
 
   @Override

@@ -1,5 +1,7 @@
 package dev.assetmanagerd.storage.place;
 
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.storage.file.Buffers;
 import dev.assetmanagerd.storage.file.EarlyFlush;
 import dev.assetmanagerd.storage.file.SparseFiles;
@@ -12,10 +14,16 @@ import java.nio.ByteBuffer;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.FutureTask;
 
 /** Works with files whose holes stand for the bytes of a parent. Lists of ranges are sorted. */
 public final class Diffs {
+  private static final long STRIPE_BYTES = 4 << 20;
+
   private Diffs() {}
 
   public static long bytes(List<Data> ranges) {
@@ -24,12 +32,41 @@ public final class Diffs {
 
   /** Returns the pages within some ranges in which two files of one size differ. */
   static List<Data> changes(Path first, Path second, List<Data> ranges) throws IOException {
+    // The VM is paused meanwhile, so its core can take half of the work.
+    Queue<Data> left = new ConcurrentLinkedQueue<>();
+    for (Data range : ranges) {
+      for (long at = range.start(); at < range.end(); at += STRIPE_BYTES) {
+        left.add(new Data(at, Math.min(range.end(), at + STRIPE_BYTES)));
+      }
+    }
+
+    FutureTask<List<Data>> others = new FutureTask<>(() -> compare(first, second, left));
+    Threads.start("snapshot-compare", others);
+    try {
+      List<Data> parts = compare(first, second, left);
+      parts.addAll(Await.result(others, Await.FOREVER, Await::asIo));
+      parts.sort(Comparator.comparingLong(Data::start));
+      List<Data> changed = new ArrayList<>();
+      parts.forEach(part -> append(changed, part.start(), part.end()));
+      return changed;
+    } finally {
+      left.clear();
+    }
+  }
+
+  private static void append(List<Data> ranges, long start, long end) {
+    boolean joins = !ranges.isEmpty() && ranges.get(ranges.size() - 1).end() == start;
+    ranges.add(new Data(joins ? ranges.remove(ranges.size() - 1).start() : start, end));
+  }
+
+  private static List<Data> compare(Path first, Path second, Queue<Data> ranges)
+      throws IOException {
     List<Data> changed = new ArrayList<>();
     ByteBuffer one = Buffers.take();
     ByteBuffer other = Buffers.take();
     try (SparseReader in = SparseReader.open(first, 0);
         SparseReader old = SparseReader.open(second, 0)) {
-      for (Data range : ranges) {
+      for (Data range = ranges.poll(); range != null; range = ranges.poll()) {
         in.seek(range.start());
         old.seek(range.start());
         for (long start = range.start(); start < range.end(); start += one.capacity()) {
@@ -39,12 +76,7 @@ public final class Diffs {
           for (int at = 0; at < length; at += SparseFiles.BLOCK_BYTES) {
             int page = Math.min(SparseFiles.BLOCK_BYTES, length - at);
             if (!one.slice(at, page).equals(other.slice(at, page))) {
-              boolean joins =
-                  !changed.isEmpty() && changed.get(changed.size() - 1).end() == start + at;
-              changed.add(
-                  new Data(
-                      joins ? changed.remove(changed.size() - 1).start() : start + at,
-                      start + at + page));
+              append(changed, start + at, start + at + page);
             }
           }
         }
