@@ -1,7 +1,5 @@
 package dev.assetmanagerd.agent;
 
-import static org.awaitility.Awaitility.await;
-
 import com.google.common.collect.Lists;
 import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
 import dev.assetmanagerd.agent.v1.KnownAsset;
