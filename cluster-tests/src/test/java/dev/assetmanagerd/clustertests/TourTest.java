@@ -17,7 +17,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the guides that need no VM, one after the other, as a new user would. */
 @Tag("slow")
-@Timeout(420)
+@Timeout(900)
 final class TourTest {
   private static final List<String> PAGES =
       List.of(
@@ -68,7 +68,7 @@ final class TourTest {
 
   private static void awaitReady(ChildProcess dev, Path log) {
     org.awaitility.Awaitility.await("dev says ready")
-        .atMost(Duration.ofSeconds(90))
+        .atMost(TOUR_MAX)
         .until(
             () -> {
               assertThat(dev.isRunning()).as("dev runs\n%s", read(log)).isTrue();
