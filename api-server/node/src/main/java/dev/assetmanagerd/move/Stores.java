@@ -3,7 +3,6 @@ package dev.assetmanagerd.move;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.StoreInUse;
 import dev.assetmanagerd.base.Threads;
-import dev.assetmanagerd.config.ConfigText;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.host.files.LocalCopies;
 import dev.assetmanagerd.log.v1.StoreState;
@@ -124,7 +123,7 @@ public final class Stores {
   }
 
   private static String variables(StorageBackend backend) {
-    return ConfigText.variable("STORAGE_BACKEND")
+    return "UNKEY_ASSETMANAGERD_STORAGE_BACKEND"
         + switch (backend) {
           case STORAGE_BACKEND_S3 -> "=s3, _S3_BUCKET and _S3_PREFIX";
           case STORAGE_BACKEND_NFS -> "=nfs and _NFS_PATH";
