@@ -71,8 +71,9 @@ class DownloadToolsTest extends SnapshotFixture {
       byte[] disk = upload(id, 9 * MIB);
       node.run("channel", "move", "tools/qemu", id);
 
+      // With parallel reads, qemu-img can wait for ever while it has no request open.
       shell(
-          "qemu-img convert -f raw http://127.0.0.1:"
+          "timeout 120 qemu-img convert -m 1 -f raw http://127.0.0.1:"
               + agent.api.port
               + "/assets/tools/qemu converted");
 
