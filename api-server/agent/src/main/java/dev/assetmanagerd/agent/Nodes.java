@@ -78,7 +78,7 @@ final class Nodes implements AutoCloseable {
   private volatile long answeredNanos;
   private volatile @Nullable String outage;
   private volatile Runnable moved = () -> {};
-  private boolean closed;
+  private volatile boolean closed;
 
   /** An answer with its headers, and the node that gave it. */
   record Reply<S>(S message, Metadata headers, String node) {}
@@ -253,7 +253,7 @@ final class Nodes implements AutoCloseable {
         "no node with a leader answers ("
             + Joiner.on("; ").withKeyValueSeparator(": ").join(reasons)
             + ")";
-    if (outage == null) {
+    if (outage == null && !closed) {
       log.warn("{}", why);
     }
     outage = why;
@@ -288,7 +288,10 @@ final class Nodes implements AutoCloseable {
         status.getCause() == null
             ? status.getDescription()
             : Throwables.getRootCause(status.getCause()).getMessage();
+    // gRPC appends the headers and the body of a plain HTTP answer, such as that of a starting
+    // node.
     return Objects.requireNonNullElse(text, status.getCode().name())
+        .replaceFirst("(?s)\\R.*", "")
         .replace("; nothing was changed", "");
   }
 

@@ -125,7 +125,7 @@ class UndeleteCommandsTest {
     cli.ok("asset delete b --now");
     cli.ok("asset delete c");
     assertThat(cli.ok("asset deleted -o name")).isEqualTo("c");
-    assertThat(cli.ok("asset purge --all")).isEqualTo("purged 1 assets");
+    assertThat(cli.ok("asset purge --all")).isEqualTo("purged 1 asset");
     blobs.forEach(UndeleteCommandsTest::awaitGone);
     cli.refuses("asset purge c", ExitCodes.NOT_FOUND, "no deleted asset");
     cli.refuses("asset purge", ExitCodes.USAGE, "either ID or --all");

@@ -150,6 +150,9 @@ class VmSettingsTest extends SnapshotFixture {
 
     ok(prepare(agent, "set", "vm", disk));
     ok(prepare(agent, "set", "vm", disk + mount));
+    assertThat(prepare(agent, "set", "vm", disk.replace("16777216", "33554432") + mount).body())
+        .contains("placed as an empty disk of 16777216 bytes", "To keep its data")
+        .doesNotContain("empty this one");
 
     assertThat(Files.readAllBytes(vm(agent, "vm/data"))[15 * MIB]).isEqualTo((byte) 7);
     ok(prepare(agent, "set", "late", disk));

@@ -5,13 +5,11 @@ import static dev.assetmanagerd.storage.place.LinkedBlobs.READ_ONLY;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.file.FileModes;
 import dev.assetmanagerd.storage.file.Reflink;
-import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.place.Copier.Copy;
 import dev.assetmanagerd.storage.place.PlacementException.Reason;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.RandomAccessFile;
-import java.nio.ByteBuffer;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
@@ -26,16 +24,12 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.TreeMap;
-import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Creates the files of a request in a staging directory, except those that are already in place.
  */
 final class FileStager {
-
-  private static final int MAX_EMPTY_DATA_BYTES = 32 << 20;
 
   private final Reflink reflink;
   private final Copier copier;
@@ -133,7 +127,7 @@ final class FileStager {
           throw inTheWay(item, name, existing);
         }
         return item.source() instanceof PlacementSource.OfBlocks blocks
-                && isPartOf(blocks, existing)
+                && EmptyDiskFiles.isPartOf(blocks, existing)
             ? stageBlocks(item, blocks)
             : staged(null, existing.size());
       }
@@ -146,15 +140,18 @@ final class FileStager {
   private static PlacementException inTheWay(
       PlacementItem item, Path name, @Nullable Inode existing) {
     String found = Origins.of(existing);
+    // The directory may hold other volumes, so nobody is told to empty it for the sake of one disk.
     if (item.source() instanceof PlacementSource.OfBlocks
         && !found.isEmpty()
-        && item.origin().startsWith(found + " ")) {
+        && !found.startsWith(item.origin())) {
       return new PlacementException(
           Reason.IN_THE_WAY,
           name,
-          "was not placed as "
+          "was placed as "
+              + found
+              + ", not as "
               + item.origin()
-              + "; delete this one file if the VM does not need it, or use another name",
+              + ". To keep its data, ask for it as it was placed. Otherwise delete this one file",
           null);
     }
     String what =
@@ -167,55 +164,10 @@ final class FileStager {
         Reason.IN_THE_WAY, name, what + "; use a new directory, or empty this one", null);
   }
 
-  /**
-   * No VM waits for the flush of an empty disk, so a power cut can leave a part of one: a file that
-   * lacks bytes of a new disk, and has no others. A guest's first flush covers the whole file.
-   */
-  private static boolean isPartOf(PlacementSource.OfBlocks blocks, Inode existing)
-      throws IOException {
-    if (existing.size() != 0 && existing.size() != blocks.sizeBytes()) {
-      return false;
-    }
-    TreeMap<Long, ByteBuffer> whole = new TreeMap<>(blocks.data());
-    long missing =
-        whole.values().stream()
-            .mapToLong(
-                part -> IntStream.range(0, part.limit()).filter(i -> part.get(i) != 0).count())
-            .sum();
-    try (RandomAccessFile file = new RandomAccessFile(existing.path().toFile(), "r")) {
-      for (SparseFiles.Data data : SparseFiles.findData(existing.path())) {
-        if (data.bytes() > MAX_EMPTY_DATA_BYTES) {
-          return false;
-        }
-        byte[] bytes = new byte[(int) data.bytes()];
-        file.seek(data.start());
-        file.readFully(bytes);
-        for (int i = 0; i < bytes.length; i++) {
-          if (bytes[i] != 0) {
-            long at = data.start() + i;
-            var part = whole.floorEntry(at);
-            if (part == null
-                || at - part.getKey() >= part.getValue().limit()
-                || part.getValue().get((int) (at - part.getKey())) != bytes[i]) {
-              return false;
-            }
-            missing--;
-          }
-        }
-      }
-    }
-    return missing > 0;
-  }
-
   private Staged stageBlocks(PlacementItem item, PlacementSource.OfBlocks blocks)
       throws IOException {
     Path temp = staging.newFile();
-    try (RandomAccessFile file = new RandomAccessFile(temp.toFile(), "rw")) {
-      file.setLength(blocks.sizeBytes());
-      for (var data : blocks.data().entrySet()) {
-        SparseFiles.write(file.getChannel(), data.getValue().duplicate(), data.getKey());
-      }
-    }
+    EmptyDiskFiles.write(blocks, temp);
     Origins.put(temp, item.origin());
     handOver(temp, access.permissions(), access.owner());
     return new Staged(PlacementMethod.COPIED, temp, blocks.sizeBytes());

@@ -220,7 +220,9 @@ final class UndeleteCommands {
       if (!all && response.getPurged() == 0) {
         throw new CallFailedException(Status.Code.NOT_FOUND, "no deleted asset has the id " + id);
       }
-      return print(response, "purged " + response.getPurged() + " assets");
+      return print(
+          response,
+          "purged " + response.getPurged() + (response.getPurged() == 1 ? " asset" : " assets"));
     }
   }
 }

@@ -207,9 +207,9 @@ final class AssetPlacer {
         && items.stream().anyMatch(item -> item.mode() == PlacementMode.COPY)
         && !warnedOfOwner.getAndSet(true)) {
       log.warn(
-          "A JAILED VM CANNOT OPEN ITS DISK in {}, which belongs to this node's user. Set"
-              + " UNKEY_ASSETMANAGERD_PREPARE_OWNER to the jailer's uid:gid, or send the header"
-              + " Assetmanager-Owner, unless the caller changes the owner itself",
+          "the disks in {} belong to this program's user. If your VMs run as another user, as with"
+              + " the jailer, they cannot open them: set UNKEY_ASSETMANAGERD_PREPARE_OWNER to that"
+              + " uid:gid, or send the header Assetmanager-Owner",
           directory.path());
     }
   }

@@ -1,0 +1,64 @@
+package dev.assetmanagerd.storage.place;
+
+import dev.assetmanagerd.storage.file.SparseFiles;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.TreeMap;
+import java.util.stream.IntStream;
+
+/** Writes empty disks, and recognises one that was written only in part. */
+final class EmptyDiskFiles {
+  private static final int MAX_DATA_BYTES = 32 << 20;
+
+  private EmptyDiskFiles() {}
+
+  static void write(PlacementSource.OfBlocks blocks, Path path) throws IOException {
+    try (RandomAccessFile file = new RandomAccessFile(path.toFile(), "rw")) {
+      file.setLength(blocks.sizeBytes());
+      for (var data : blocks.data().entrySet()) {
+        SparseFiles.write(file.getChannel(), data.getValue().duplicate(), data.getKey());
+      }
+    }
+  }
+
+  /**
+   * No VM waits for the flush of an empty disk, so a power cut can leave a part of one: a file that
+   * lacks bytes of a new disk, and has no others. A guest's first flush covers the whole file.
+   */
+  static boolean isPartOf(PlacementSource.OfBlocks blocks, Inode existing) throws IOException {
+    if (existing.size() != 0 && existing.size() != blocks.sizeBytes()) {
+      return false;
+    }
+    TreeMap<Long, ByteBuffer> whole = new TreeMap<>(blocks.data());
+    long missing =
+        whole.values().stream()
+            .mapToLong(
+                part -> IntStream.range(0, part.limit()).filter(i -> part.get(i) != 0).count())
+            .sum();
+    try (RandomAccessFile file = new RandomAccessFile(existing.path().toFile(), "r")) {
+      for (SparseFiles.Data data : SparseFiles.findData(existing.path())) {
+        if (data.bytes() > MAX_DATA_BYTES) {
+          return false;
+        }
+        byte[] bytes = new byte[(int) data.bytes()];
+        file.seek(data.start());
+        file.readFully(bytes);
+        for (int i = 0; i < bytes.length; i++) {
+          if (bytes[i] != 0) {
+            long at = data.start() + i;
+            var part = whole.floorEntry(at);
+            if (part == null
+                || at - part.getKey() >= part.getValue().limit()
+                || part.getValue().get((int) (at - part.getKey())) != bytes[i]) {
+              return false;
+            }
+            missing--;
+          }
+        }
+      }
+    }
+    return missing > 0;
+  }
+}
