@@ -170,7 +170,7 @@ final class VmHistory {
       throw refused("files: " + problem, name);
     }
     if (!monitor.contains("qemu")) { // a resumed QEMU saves its memory with its state
-      warn(problem + ". QEMU writes none, so name it as the monitor", name);
+      warn(problem + ". With QEMU, nothing is missing: --monitor qemu ends this warning", name);
     }
   }
 

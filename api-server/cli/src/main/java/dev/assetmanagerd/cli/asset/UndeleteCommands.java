@@ -196,7 +196,10 @@ final class UndeleteCommands {
 
   @Command(
       name = "purge",
-      description = "Frees the bytes of deleted assets. They can no longer be undeleted.")
+      description = {
+        "Frees the bytes of deleted assets. They can no longer be undeleted.",
+        "Bytes that a backup needs stay until 'backup forget'."
+      })
   static final class PurgeCommand extends ChangeCommand {
     @Parameters(
         arity = "0..1",
