@@ -377,7 +377,7 @@ final class ContainerImageTest {
       echo "process $(get 7061/dev/shm/pid)"
       qemu-vm save $jails/server; chown nobody $jails/server/{memory,state}
       assetmanagerd set publish $jails/server memory state disk --shared memory --vm server
-      kill $(cat $jails/server/pid)
+      qemu-vm stop $jails/server
       clone=${jails/a1/a2}/server
       assetmanagerd asset prepare vm:server --target $clone --endpoint 127.0.0.1:7193
       MACHINE=pc qemu-vm resume $clone 7063 2>&1 || echo refused

@@ -31,7 +31,7 @@ final class TourTest {
   private static final Duration STOP_MAX = Duration.ofMinutes(1);
 
   private static final List<Integer> PORTS =
-      List.of(8083, 8183, 8283, 8084, 8184, 8284, 9467, 9567, 9667, 8093, 8193, 8583, 8584);
+      List.of(8083, 8183, 8283, 8084, 8184, 8284, 9467, 9567, 9667, 8093, 8193, 8583, 8584, 8593);
 
   @TempDir Path work;
 
