@@ -90,19 +90,16 @@ final class DirectoryRecords {
         .setModifiedNanos(file.modifiedNanos());
   }
 
-  /** A repeated prepare keeps the history, as it keeps the disks. */
-  void prepared(AssetSource.PlacedSet placed, KnownSet set) {
+  /** Looks at the files of a prepare. The result records them, once they are in place. */
+  Runnable preparing(AssetSource.PlacedSet placed, VmFiles directory, KnownSet set) {
     PrepareAssetsRequest request = placed.request();
-    try (VmFiles directory = placement.open(Path.of(request.getTargetPath()))) {
-      Optional<DirectoryRecord> before = placed.isNew() ? Optional.empty() : find(directory);
+    try {
       DirectoryRecord.Builder record =
-          before.isPresent()
-              ? before.get().toBuilder()
-              : begin(directory, request.getTargetPath())
-                  .setPrepared(set)
-                  .setLast(set)
-                  .setHolder(request.getPreparedFor())
-                  .setMonitor(request.getMonitor());
+          begin(directory, request.getTargetPath())
+              .setPrepared(set)
+              .setLast(set)
+              .setHolder(request.getPreparedFor())
+              .setMonitor(request.getMonitor());
       placed.owner().ifPresent(owner -> record.setUid(owner.uid()));
       for (PlacementItem item : placed.items()) {
         var file =
@@ -113,17 +110,42 @@ final class DirectoryRecords {
             && item.source() instanceof PlacementSource.OfFile blob) {
           file.setSecretBlob(blob.path().toString());
         }
-        if (!file.getWritable() || !record.containsPlaced(item.fileName())) {
-          record.putPlaced(item.fileName(), file.build());
-        }
+        record.putPlaced(item.fileName(), file.build());
       }
-      put(record.build());
+      DirectoryRecord fresh = record.build();
+      boolean isNew = directory.isNew(Placement.MANIFEST);
+      return () -> {
+        DirectoryRecord before = isNew ? null : records.get(fresh.getIdentity());
+        put(before == null ? fresh : repeated(before, fresh));
+        countUser(placed);
+      };
     } catch (IOException e) {
-      log.warn(
-          "{} has no history, so its snapshots must name their parent: {}",
-          request.getTargetPath(),
-          e.toString());
+      return () ->
+          log.warn(
+              "{} has no history, so its snapshots must name their parent: {}",
+              request.getTargetPath(),
+              e.toString());
     }
+  }
+
+  /** A repeated prepare keeps the history, as it keeps the disks. */
+  private static DirectoryRecord repeated(DirectoryRecord before, DirectoryRecord fresh) {
+    DirectoryRecord.Builder record = before.toBuilder();
+    if (fresh.hasUid()) {
+      record.setUid(fresh.getUid());
+    }
+    fresh
+        .getPlacedMap()
+        .forEach(
+            (name, file) -> {
+              if (!file.getWritable() || !before.containsPlaced(name)) {
+                record.putPlaced(name, file);
+              }
+            });
+    return record.build();
+  }
+
+  private void countUser(AssetSource.PlacedSet placed) {
     if (placed.owner().isPresent()
         && placed.items().stream().anyMatch(PlacementItem::secret)
         && newUsers.incrementAndGet() % USERS_BETWEEN_SWEEPS == 0) {

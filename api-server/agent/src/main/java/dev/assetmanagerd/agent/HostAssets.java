@@ -17,6 +17,7 @@ import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.set.v1.Variant;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.place.PlacementSource;
+import dev.assetmanagerd.storage.place.VmFiles;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
@@ -179,9 +180,10 @@ record HostAssets(
   }
 
   @Override
-  public void placed(PlacedSet placed) {
-    directories.prepared(
+  public Runnable placing(PlacedSet placed, VmFiles files) {
+    return directories.preparing(
         placed,
+        files,
         placed.set().pending().orElse(null) instanceof Pending pending
             ? pending.entry().getContent()
             : KnownSets.of(placed.set(), placed.variant()));

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.call;
 
+import com.google.common.base.CharMatcher;
 import com.google.protobuf.ProtocolMessageEnum;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
@@ -115,10 +116,10 @@ public final class Fields {
       throw ApiErrors.invalid(
           field, value, "has " + chars + " characters; at most " + maxChars + " are allowed");
     }
-    if (value.codePoints().anyMatch(Character::isISOControl)) {
+    if (CharMatcher.javaIsoControl().matchesAnyOf(value)) {
       throw ApiErrors.invalid(field, value, "must not contain control characters");
     }
-    if (PARENT_SEGMENT.matcher(value).find()) {
+    if (value.contains("..") && PARENT_SEGMENT.matcher(value).find()) {
       throw ApiErrors.invalid(field, value, "must not contain the path segment \"..\"");
     }
     return value;

@@ -1,10 +1,13 @@
 package dev.assetmanagerd.access;
 
+import com.google.common.collect.MapMaker;
 import dev.assetmanagerd.options.Access;
 import dev.assetmanagerd.options.ProtoOptions;
 import io.grpc.MethodDescriptor;
 import io.grpc.protobuf.ProtoMethodDescriptorSupplier;
+import java.util.Collections;
 import java.util.EnumSet;
+import java.util.Map;
 import java.util.Set;
 
 /**
@@ -19,7 +22,15 @@ public record MethodRule(Set<Role> roles, boolean changes, boolean leaderOnly, b
   /** For health and reflection, whose files are not ours. */
   private static final Access OF_GRPC = Access.newBuilder().addRoles(Access.Role.ANY).build();
 
+  /** Each call asks several times. */
+  private static final Map<MethodDescriptor<?, ?>, MethodRule> KNOWN =
+      new MapMaker().weakKeys().makeMap();
+
   public static MethodRule of(MethodDescriptor<?, ?> method) {
+    return KNOWN.computeIfAbsent(method, MethodRule::read);
+  }
+
+  private static MethodRule read(MethodDescriptor<?, ?> method) {
     Access access = Access.getDefaultInstance();
     if (method.getFullMethodName().startsWith("grpc.")) {
       access = OF_GRPC;
@@ -32,6 +43,9 @@ public record MethodRule(Set<Role> roles, boolean changes, boolean leaderOnly, b
           role == Access.Role.ANY ? EnumSet.allOf(Role.class) : Set.of(Role.valueOf(role.name())));
     }
     return new MethodRule(
-        roles, access.getChanges(), access.getLeaderOnly(), !access.getUnsafeToRepeat());
+        Collections.unmodifiableSet(roles),
+        access.getChanges(),
+        access.getLeaderOnly(),
+        !access.getUnsafeToRepeat());
   }
 }

@@ -17,6 +17,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 
 /**
  * Places files into directories that belong to others, by these rules:
@@ -204,20 +205,21 @@ public final class Placement {
   public List<PlacedFile> place(
       Path targetDirectory, List<PlacementItem> items, FileAccess access, BooleanSupplier awaited)
       throws PlacementException {
-    return place(targetDirectory, items, access, awaited, () -> {});
+    return place(targetDirectory, items, access, awaited, files -> {});
   }
 
   /**
    * The same, with a last check.
    *
-   * @param confirm runs when all files are made, and none has its name; if it throws, none appears
+   * @param confirm sees the files when all are made, and none has its name; if it throws, none
+   *     appears
    */
   public List<PlacedFile> place(
       Path targetDirectory,
       List<PlacementItem> items,
       FileAccess access,
       BooleanSupplier awaited,
-      Runnable confirm)
+      Consumer<VmFiles> confirm)
       throws PlacementException {
     checkTarget(targetDirectory);
     TargetNames.check(items);

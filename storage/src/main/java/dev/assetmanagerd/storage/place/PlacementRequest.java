@@ -14,10 +14,14 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.FileTime;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -40,7 +44,7 @@ final class PlacementRequest {
   private final Copier copier;
   private final FileAccess access;
   private final BooleanSupplier awaited;
-  private final Runnable confirm;
+  private final Consumer<VmFiles> confirm;
 
   /** Directories first, outer before inner, then files. */
   private final List<Created> created = new ArrayList<>();
@@ -51,7 +55,7 @@ final class PlacementRequest {
       Copier copier,
       FileAccess access,
       BooleanSupplier awaited,
-      Runnable confirm) {
+      Consumer<VmFiles> confirm) {
     this.confirm = confirm;
     this.roots = roots;
     this.reflink = reflink;
@@ -95,30 +99,47 @@ final class PlacementRequest {
       staged =
           new FileStager(reflink, copier, access, staging)
               .stage(items, real.path(), directory, before);
-      confirm.run();
-      Set<String> present = present(real, items);
-      checkAwaited(real, items, staged, present);
+      Map<String, Path> made = new LinkedHashMap<>();
       for (int i = 0; i < items.size(); i++) {
-        String name = items.get(i).fileName();
-        publish(staged.get(i), real.path().resolve(name), !present.contains(name));
+        Path temp = staged.get(i).temp();
+        if (temp != null) {
+          made.put(items.get(i).fileName(), temp);
+        }
       }
+      publish(real, items, made);
     }
     return staged;
   }
 
-  /** Runs before the first rename, so that either all files are replaced or none. */
-  private void checkAwaited(
-      HeldPath real, List<PlacementItem> items, List<Staged> staged, Set<String> present)
+  /** The confirmation may still be on its way, so all that can comes before it. */
+  private void publish(HeldPath real, List<PlacementItem> items, Map<String, Path> made)
       throws IOException {
-    for (int i = 0; i < items.size(); i++) {
-      String name = items.get(i).fileName();
-      if (staged.get(i).temp() != null && present.contains(name)) {
+    Set<String> present = present(real, items);
+    Map<String, Inode> added = new HashMap<>();
+    for (var file : made.entrySet()) {
+      if (!present.contains(file.getKey())) {
+        added.put(file.getKey(), Inode.read(file.getValue(), Set.of(LinkOption.NOFOLLOW_LINKS)));
+      }
+    }
+    try (VmFiles files = new VmFiles(real, made)) {
+      confirm.accept(files);
+    }
+    // These checks come before the first rename, so that either all files are replaced or none.
+    for (String name : made.keySet()) {
+      if (present.contains(name)) {
         if (!awaited.getAsBoolean()) {
           throw new InterruptedIOException(
               name + " would be replaced, but the caller no longer waits");
         }
         requireNoSet(real, items, name);
-        return;
+      }
+    }
+    for (var file : made.entrySet()) {
+      Path target = real.path().resolve(file.getKey());
+      Files.move(file.getValue(), target, StandardCopyOption.ATOMIC_MOVE);
+      Inode inode = added.get(file.getKey());
+      if (inode != null) {
+        created.add(new Created(target, inode));
       }
     }
   }
@@ -161,17 +182,6 @@ final class PlacementRequest {
           .forEach(names::add);
     }
     return names;
-  }
-
-  private void publish(Staged file, Path target, boolean isNew) throws IOException {
-    if (file.temp() != null) {
-
-      Inode inode = Inode.read(file.temp(), Set.of(LinkOption.NOFOLLOW_LINKS));
-      Files.move(file.temp(), target, StandardCopyOption.ATOMIC_MOVE);
-      if (isNew) {
-        created.add(new Created(target, inode));
-      }
-    }
   }
 
   private static List<PlacedFile> result(

@@ -55,23 +55,28 @@ final class TargetNames {
   }
 
   static void checkName(String name) throws PlacementException {
-    String shown = "file name \"" + printable(name) + "\" ";
+
     if (name.isEmpty() || name.startsWith(".")) {
-      throw invalid(shown + "is empty or begins with a dot");
+      throw invalidName(name, "is empty or begins with a dot");
     }
     if (name.indexOf('/') >= 0 || name.indexOf('\\') >= 0) {
-      throw invalid(shown + "has a separator");
+      throw invalidName(name, "has a separator");
     }
     if (hasControls(name)) {
-      throw invalid(shown + "has a control character");
+      throw invalidName(name, "has a control character");
     }
     if (name.getBytes(StandardCharsets.UTF_8).length > MAX_NAME_BYTES) {
-      throw invalid(shown + "is longer than " + MAX_NAME_BYTES + " bytes");
+      throw invalidName(name, "is longer than " + MAX_NAME_BYTES + " bytes");
     }
   }
 
   private static boolean hasControls(String text) {
-    return text.codePoints().anyMatch(Character::isISOControl);
+    for (int i = 0; i < text.length(); i++) {
+      if (Character.isISOControl(text.charAt(i))) {
+        return true;
+      }
+    }
+    return false;
   }
 
   private static String printable(String text) {
@@ -80,5 +85,9 @@ final class TargetNames {
 
   private static PlacementException invalid(String message) {
     return new PlacementException(Reason.INVALID_NAME, message, null);
+  }
+
+  private static PlacementException invalidName(String name, String rule) {
+    return invalid("file name \"" + printable(name) + "\" " + rule);
   }
 }

@@ -9,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.HexFormat;
+import java.util.Map;
 import java.util.Optional;
 
 /**
@@ -18,8 +19,16 @@ import java.util.Optional;
 public final class VmFiles implements AutoCloseable {
   private final HeldPaths held = new HeldPaths();
   private final HeldPath directory;
+  private final Map<String, Path> staged;
+
+  /** A directory as it will be when these files have their names. The caller keeps holding it. */
+  VmFiles(HeldPath directory, Map<String, Path> staged) {
+    this.directory = directory;
+    this.staged = staged;
+  }
 
   VmFiles(AllowedRoots roots, Path path) throws IOException {
+    staged = Map.of();
     try {
       directory = roots.enter(path, held, null);
       if (directory.path().equals(directory.name())) {
@@ -57,6 +66,11 @@ public final class VmFiles implements AutoCloseable {
         : Files.getAttribute(file.path(), "unix:ino").toString();
   }
 
+  /** Whether the running request has made this file. */
+  public boolean isNew(String name) {
+    return staged.containsKey(name);
+  }
+
   /** Like {@link #file}, but empty if there is no regular file of this name. */
   public Optional<VmFile> find(String name) throws IOException {
     try {
@@ -69,7 +83,8 @@ public final class VmFiles implements AutoCloseable {
   /** Returns a regular file, which is valid until this is closed. */
   public VmFile file(String name) throws IOException {
     TargetNames.checkName(name);
-    HeldPath file = held.add(directory.child(Path.of(name)));
+    Path path = staged.getOrDefault(name, directory.path().resolve(name));
+    HeldPath file = held.add(HeldPath.of(path, directory.name().resolve(name)));
     Inode inode = file.inode();
     if (!inode.isRegularFile()) {
       throw new PlacementException(Reason.IN_THE_WAY, file.name(), "is not a regular file", null);

@@ -183,18 +183,26 @@ final class AssetPlacer {
         .doing(
             "the files are being copied",
             () -> placement.copies().map(ready -> ready.timeLeft(contents)).orElse(Duration.ZERO));
-    List<PlacedFile> placed = directory.place(items, awaited, call.confirm());
+    List<Runnable> afterwards = new ArrayList<>();
+    List<PlacedFile> placed =
+        directory.place(
+            items,
+            awaited,
+            made -> {
+              if (layout.chosen.isPresent()) {
+                var set =
+                    new AssetSource.PlacedSet(
+                        call.request(),
+                        directory.owner(),
+                        layout.chosen.get().getKey(),
+                        layout.chosen.get().getValue(),
+                        items.subList(0, 1 + assets.size() + layout.emptyDisks.size()));
+                afterwards.add(cluster.placing(set, made));
+              }
+              call.confirm().run();
+            });
     counters.placed(placed);
-    if (layout.chosen.isPresent()) {
-      cluster.placed(
-          new AssetSource.PlacedSet(
-              call.request(),
-              directory.owner(),
-              layout.chosen.get().getKey(),
-              layout.chosen.get().getValue(),
-              placed.get(0).method() != PlacementMethod.UNCHANGED,
-              items.subList(0, 1 + assets.size() + layout.emptyDisks.size())));
-    }
+    afterwards.forEach(Runnable::run);
     int wanted = call.scope().prepare().ahead().orElse(options.ahead());
     for (int i = 0; i < assets.size(); i++) {
       PlacementMethod method = placed.get(layout.manifest.isPresent() ? i + 1 : i).method();

@@ -17,6 +17,7 @@ import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.place.FileOwner;
 import dev.assetmanagerd.storage.place.PlacementItem;
 import dev.assetmanagerd.storage.place.PlacementSource;
+import dev.assetmanagerd.storage.place.VmFiles;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -134,7 +135,6 @@ public interface AssetSource {
   /**
    * A set in a VM's directory.
    *
-   * @param isNew false if an earlier call has placed it
    * @param items the files of the VM, without metadata
    */
   record PlacedSet(
@@ -142,7 +142,6 @@ public interface AssetSource {
       Optional<FileOwner> owner,
       Found set,
       Variant variant,
-      boolean isNew,
       List<PlacementItem> items) {}
 
   /**
@@ -153,8 +152,13 @@ public interface AssetSource {
     return Optional.empty();
   }
 
-  /** Is called before the caller learns that a set is in place. */
-  default void placed(PlacedSet placed) {}
+  /**
+   * Sees the files of a set before they get their names. The result runs once they have them,
+   * before the caller gets its answer.
+   */
+  default Runnable placing(PlacedSet placed, VmFiles files) {
+    return () -> {};
+  }
 
   /** Returns the id of the snapshot that vm:NAME stands for. */
   default String newest(CallScope scope, String reference) {

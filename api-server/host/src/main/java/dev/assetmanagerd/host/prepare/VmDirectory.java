@@ -9,6 +9,7 @@ import dev.assetmanagerd.storage.place.PlacedFile;
 import dev.assetmanagerd.storage.place.Placement;
 import dev.assetmanagerd.storage.place.PlacementException;
 import dev.assetmanagerd.storage.place.PlacementItem;
+import dev.assetmanagerd.storage.place.VmFiles;
 import io.grpc.StatusRuntimeException;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
@@ -16,6 +17,7 @@ import java.nio.file.attribute.PosixFilePermission;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 
 /** The directory of one call's VM, and who gets the writable files in it. */
 public final class VmDirectory {
@@ -51,8 +53,9 @@ public final class VmDirectory {
         && !access.permissions().contains(PosixFilePermission.OTHERS_WRITE);
   }
 
-  /** See {@link Placement#place(Path, List, FileAccess, BooleanSupplier, Runnable)}. */
-  List<PlacedFile> place(List<PlacementItem> items, BooleanSupplier awaited, Runnable confirm) {
+  /** See {@link Placement#place(Path, List, FileAccess, BooleanSupplier, Consumer)}. */
+  List<PlacedFile> place(
+      List<PlacementItem> items, BooleanSupplier awaited, Consumer<VmFiles> confirm) {
     try {
       return placement.place(path, items, access, awaited, confirm);
     } catch (PlacementException e) {
