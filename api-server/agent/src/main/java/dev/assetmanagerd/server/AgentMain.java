@@ -1,6 +1,7 @@
 package dev.assetmanagerd.server;
 
 import dev.assetmanagerd.process.Logging;
+import org.slf4j.LoggerFactory;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.CommandSpec;
 
@@ -11,9 +12,19 @@ public final class AgentMain {
   public static void main(String[] arguments) {
     Logging.silenceLibraries();
     HeapTrimmer.start();
-    System.exit(
-        new CommandLine(CommandSpec.create().name("assetmanagerd"))
-            .addSubcommand(new AgentCommand())
-            .execute(arguments));
+    // No class archive holds the parser of options, so the usual start does without it.
+    int exitCode = DaemonCommand.EXIT_FAILED;
+    try {
+      exitCode = arguments.length == 1 ? new AgentCommand().call() : withOptions(arguments);
+    } catch (RuntimeException e) { // other threads would keep the process alive
+      LoggerFactory.getLogger(AgentMain.class).error("the agent has failed", e);
+    }
+    System.exit(exitCode);
+  }
+
+  private static int withOptions(String[] arguments) {
+    return new CommandLine(CommandSpec.create().name("assetmanagerd"))
+        .addSubcommand(new AgentCommand())
+        .execute(arguments);
   }
 }
