@@ -162,6 +162,9 @@ class LauncherTest {
       }
     }
     assertThat(launch(Map.of(), "upload").get(0)).contains("/client-");
+    for (String transfer : List.of("asset upload", "set download")) {
+      assertThat(launch(Map.of(), transfer).get(0)).contains("-XX:-AOTReplayTraining");
+    }
     run(
         Map.of(),
         "touch \"${client/client/agent}\"; echo lib/own.jar >api-server/target/lib/agent.classpath");
