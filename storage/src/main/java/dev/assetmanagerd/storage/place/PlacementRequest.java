@@ -111,19 +111,18 @@ final class PlacementRequest {
     return staged;
   }
 
-  /** The confirmation may still be on its way, so all that can comes before it. */
   private void publish(HeldPath real, List<PlacementItem> items, Map<String, Path> made)
       throws IOException {
-    Set<String> present = present(real, items);
     Map<String, Inode> added = new HashMap<>();
     for (var file : made.entrySet()) {
-      if (!present.contains(file.getKey())) {
-        added.put(file.getKey(), Inode.read(file.getValue(), Set.of(LinkOption.NOFOLLOW_LINKS)));
-      }
+      added.put(file.getKey(), Inode.read(file.getValue(), Set.of(LinkOption.NOFOLLOW_LINKS)));
     }
     try (VmFiles files = new VmFiles(real, made)) {
       confirm.accept(files);
     }
+    // The confirmation can take seconds, in which another process may have placed the files.
+    Set<String> present = present(real, items);
+    added.keySet().removeAll(present);
     // These checks come before the first rename, so that either all files are replaced or none.
     for (String name : made.keySet()) {
       if (present.contains(name)) {

@@ -11,6 +11,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import dev.assetmanagerd.storage.file.Reflink;
 import dev.assetmanagerd.storage.place.PlacementException.Reason;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
@@ -29,6 +30,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -166,6 +168,27 @@ class PlacementTest {
     assertThatThrownBy(() -> placement.place(target, more, FileAccess.DEFAULT, () -> false))
         .hasMessageContaining("rootfs.ext4");
     assertThat(names()).as("none of them, or all").containsExactly("rootfs.ext4");
+  }
+
+  @Test
+  void abandonedRequestKeepsAFileThatAppearsDuringItsConfirmation() {
+    Path file = target.resolve("rootfs.ext4");
+    byte[] ofAGuest = content(2);
+    Consumer<VmFiles> otherProcess =
+        files -> {
+          try {
+            Files.write(file, ofAGuest);
+          } catch (IOException e) {
+            throw new UncheckedIOException(e);
+          }
+        };
+    List<PlacementItem> items = List.of(item("rootfs.ext4", COPY));
+
+    assertThatThrownBy(
+            () -> placement.place(target, items, FileAccess.DEFAULT, () -> false, otherProcess))
+        .hasMessageContaining("rootfs.ext4");
+
+    assertThat(file).hasBinaryContent(ofAGuest);
   }
 
   @Test
