@@ -236,13 +236,18 @@ public final class ServiceFixture implements AutoCloseable {
     copies = new ReadyCopies(List.of(vmRoot));
     blobs = SharedDirectoryBlobStore.open(blobDirectory, "n1");
     builds = TestBuilds.waiters(registry, automaticBuilds);
+    // The default directories may hold the files of a node that is installed on this machine.
+    Map<String, String> own = new HashMap<>(options);
+    own.putIfAbsent("CACHE_DIR", directory.resolve("node-cache").toString());
+    own.putIfAbsent("DATA_DIR", directory.resolve("node-data").toString());
+    NodeConfig config = config(own);
     module =
         new TestFeatures(
             new TestContext(
                 registry, Duration.ofSeconds(10), executor, new RegistryClock(), failPoints),
             new AssetFeature.Inputs(
-                config(options),
-                config(options).storage().assets(),
+                config,
+                config.storage().assets(),
                 registry,
                 storeSeenByService.apply(blobs),
                 otherBlobs,
@@ -251,7 +256,7 @@ public final class ServiceFixture implements AutoCloseable {
                         blobs.parts(), Optional::empty, UPLOAD_TTL, PART_BYTES, UPLOAD_LIMITS)),
                 new Placement(List.of(vmRoot), Clock.systemUTC(), copies),
                 builds,
-                signatures(config(options))));
+                signatures(config)));
     module.leadershipListener().onLeaderReady(LEADER_TERM);
     NettyServerBuilder builder =
         NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))
