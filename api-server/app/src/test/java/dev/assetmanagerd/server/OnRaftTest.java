@@ -291,7 +291,7 @@ class OnRaftTest {
               new TestContext(
                   raft, Duration.ofSeconds(30), executor, Clock.systemUTC(), FailPoints.off()),
               new AssetFeature.Inputs(
-                  ServiceFixture.config(Map.of()),
+                  ServiceFixture.config(directory, Map.of()),
                   ServiceFixture.config(Map.of()).storage().assets(),
                   raft,
                   blobs,

@@ -236,11 +236,7 @@ public final class ServiceFixture implements AutoCloseable {
     copies = new ReadyCopies(List.of(vmRoot));
     blobs = SharedDirectoryBlobStore.open(blobDirectory, "n1");
     builds = TestBuilds.waiters(registry, automaticBuilds);
-    // The default directories may hold the files of a node that is installed on this machine.
-    Map<String, String> own = new HashMap<>(options);
-    own.putIfAbsent("CACHE_DIR", directory.resolve("node-cache").toString());
-    own.putIfAbsent("DATA_DIR", directory.resolve("node-data").toString());
-    NodeConfig config = config(own);
+    NodeConfig config = config(directory, options);
     module =
         new TestFeatures(
             new TestContext(
@@ -298,6 +294,14 @@ public final class ServiceFixture implements AutoCloseable {
     } catch (ConfigurationException e) {
       throw new AssertionError(e);
     }
+  }
+
+  /** The same with its own directories. The default ones may hold another node's files. */
+  public static NodeConfig config(Path directory, Map<String, String> options) {
+    Map<String, String> all = new HashMap<>(options);
+    all.putIfAbsent("CACHE_DIR", directory.resolve("node-cache").toString());
+    all.putIfAbsent("DATA_DIR", directory.resolve("node-data").toString());
+    return config(all);
   }
 
   /** Makes this node lead in another term. */
