@@ -504,6 +504,13 @@ public final class TestCluster implements AutoCloseable {
   }
 
   private boolean atOnePosition(List<NodeStatus> statuses) {
+    for (NodeStatus status : statuses) {
+      // A node reads its applied index before it hashes, so waiting cannot mend this.
+      if (!status.getStateHash().isEmpty()
+          && status.getStateHashIndex() < status.getAppliedIndex()) {
+        throw new AssertionError("the registry is behind what the node has applied: " + status);
+      }
+    }
     return statuses.size() == responsive().size()
         && statuses.stream().noneMatch(status -> status.getStateHash().isEmpty())
         && statuses.stream().map(NodeStatus::getStateHashIndex).distinct().count() == 1;
