@@ -2,6 +2,16 @@ package dev.assetmanagerd.agent;
 
 import dev.assetmanagerd.access.MethodRule;
 import dev.assetmanagerd.access.Role;
+import dev.assetmanagerd.agent.catalog.ClusterAssets;
+import dev.assetmanagerd.agent.catalog.NewestAssets;
+import dev.assetmanagerd.agent.catalog.OfflineAnswers;
+import dev.assetmanagerd.agent.catalog.RecentAnswers;
+import dev.assetmanagerd.agent.cluster.Cluster;
+import dev.assetmanagerd.agent.cluster.Nodes;
+import dev.assetmanagerd.agent.cluster.StreamForwarding;
+import dev.assetmanagerd.agent.cluster.UnaryForwarding;
+import dev.assetmanagerd.agent.lease.HostLeases;
+import dev.assetmanagerd.agent.snapshot.Snapshots;
 import dev.assetmanagerd.api.v1.AcquireAssetRequest;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;

@@ -2,6 +2,28 @@ package dev.assetmanagerd.agent;
 
 import com.google.common.base.Ascii;
 import com.google.common.collect.Sets;
+import dev.assetmanagerd.agent.catalog.ChangeFollower;
+import dev.assetmanagerd.agent.catalog.ClusterAssets;
+import dev.assetmanagerd.agent.catalog.NewestAssets;
+import dev.assetmanagerd.agent.catalog.OfflineAnswers;
+import dev.assetmanagerd.agent.catalog.OfflineCatalog;
+import dev.assetmanagerd.agent.catalog.RecentAnswers;
+import dev.assetmanagerd.agent.catalog.StateFile;
+import dev.assetmanagerd.agent.cluster.Cluster;
+import dev.assetmanagerd.agent.cluster.Nodes;
+import dev.assetmanagerd.agent.cluster.UnaryForwarding;
+import dev.assetmanagerd.agent.image.BlobSources;
+import dev.assetmanagerd.agent.image.HostImages;
+import dev.assetmanagerd.agent.image.Reporter;
+import dev.assetmanagerd.agent.lease.HostLeases;
+import dev.assetmanagerd.agent.lease.LeaseQueue;
+import dev.assetmanagerd.agent.settings.AgentSettings;
+import dev.assetmanagerd.agent.snapshot.DirectoryRecords;
+import dev.assetmanagerd.agent.snapshot.HostAssets;
+import dev.assetmanagerd.agent.snapshot.SnapshotJournal;
+import dev.assetmanagerd.agent.snapshot.SnapshotPublisher;
+import dev.assetmanagerd.agent.snapshot.Snapshots;
+import dev.assetmanagerd.agent.snapshot.UploadQueue;
 import dev.assetmanagerd.agent.v1.BlobServiceGrpc;
 import dev.assetmanagerd.agent.v1.ReportResponse;
 import dev.assetmanagerd.api.v1.Asset;
@@ -11,12 +33,12 @@ import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.host.prepare.Preparation;
+import dev.assetmanagerd.manifest.HostFacts;
 import dev.assetmanagerd.node.v1.ReadCachedBlobChunk;
 import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
 import dev.assetmanagerd.prefetch.v1.Agent;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.process.ProgramVersion;
-import dev.assetmanagerd.set.HostFacts;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.PinnedBlobs;
@@ -183,9 +205,8 @@ public final class HostAgent {
 
     ThreadPoolExecutor fetchers = with.threads(Threads.unqueued("asset-fetch-%d", FETCH_THREADS));
     fetchers.setRejectedExecutionHandler(new ThreadPoolExecutor.CallerRunsPolicy());
-    SnapshotUploads uploads =
-        with.closed(
-            new SnapshotUploads(assets, journal, leaseQueue, with.failPoints(), with.meters()));
+    UploadQueue uploads =
+        with.closed(new UploadQueue(assets, journal, leaseQueue, with.failPoints(), with.meters()));
     Preparation preparation =
         new Preparation(
             new HostAssets(assets, journal, uploads, directories),

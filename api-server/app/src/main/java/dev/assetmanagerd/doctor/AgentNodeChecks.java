@@ -1,6 +1,6 @@
 package dev.assetmanagerd.doctor;
 
-import dev.assetmanagerd.agent.AgentSettings;
+import dev.assetmanagerd.agent.settings.AgentSettings;
 import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
 import dev.assetmanagerd.agent.v1.DescribeAssetsRequest;
 import dev.assetmanagerd.call.CallHeaders;

@@ -6,7 +6,7 @@ import com.google.common.hash.Hashing;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
-import dev.assetmanagerd.set.Manifests;
+import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.set.v1.AwaitSnapshotRequest;
 import dev.assetmanagerd.set.v1.CreateSetResponse;
 import dev.assetmanagerd.set.v1.GetSetRequest;

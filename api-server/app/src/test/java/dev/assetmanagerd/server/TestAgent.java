@@ -3,7 +3,7 @@ package dev.assetmanagerd.server;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
-import dev.assetmanagerd.agent.StateFile;
+import dev.assetmanagerd.agent.catalog.StateFile;
 import dev.assetmanagerd.agent.v1.AgentState;
 import dev.assetmanagerd.config.AgentConfig;
 import dev.assetmanagerd.process.FailPoints;

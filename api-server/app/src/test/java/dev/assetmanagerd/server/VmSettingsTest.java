@@ -5,11 +5,11 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
+import dev.assetmanagerd.manifest.SettingsFile;
 import dev.assetmanagerd.pull.Busybox;
 import dev.assetmanagerd.rootfs.Ext4Writer;
 import dev.assetmanagerd.rootfs.TestLayer;
 import dev.assetmanagerd.rootfs.TestShell;
-import dev.assetmanagerd.set.SettingsFile;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;

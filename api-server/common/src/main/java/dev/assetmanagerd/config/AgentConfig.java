@@ -1,6 +1,6 @@
 package dev.assetmanagerd.config;
 
-import dev.assetmanagerd.agent.AgentSettings;
+import dev.assetmanagerd.agent.settings.AgentSettings;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.file.Files;

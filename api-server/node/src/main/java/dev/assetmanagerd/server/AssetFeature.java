@@ -24,12 +24,13 @@ import dev.assetmanagerd.host.prepare.CopiesAhead;
 import dev.assetmanagerd.host.prepare.Preparation;
 import dev.assetmanagerd.lease.Leasing;
 import dev.assetmanagerd.lease.WorkingLeases;
+import dev.assetmanagerd.manifest.HostFacts;
 import dev.assetmanagerd.prepare.CacheCleanup;
 import dev.assetmanagerd.prepare.RegistryAssets;
 import dev.assetmanagerd.prepare.RegistryContent;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.raft.ReplicatedRegistry;
-import dev.assetmanagerd.set.HostFacts;
+import dev.assetmanagerd.set.SetService;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.place.Placement;
 import dev.assetmanagerd.storage.place.ReadyCopies;
@@ -113,7 +114,6 @@ record AssetFeature(
                 calls,
                 assets,
                 in.transfers(),
-                config.leases(),
                 blobs,
                 files,
                 indexes,
@@ -160,6 +160,9 @@ record AssetFeature(
     node.serve(dev.assetmanagerd.api.v1.AssetManagerServiceGrpc.bindService(service));
     node.serve(dev.assetmanagerd.api.deploy.v1.AssetManagerServiceGrpc.bindService(service));
     transfers.services().forEach(node::serve);
+    node.serve(
+        SetService.bind(
+            calls, transfers.intake(), assets, config.leases(), in.signatures(), node.clock()));
     transfers.registerMetrics(node.meters());
     return new AssetFeature(files, indexes, content, access, transfers, ahead, source, preparation);
   }

@@ -63,7 +63,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>The spool file stays until the end: each attempt puts a second link to it.
  */
-final class BlobPublisher {
+public final class BlobPublisher {
   private static final Logger log = LoggerFactory.getLogger(BlobPublisher.class);
 
   private static final Backoff BACKOFF = Backoff.ofMillis(20, 500);
@@ -101,7 +101,7 @@ final class BlobPublisher {
   }
 
   /** Complete, verified bytes that can be put more than once. */
-  interface Content {
+  public interface Content {
     long sizeBytes();
 
     Sha256 digest();
@@ -162,14 +162,14 @@ final class BlobPublisher {
   }
 
   /** Returns the bytes of a spool file. Putting them leaves the file in place. */
-  Content spooled(SpooledFile file) {
+  public Content spooled(SpooledFile file) {
     return spooled(file, false);
   }
 
   /**
    * @param secret whether other users of a directory must not read the blob
    */
-  Content spooled(SpooledFile file, boolean secret) {
+  public Content spooled(SpooledFile file, boolean secret) {
     return new Content() {
       @Override
       public long sizeBytes() {
@@ -278,12 +278,12 @@ final class BlobPublisher {
     return registered.getAsset();
   }
 
-  Content once(Content bytes) {
+  public Content once(Content bytes) {
     return new PutOnce(bytes);
   }
 
   /** Stores bytes and registers them. */
-  interface Attempt {
+  public interface Attempt {
     Outcome run() throws IOException;
   }
 
@@ -291,7 +291,7 @@ final class BlobPublisher {
    * @param deadline limits the pauses between attempts. The time that the store needs does not
    *     count
    */
-  AssetRegistered retry(Deadline deadline, Attempt attempt) throws IOException {
+  public AssetRegistered retry(Deadline deadline, Attempt attempt) throws IOException {
     long leftMillis = deadline.timeRemaining(TimeUnit.MILLISECONDS);
     for (int retries = 0; ; retries++) {
       long pauseMillis = BACKOFF.pause(retries).toMillis();
@@ -314,7 +314,7 @@ final class BlobPublisher {
   }
 
   /** Refuses an id that is in use before anything is published. */
-  void checkId(Asset asset, Deadline deadline) {
+  public void checkId(Asset asset, Deadline deadline) {
     if (asset.getId().isEmpty()) {
       return;
     }
@@ -348,8 +348,8 @@ final class BlobPublisher {
   }
 
   /** Stores the bytes under a reservation, and returns the command that registers them. */
-  RegisterAsset.Builder put(CallScope scope, Asset asset, List<ByteString> toStore, Content bytes)
-      throws IOException {
+  public RegisterAsset.Builder put(
+      CallScope scope, Asset asset, List<ByteString> toStore, Content bytes) throws IOException {
     StoreInUse store = settings.store().get();
     Asset recorded = store.record(asset);
     BlobReserved reserved = reserve(scope, recorded, registry.deadlineAfterTransfer());
@@ -364,7 +364,7 @@ final class BlobPublisher {
         .setSparseDigest(bytes.sparseDigest());
   }
 
-  Outcome register(CallScope scope, Command.Builder command, QuotaReservation room) {
+  public Outcome register(CallScope scope, Command.Builder command, QuotaReservation room) {
     Outcome outcome =
         registry.proposeRawAndWait(scope, scope.keyed(command), registry.deadlineAfterTransfer());
     failPoints.hit(FailPoint.UPLOAD_AFTER_REGISTER);
@@ -414,7 +414,7 @@ final class BlobPublisher {
     }
   }
 
-  boolean isThere(String location, long sizeBytes) throws IOException {
+  public boolean isThere(String location, long sizeBytes) throws IOException {
     Optional<BlobStat> stat = reader.stat(location);
     return stat.isPresent() && stat.get().sizeBytes() == sizeBytes;
   }

@@ -26,7 +26,7 @@ import org.slf4j.LoggerFactory;
  * messages are handled, and memory use does not depend on their number. The call ends only once,
  * even if several events end it at the same time.
  */
-final class InboundStream<Q, S> implements StreamObserver<Q> {
+public final class InboundStream<Q, S> implements StreamObserver<Q> {
   private static final Logger log = LoggerFactory.getLogger(InboundStream.class);
 
   /** For all streams together. */
@@ -36,7 +36,7 @@ final class InboundStream<Q, S> implements StreamObserver<Q> {
   private static final int LARGE_BYTES = 512 << 10;
 
   /** Handles the messages of one call. Its methods are never called at the same time. */
-  interface Handler<Q, S> {
+  public interface Handler<Q, S> {
     void take(Q message) throws IOException;
 
     /** Called after the last message; returns the response. Blocks. */

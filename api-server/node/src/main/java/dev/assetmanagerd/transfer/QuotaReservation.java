@@ -4,7 +4,7 @@ package dev.assetmanagerd.transfer;
  * The room that an upload has reserved in quotas. For one thread at a time; the methods may wait
  * for the cluster.
  */
-interface QuotaReservation extends AutoCloseable {
+public interface QuotaReservation extends AutoCloseable {
   /** For uploads that no quota applies to, or whose room is reserved under the upload's own id. */
   QuotaReservation UNLIMITED =
       new QuotaReservation() {

@@ -13,11 +13,9 @@ import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.host.files.SignatureCheck;
-import dev.assetmanagerd.lease.LeaseLimits;
 import dev.assetmanagerd.lease.WorkingLeases;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.quota.v1.QuotaServiceGrpc;
-import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.Spool;
 import dev.assetmanagerd.storage.index.ByteCounts;
@@ -30,6 +28,7 @@ import java.security.SecureRandom;
 import java.time.Clock;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.ScheduledExecutorService;
 
@@ -46,6 +45,7 @@ public final class TransferModule implements AutoCloseable {
   private final ExecutorService completing;
   private final UploadChunks.Shared chunks;
   private final ByteCounts downloaded = new ByteCounts();
+  private final BlobPublisher publisher;
   private final Uploads uploads;
   private final UploadWrites writes;
   private final Downloads downloads;
@@ -64,7 +64,6 @@ public final class TransferModule implements AutoCloseable {
       RegistryAccess registry,
       AssetSettings assets,
       TransferSettings settings,
-      LeaseLimits leases,
       BlobStore blobs,
       AssetFiles files,
       AssetIndexes indexes,
@@ -79,7 +78,7 @@ public final class TransferModule implements AutoCloseable {
     this.partThreads = Threads.pool("asset-part-%d", limits.maxRunning());
     this.downloadThreads = Threads.pool("asset-download-%d", MAX_DOWNLOADS);
     this.completing = Threads.unqueued("asset-complete-%d", limits.maxRunning());
-    BlobPublisher publisher =
+    this.publisher =
         new BlobPublisher(
             registry, blobs, blobs, signatures, assets, limits.reservation(), failPoints);
     Ulids ids = new Ulids(new SecureRandom());
@@ -123,22 +122,22 @@ public final class TransferModule implements AutoCloseable {
                     writes,
                     completion,
                     completing)),
-            SetServiceGrpc.bindService(
-                new SetService(
-                    new SetDraft.Shared(
-                        registry,
-                        uploads,
-                        publisher,
-                        assets,
-                        leases,
-                        signatures,
-                        () -> ids.next(clock.millis())),
-                    chunks,
-                    completing)),
             QuotaServiceGrpc.bindService(new QuotaService(registry)));
   }
 
-  /** The services for transfers, sets and quotas. */
+  /**
+   * What other services need to receive files.
+   *
+   * @param threads wait for the store; may refuse a call
+   */
+  public record Intake(
+      Uploads uploads, UploadChunks.Shared chunks, BlobPublisher publisher, Executor threads) {}
+
+  public Intake intake() {
+    return new Intake(uploads, chunks, publisher, completing);
+  }
+
+  /** The services for transfers and quotas. */
   public List<ServerServiceDefinition> services() {
     return services;
   }

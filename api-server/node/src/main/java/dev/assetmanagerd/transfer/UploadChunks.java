@@ -26,10 +26,10 @@ import org.jspecify.annotations.Nullable;
  * Unpacks and counts the chunks of one upload stream, and reads its base. Every role that uploads
  * may download, so a base tells the caller nothing new. For one thread at a time.
  */
-final class UploadChunks implements Closeable {
+public final class UploadChunks implements Closeable {
 
   /** What all uploads of a node share. */
-  record Shared(
+  public record Shared(
       RegistryAccess registry, AssetFiles files, Duration fetchTimeout, ByteCounts counts) {}
 
   private record Base(String id, String checksum, SparseReader file)
@@ -72,18 +72,18 @@ final class UploadChunks implements Closeable {
   private final Shared shared;
   private @Nullable Base base;
 
-  UploadChunks(Shared shared) {
+  public UploadChunks(Shared shared) {
     this.shared = shared;
   }
 
-  Unpacker plain(ByteString chunk) {
+  public Unpacker plain(ByteString chunk) {
     return counted(new Unpacker(chunk));
   }
 
   /**
    * @param verified whether the client has announced a digest
    */
-  Unpacker packed(PackedChunk chunk, boolean verified) throws IOException {
+  public Unpacker packed(PackedChunk chunk, boolean verified) throws IOException {
     String id = chunk.getBaseId();
     if (id.isEmpty()) {
       return counted(new Unpacker(chunk, null));
@@ -102,7 +102,7 @@ final class UploadChunks implements Closeable {
   }
 
   /** Empty if no chunk had a base. */
-  String baseChecksum() {
+  public String baseChecksum() {
     return base == null ? "" : base.checksum();
   }
 

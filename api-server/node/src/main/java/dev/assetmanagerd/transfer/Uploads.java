@@ -25,7 +25,7 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /** The running uploads on this node that consist of one stream. Thread-safe. */
-final class Uploads implements AutoCloseable {
+public final class Uploads implements AutoCloseable {
   private final AssetSettings settings;
   private final String nodeId;
   private final BlobWriter blobs;
@@ -57,12 +57,12 @@ final class Uploads implements AutoCloseable {
             "uploads", limits.maxRunning(), limits.idleTimeout(), executor, scheduler);
   }
 
-  StreamObserver<UploadAssetRequest> start(
+  public StreamObserver<UploadAssetRequest> start(
       StreamObserver<UploadAssetResponse> response, UploadChunks chunks) {
     return start(response, () -> new UploadCall(this, CallScope.current(), chunks));
   }
 
-  <Q, S> StreamObserver<Q> start(
+  public <Q, S> StreamObserver<Q> start(
       StreamObserver<S> response, Supplier<InboundStream.Handler<Q, S>> handler) {
     try {
       return streams.start(handler.get(), (ServerCallStreamObserver<S>) response);
@@ -80,16 +80,16 @@ final class Uploads implements AutoCloseable {
   }
 
   /** Reserves room in quotas; throws if there is none. */
-  QuotaReservation openRoom(CallScope scope, Asset wanted) {
+  public QuotaReservation openRoom(CallScope scope, Asset wanted) {
     return quotas.open(scope, wanted);
   }
 
   /** The same under an id. A reservation with that id is taken over. */
-  QuotaReservation openRoom(CallScope scope, Asset wanted, String id) {
+  public QuotaReservation openRoom(CallScope scope, Asset wanted, String id) {
     return quotas.open(scope, wanted, id);
   }
 
-  Spool openSpool() throws IOException {
+  public Spool openSpool() throws IOException {
     return Spool.open(blobs, nodeId, settings.maxBytes(), executor);
   }
 

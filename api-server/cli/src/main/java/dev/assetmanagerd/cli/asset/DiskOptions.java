@@ -14,7 +14,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.TypeConversionException;
 
 /** Options that say how a VM gets its files. */
-final class DiskOptions {
+public final class DiskOptions {
   @Option(
       names = "--shared",
       paramLabel = "NAME",
@@ -67,7 +67,7 @@ final class DiskOptions {
   }
 
   /** Returns the files of a set as these options change them, sorted by name. */
-  List<SetFile> applyTo(List<SetFile> given) {
+  public List<SetFile> applyTo(List<SetFile> given) {
     List<SetFile> files = new ArrayList<>(given);
     for (Disk disk : all()) {
       String name = disk.getName();

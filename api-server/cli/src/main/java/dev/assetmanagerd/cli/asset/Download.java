@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param checksum the SHA-256 that the bytes must have; if empty, the node's word counts
  */
-record Download(
+public record Download(
     String id,
     long offset,
     long length,
@@ -38,7 +38,7 @@ record Download(
     PrintWriter err) {
   /** Returns what was written. */
   @CanIgnoreReturnValue
-  DownloadHeader to(OutputFile target, NodeClient client) throws IOException {
+  public DownloadHeader to(OutputFile target, NodeClient client) throws IOException {
     try (DownloadSink sink = new DownloadSink(target, isWhole())) {
       Asset asset = client.read(new Transfer(sink, target, target.isRegular())::run);
       boolean right = isRight(sink, asset);

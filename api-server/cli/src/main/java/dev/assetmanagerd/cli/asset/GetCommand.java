@@ -16,10 +16,12 @@ import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.lease.v1.Lease;
 import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
 import dev.assetmanagerd.lease.v1.ListLeasesRequest;
+import dev.assetmanagerd.manifest.SetContent;
 import dev.assetmanagerd.prefetch.v1.LocateAssetRequest;
 import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
-import dev.assetmanagerd.set.SetContent;
+import dev.assetmanagerd.set.v1.GetSetRequest;
 import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -113,7 +115,12 @@ final class GetCommand extends RemoteCommand {
   /** A line for each variant. */
   private static List<String> files(NodeClient client, Asset set) {
     return Lists.transform(
-        SetCommands.get(client, set.getId()).getManifest().getVariantsList(),
+        client
+            .read(
+                SetServiceGrpc.getGetSetMethod(),
+                GetSetRequest.newBuilder().setId(set.getId()).build())
+            .getManifest()
+            .getVariantsList(),
         variant -> String.join(", ", Lists.transform(variant.getFilesList(), SetFile::getName)));
   }
 

@@ -25,7 +25,7 @@ import picocli.CommandLine.Parameters;
 
 /** {@code asset list}. */
 @Command(name = "list", description = "Lists and searches assets, the newest first.")
-final class ListCommand extends PagedCommand {
+public final class ListCommand extends PagedCommand {
   @Parameters(
       paramLabel = "WORD",
       description =

@@ -12,7 +12,7 @@ import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.cli.lease.LeaseCommands;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
-import dev.assetmanagerd.set.SettingsFile;
+import dev.assetmanagerd.manifest.SettingsFile;
 import io.grpc.Channel;
 import io.grpc.Metadata;
 import io.grpc.Status;

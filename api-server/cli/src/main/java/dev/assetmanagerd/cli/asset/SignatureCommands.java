@@ -28,8 +28,9 @@ import picocli.CommandLine.Parameters;
 import picocli.CommandLine.TypeConversionException;
 
 /** The commands of {@code asset} that list, add, remove and verify signatures. */
-final class SignatureCommands {
-  static final String FORMS = "A Sigstore bundle, or an ECDSA or Ed25519 signature of the SHA-256.";
+public final class SignatureCommands {
+  public static final String FORMS =
+      "A Sigstore bundle, or an ECDSA or Ed25519 signature of the SHA-256.";
 
   private SignatureCommands() {}
 
@@ -38,7 +39,7 @@ final class SignatureCommands {
   }
 
   /** Reads a signature file. */
-  static final class Signatures implements ITypeConverter<ByteString> {
+  public static final class Signatures implements ITypeConverter<ByteString> {
     /** More than a node accepts. It keeps an image that was named by mistake out of memory. */
     private static final int MAX_BYTES = 64 << 10;
 

@@ -26,7 +26,8 @@ import java.util.concurrent.FutureTask;
  * @param sparse whether the digest is the sparse one, and not the SHA-256
  * @param reading runs while the command connects
  */
-record UploadedFile(Path path, BasicFileAttributes before, boolean sparse, Future<String> reading) {
+public record UploadedFile(
+    Path path, BasicFileAttributes before, boolean sparse, Future<String> reading) {
   /**
    * @param needsChecksum whether only the SHA-256 will do
    */
@@ -39,7 +40,7 @@ record UploadedFile(Path path, BasicFileAttributes before, boolean sparse, Futur
     return new UploadedFile(path, before, sparse, reading);
   }
 
-  static String sha256(Path path) throws IOException {
+  public static String sha256(Path path) throws IOException {
     Digests digests = Digests.sha256();
     SparseReader.copy(path, 0, Long.MAX_VALUE, digests);
     return digests.finish().sha256();

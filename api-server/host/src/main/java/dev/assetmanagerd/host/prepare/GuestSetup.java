@@ -8,7 +8,7 @@ import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.VmSettings;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.image.Ext4Header;
-import dev.assetmanagerd.set.SettingsFile;
+import dev.assetmanagerd.manifest.SettingsFile;
 import dev.assetmanagerd.storage.place.PlacementItem;
 import dev.assetmanagerd.storage.place.PlacementMode;
 import dev.assetmanagerd.storage.place.PlacementSource;

@@ -7,7 +7,7 @@ import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.PrepareHeaders;
 import dev.assetmanagerd.lease.LeaseLimits;
-import dev.assetmanagerd.set.SettingsFile;
+import dev.assetmanagerd.manifest.SettingsFile;
 import io.grpc.StatusRuntimeException;
 import java.util.HashSet;
 import java.util.List;

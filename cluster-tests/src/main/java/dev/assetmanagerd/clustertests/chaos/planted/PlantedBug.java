@@ -34,7 +34,7 @@ public enum PlantedBug {
       PauseRun.ID,
       ImmutableSet.of(PauseRun.DURABLE),
       new Edit(
-          "api-server/agent/src/main/java/dev/assetmanagerd/agent/SnapshotJournal.java",
+          "api-server/agent/src/main/java/dev/assetmanagerd/agent/snapshot/SnapshotJournal.java",
           "!files.containsKey(token) && !damaged.contains(token)",
           "true")),
 
@@ -43,7 +43,7 @@ public enum PlantedBug {
       PauseRun.ID,
       ImmutableSet.of(PauseRun.EXACT),
       new Edit(
-          "api-server/agent/src/main/java/dev/assetmanagerd/agent/SnapshotCopy.java",
+          "api-server/agent/src/main/java/dev/assetmanagerd/agent/snapshot/SnapshotCopy.java",
           "link(history.parent, name,",
           "link(KnownSets.file(history.origin, name).isPresent() ? history.origin : history.parent, name,")),
 

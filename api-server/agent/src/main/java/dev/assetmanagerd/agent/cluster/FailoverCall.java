@@ -1,0 +1,201 @@
+package dev.assetmanagerd.agent.cluster;
+
+import com.google.rpc.Code;
+import dev.assetmanagerd.access.MethodRule;
+import dev.assetmanagerd.base.Backoff;
+import dev.assetmanagerd.call.Answers;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.Deadlines;
+import dev.assetmanagerd.client.CallFailure;
+import dev.assetmanagerd.cluster.peer.SentTracer;
+import io.grpc.Context;
+import io.grpc.Deadline;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import io.grpc.SynchronizationContext;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One unary call, repeated at other nodes until one answers or the caller's time is up.
+ *
+ * <p>A slow call says nothing: it may wait for a build. So its node is pinged meanwhile. If another
+ * node answers that ping first, the call is sent there too, and the first answer counts. The
+ * idempotency key makes sure that a change is made once.
+ */
+public final class FailoverCall<Q, S> {
+  /** How long a call is pending before its node is pinged, and between two pings. */
+  private static final Duration FIRST_CHECK = Duration.ofMillis(300);
+
+  private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
+  private static final Backoff RETRIES = Backoff.ofMillis(10, 500);
+
+  /** The Go clients wait 30 s, and a last search for a node may take 3.4 s. */
+  public static final Duration LONGEST_TIMEOUT = Duration.ofSeconds(25);
+
+  private final Nodes nodes;
+  private final ScheduledExecutorService timer;
+  private final MethodDescriptor<Q, S> method;
+  private final Q request;
+  private final Metadata headers;
+  private final MethodRule rule;
+  private final Context context = Context.current();
+  private final Deadline giveUp;
+  private final CompletableFuture<Nodes.Reply<S>> result = new CompletableFuture<>();
+
+  /** Runs all steps, one at a time, on the threads that cause them. */
+  private final SynchronizationContext steps =
+      new SynchronizationContext((thread, failure) -> result.completeExceptionally(failure));
+
+  private final Map<String, CompletableFuture<Nodes.Reply<S>>> attempts = new HashMap<>();
+  private @Nullable Future<?> nextCheck;
+  private int failures;
+  private boolean outcomeUnknown;
+  private @Nullable StatusRuntimeException lastFailure;
+
+  /** Must run in the context of the caller, whose deadline and trace the attempts get. */
+  FailoverCall(
+      Nodes nodes,
+      ScheduledExecutorService timer,
+      MethodDescriptor<Q, S> method,
+      Q request,
+      Metadata headers) {
+    this.nodes = nodes;
+    this.timer = timer;
+    this.method = method;
+    this.request = request;
+    this.headers = headers;
+    this.rule = MethodRule.of(method);
+    this.giveUp = Deadlines.after(timeout());
+  }
+
+  /** How long the call of the current caller is repeated. */
+  public static Duration timeout() {
+    return Context.current().getDeadline() != null || Answers.earlyHeadersForGo().isPresent()
+        ? LONGEST_TIMEOUT
+        : Answers.DEFAULT_TIMEOUT;
+  }
+
+  /** Cancelling the future ends all attempts. */
+  CompletableFuture<Nodes.Reply<S>> start(String firstNode) {
+    var unused = result.whenComplete((reply, failure) -> steps.execute(this::cleanUp));
+    steps.execute(
+        () -> {
+          // In an outage, a change could be made long after its caller was told that it failed.
+          if (nodes.outage().isPresent()) {
+            check();
+          } else {
+            send(firstNode);
+            checkAfter(FIRST_CHECK);
+          }
+        });
+    return result;
+  }
+
+  private void send(String node) {
+    SentTracer tracer = new SentTracer();
+    context.run(
+        () -> {
+          var attempt = nodes.call(node, method, request, headers, context.getDeadline(), tracer);
+          attempts.put(node, attempt);
+          var unused =
+              attempt.whenComplete(
+                  (reply, failure) -> steps.execute(() -> ended(node, tracer, reply, failure)));
+        });
+  }
+
+  private void ended(
+      String node, SentTracer tracer, Nodes.Reply<S> reply, @Nullable Throwable failure) {
+    if (result.isDone()) {
+      return;
+    }
+    attempts.remove(node);
+    if (failure == null) {
+      result.complete(reply);
+      return;
+    }
+    StatusRuntimeException error = ApiErrors.of(failure);
+    CallFailure failed = CallFailure.of(error);
+    boolean overloaded = failed.isOverload();
+    if (!overloaded && (failed.isStillWorking() || !failed.isNodeFailure())) {
+      result.completeExceptionally(error);
+      return;
+    }
+    outcomeUnknown |= rule.changes() && tracer.sent() && failed.outcomeUnknown();
+    lastFailure = error;
+    if (outcomeUnknown && !rule.repeatable()) {
+      fail(node + ": " + Nodes.reason(error));
+    } else if (overloaded) {
+      checkAfter(CHECK_INTERVAL);
+    } else {
+      nodes.avoid(node);
+      checkAfter(RETRIES.pause(failures++));
+    }
+  }
+
+  private void checkAfter(Duration pause) {
+    if (nextCheck != null) {
+      nextCheck.cancel(false);
+    }
+    if (!result.isDone()) {
+      nextCheck =
+          timer.schedule(() -> steps.execute(this::check), pause.toNanos(), TimeUnit.NANOSECONDS);
+    }
+  }
+
+  private void check() {
+    if (!result.isDone()) {
+      var unused =
+          nodes
+              .healthy()
+              .whenComplete((node, failure) -> steps.execute(() -> checked(node, failure)));
+    }
+  }
+
+  private void checked(String node, @Nullable Throwable failure) {
+    if (result.isDone()) {
+      return;
+    }
+    if (failure != null) {
+      // After so long, it is an outage and no election: callers need not wait to hear that.
+      if (giveUp.isExpired()
+          || (attempts.isEmpty() && nodes.silence().compareTo(LONGEST_TIMEOUT) > 0)) {
+        fail(Nodes.reason(failure));
+      } else {
+        checkAfter(RETRIES.pause(failures++));
+      }
+    } else if (attempts.containsKey(node) || (!attempts.isEmpty() && !rule.repeatable())) {
+      checkAfter(CHECK_INTERVAL);
+    } else if (giveUp.isExpired() && lastFailure != null && attempts.isEmpty()) {
+      if (outcomeUnknown || lastFailure.getStatus().getCode() != Status.Code.RESOURCE_EXHAUSTED) {
+        fail(Nodes.reason(lastFailure));
+      } else {
+        result.completeExceptionally(lastFailure);
+      }
+    } else {
+      send(node);
+      checkAfter(CHECK_INTERVAL);
+    }
+  }
+
+  private void fail(String why) {
+    boolean unknown = outcomeUnknown || (rule.changes() && !attempts.isEmpty());
+    result.completeExceptionally(
+        unknown ? ApiErrors.outcomeUnknown(Code.UNAVAILABLE, why) : ApiErrors.unchanged(why));
+  }
+
+  private void cleanUp() {
+    if (nextCheck != null) {
+      nextCheck.cancel(false);
+    }
+    attempts.values().forEach(attempt -> attempt.cancel(false));
+  }
+}

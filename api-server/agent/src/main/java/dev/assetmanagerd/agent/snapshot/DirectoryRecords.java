@@ -1,0 +1,255 @@
+package dev.assetmanagerd.agent.snapshot;
+
+import com.google.common.collect.ArrayListMultimap;
+import com.google.common.collect.ListMultimap;
+import dev.assetmanagerd.agent.catalog.CheckedFiles;
+import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.agent.v1.KnownSet;
+import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
+import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.host.prepare.AssetSource;
+import dev.assetmanagerd.storage.place.Placement;
+import dev.assetmanagerd.storage.place.PlacementItem;
+import dev.assetmanagerd.storage.place.PlacementMode;
+import dev.assetmanagerd.storage.place.PlacementSource;
+import dev.assetmanagerd.storage.place.SecretBlobs;
+import dev.assetmanagerd.storage.place.VmFile;
+import dev.assetmanagerd.storage.place.VmFiles;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Remembers what this agent has prepared and published in each VM's directory, where the VM cannot
+ * write. A record ends with its directory. Thread-safe; blocks for I/O.
+ */
+public final class DirectoryRecords {
+  private static final Logger log = LoggerFactory.getLogger(DirectoryRecords.class);
+
+  /** An ACL on ext4 has room for about 500 users, so a burst of VMs cannot wait for the timer. */
+  private static final int USERS_BETWEEN_SWEEPS = 100;
+
+  private final Path root;
+  private final Placement placement;
+
+  /** By the identity of the directory. */
+  private final Map<String, DirectoryRecord> records = new ConcurrentHashMap<>();
+
+  /** The secret files that ended VMs may still read: their paths in the cache, by identity. */
+  private final Map<String, String> toRevoke = new ConcurrentHashMap<>();
+
+  private final AtomicInteger newUsers = new AtomicInteger();
+
+  public DirectoryRecords(Path root, Placement placement) throws IOException {
+    this.root = root;
+    this.placement = placement;
+    for (Path file : CheckedFiles.list(root)) {
+      try {
+        DirectoryRecord record = DirectoryRecord.parseFrom(CheckedFiles.read(file));
+        if (file.endsWith(record.getIdentity())) {
+          records.put(record.getIdentity(), record);
+          noteSecrets(record);
+          continue;
+        }
+      } catch (IOException e) {
+        log.warn("the history of a VM's directory is lost, as after a power cut: {}", e.toString());
+      }
+      DurableFiles.discard(file);
+    }
+  }
+
+  Optional<DirectoryRecord> find(VmFiles directory) throws IOException {
+    return Optional.ofNullable(records.get(directory.identity()));
+  }
+
+  Collection<DirectoryRecord> all() {
+    return records.values();
+  }
+
+  static DirectoryRecord.Builder begin(VmFiles directory, String path) throws IOException {
+    return DirectoryRecord.newBuilder()
+        .setPath(path)
+        .setIdentity(directory.identity())
+        .setInstance(UUID.randomUUID().toString());
+  }
+
+  static DirectoryRecord.Placed.Builder describe(VmFile file) throws IOException {
+    return DirectoryRecord.Placed.newBuilder()
+        .setIdentity(file.identity())
+        .setModifiedNanos(file.modifiedNanos());
+  }
+
+  /** Looks at the files of a prepare. The result records them, once they are in place. */
+  Runnable preparing(AssetSource.PlacedSet placed, VmFiles directory, KnownSet set) {
+    PrepareAssetsRequest request = placed.request();
+    try {
+      DirectoryRecord.Builder record =
+          begin(directory, request.getTargetPath())
+              .setPrepared(set)
+              .setLast(set)
+              .setHolder(request.getPreparedFor())
+              .setMonitor(request.getMonitor());
+      placed.owner().ifPresent(owner -> record.setUid(owner.uid()));
+      for (PlacementItem item : placed.items()) {
+        var file =
+            describe(directory.file(item.fileName()))
+                .setWritable(item.mode() == PlacementMode.COPY);
+        if (item.secret()
+            && !file.getWritable()
+            && item.source() instanceof PlacementSource.OfFile blob) {
+          file.setSecretBlob(blob.path().toString());
+        }
+        record.putPlaced(item.fileName(), file.build());
+      }
+      DirectoryRecord fresh = record.build();
+      boolean isNew = directory.isNew(Placement.MANIFEST);
+      return () -> {
+        DirectoryRecord before = isNew ? null : records.get(fresh.getIdentity());
+        put(before == null ? fresh : repeated(before, fresh));
+        countUser(placed);
+      };
+    } catch (IOException e) {
+      return () ->
+          log.warn(
+              "{} has no history, so its snapshots must name their parent: {}",
+              request.getTargetPath(),
+              e.toString());
+    }
+  }
+
+  /** A repeated prepare keeps the history, as it keeps the disks. */
+  private static DirectoryRecord repeated(DirectoryRecord before, DirectoryRecord fresh) {
+    DirectoryRecord.Builder record = before.toBuilder();
+    if (fresh.hasUid()) {
+      record.setUid(fresh.getUid());
+    }
+    fresh
+        .getPlacedMap()
+        .forEach(
+            (name, file) -> {
+              if (!file.getWritable() || !before.containsPlaced(name)) {
+                record.putPlaced(name, file);
+              }
+            });
+    return record.build();
+  }
+
+  private void countUser(AssetSource.PlacedSet placed) {
+    if (placed.owner().isPresent()
+        && placed.items().stream().anyMatch(PlacementItem::secret)
+        && newUsers.incrementAndGet() % USERS_BETWEEN_SWEEPS == 0) {
+      sweep();
+    }
+  }
+
+  /** No VM waits for a flush here: the journal has the record until {@link #flush}. */
+  void put(DirectoryRecord record) {
+    records.compute(
+        record.getIdentity(),
+        (identity, before) -> {
+          if (before != null && !before.getInstance().equals(record.getInstance())) {
+            noteSecrets(before);
+          }
+          Path file = root.resolve(identity);
+          try {
+            CheckedFiles.createDirectory(root);
+            if (before == null) {
+              Files.write(file, CheckedFiles.encode(record)); // a part of it fails its checksum
+            } else {
+              Files.move(
+                  Files.write(DurableFiles.temporaryOf(file), CheckedFiles.encode(record)),
+                  file,
+                  StandardCopyOption.ATOMIC_MOVE);
+            }
+          } catch (IOException e) {
+            DurableFiles.discard(file); // an outdated record would name the wrong parent
+            log.warn("a restart would lose the history of {}: {}", record.getPath(), e.toString());
+          }
+          return record;
+        });
+  }
+
+  /** Takes a record from the journal, unless the directory has gone on. */
+  void recover(DirectoryRecord record) {
+    DirectoryRecord known = records.get(record.getIdentity());
+    if (known == null
+        || (known.getInstance().equals(record.getInstance())
+            && known.getSequence() < record.getSequence())) {
+      put(record);
+    }
+  }
+
+  void flush(DirectoryRecord record) throws IOException {
+    try {
+      DurableFiles.syncFile(root.resolve(record.getIdentity()));
+      DurableFiles.syncDirectory(root);
+    } catch (NoSuchFileException e) {
+      // The VM has ended.
+    }
+  }
+
+  /**
+   * Forgets the directories that are gone, and takes the right to read shared memory from their
+   * users.
+   */
+  public synchronized void sweep() {
+    for (DirectoryRecord record : List.copyOf(records.values())) {
+      if (isGone(record) && records.remove(record.getIdentity(), record)) {
+        noteSecrets(record);
+        DurableFiles.discard(root.resolve(record.getIdentity()));
+      }
+    }
+    ListMultimap<String, SecretBlobs.Reader> readers = ArrayListMultimap.create();
+    for (DirectoryRecord record : records.values()) {
+      OptionalInt uid = record.hasUid() ? OptionalInt.of(record.getUid()) : OptionalInt.empty();
+      record
+          .getPlacedMap()
+          .forEach(
+              (name, file) -> {
+                if (toRevoke.containsKey(file.getIdentity())) {
+                  readers.put(
+                      file.getIdentity(),
+                      new SecretBlobs.Reader(Path.of(record.getPath(), name), uid));
+                }
+              });
+    }
+    toRevoke
+        .entrySet()
+        .removeIf(
+            file -> {
+              try {
+                return SecretBlobs.keepOnly(
+                    Path.of(file.getValue()), file.getKey(), readers.get(file.getKey()));
+              } catch (IOException e) {
+                log.debug("cannot check who may read {}", file.getValue(), e);
+                return false;
+              }
+            });
+  }
+
+  private void noteSecrets(DirectoryRecord record) {
+    record.getPlacedMap().values().stream()
+        .filter(file -> record.hasUid() && !file.getSecretBlob().isEmpty())
+        .forEach(file -> toRevoke.put(file.getIdentity(), file.getSecretBlob()));
+  }
+
+  boolean isGone(DirectoryRecord record) {
+    try (VmFiles directory = placement.open(Path.of(record.getPath()))) {
+      return !directory.identity().equals(record.getIdentity());
+    } catch (IOException e) {
+      return Files.notExists(Path.of(record.getPath()));
+    }
+  }
+}

@@ -1,0 +1,214 @@
+package dev.assetmanagerd.agent.snapshot;
+
+import com.google.protobuf.ByteString;
+import dev.assetmanagerd.agent.catalog.ClusterAssets;
+import dev.assetmanagerd.agent.cluster.Cluster;
+import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.client.CallFailure;
+import dev.assetmanagerd.host.prepare.AssetSource;
+import dev.assetmanagerd.host.prepare.AssetSource.Found;
+import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.set.v1.GetSetRequest;
+import dev.assetmanagerd.set.v1.Manifest;
+import dev.assetmanagerd.set.v1.SetServiceGrpc;
+import dev.assetmanagerd.set.v1.Variant;
+import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.storage.place.PlacementSource;
+import dev.assetmanagerd.storage.place.VmFiles;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * Adds this host's pending snapshots to the assets of the cluster, and records where sets are
+ * placed.
+ */
+public record HostAssets(
+    ClusterAssets cluster,
+    SnapshotJournal journal,
+    UploadQueue uploads,
+    DirectoryRecords directories)
+    implements AssetSource {
+  /** VMs get copies of these files. A monitor that runs as root could write through a link. */
+  private record Pending(SnapshotJournal journal, Publication entry, PendingFiles files)
+      implements Unstored {
+    @Override
+    public String token() {
+      return entry.getToken();
+    }
+
+    @Override
+    public LocalBlob hold(String name) throws IOException {
+      return journal.hold(entry, files, name).orElseThrow();
+    }
+
+    Found found() {
+      ByteString json =
+          Manifests.write(
+              Manifest.newBuilder().addVariants(entry.getContent().getVariant()).build());
+      Asset set =
+          Asset.newBuilder()
+              .setId(entry.getSet().getId())
+              .setName(entry.getSet().getName())
+              .setType(AssetType.ASSET_TYPE_SET)
+              .putAllLabels(entry.getSet().getLabelsMap())
+              .setChecksum(Manifests.checksum(json))
+              .build();
+      return new Found(
+          set,
+          List.of(),
+          Optional.of(new PlacementSource.OfBytes(Manifests.FILE_NAME, json.toByteArray())),
+          "",
+          List.of(),
+          Optional.of(this));
+    }
+  }
+
+  private Optional<Pending> pendingAmong(List<String> references) {
+    return journal.pending().stream()
+        .filter(entry -> references.contains(entry.getSet().getId()))
+        .flatMap(
+            entry -> journal.files(entry).map(files -> new Pending(journal, entry, files)).stream())
+        .findAny();
+  }
+
+  @Override
+  public List<Found> resolve(CallScope scope, List<String> references) {
+    return pendingAmong(references)
+        .map(pending -> resolve(scope, references, pending))
+        .orElseGet(() -> cluster.resolve(scope, references));
+  }
+
+  @Override
+  public Reading beginToResolve(CallScope scope, List<String> references) {
+    return pendingAmong(references).isPresent()
+        ? AssetSource.super.beginToResolve(scope, references)
+        : cluster.beginToResolve(scope, references);
+  }
+
+  private List<Found> resolve(CallScope scope, List<String> references, Pending pending) {
+    String id = pending.entry().getSet().getId();
+    List<String> others = new ArrayList<>(references);
+    others.remove(id);
+    List<Found> found =
+        new ArrayList<>(others.isEmpty() ? List.of() : cluster.resolve(scope, others));
+    found.add(references.indexOf(id), pending.found());
+    return found;
+  }
+
+  @Override
+  public Leases lease(CallScope scope, List<String> references, String holder, String purpose) {
+    Pending pending = pendingAmong(references).orElse(null);
+    if (pending != null && scope.wantsLeases()) {
+      scope.doing("the snapshot is being uploaded, and only a durable one can be leased");
+      var unused = Cluster.await(uploads.outcome(pending.entry()));
+    } else if (pending != null) {
+      List<Found> found = resolve(scope, references, pending);
+      if (pending.files().retain()) {
+        return new Leases() {
+          @Override
+          public List<Found> assets() {
+            return found;
+          }
+
+          @Override
+          public void checkHeld() {}
+
+          @Override
+          public void keep() {}
+
+          @Override
+          public void close() {
+            pending.files().release();
+          }
+        };
+      }
+    }
+    return cluster.lease(scope, references, holder, purpose);
+  }
+
+  /** A pending snapshot is the newest, unless the cluster has one that it does not come from. */
+  @Override
+  public String newest(CallScope scope, String reference) {
+    List<Publication> own =
+        new ArrayList<>(journal.pendingOf(Fields.vmOf(reference).orElseThrow()));
+    Optional<Asset> stored = own.isEmpty() ? Optional.empty() : stored(reference);
+    if (stored.isPresent()) {
+      List<String> names =
+          List.of(stored.get().getId(), stored.get().getId() + "@" + stored.get().getChecksum());
+      own.removeIf(entry -> Collections.disjoint(names, journal.ancestry(entry.getContent())));
+    } else {
+      List<Publication> losers = own.stream().filter(Publication::getConflict).toList();
+      own.removeIf(
+          entry -> losers.stream().anyMatch(loser -> SnapshotJournal.comesFrom(entry, loser)));
+    }
+    // They are uploaded in this order, so the first of two siblings wins.
+    return own.stream()
+        .reduce((newest, next) -> SnapshotJournal.comesFrom(next, newest) ? next : newest)
+        .map(entry -> entry.getSet().getId())
+        .orElseGet(() -> cluster.newest(scope, reference));
+  }
+
+  /** Empty if the cluster has none, or is away. */
+  private Optional<Asset> stored(String reference) {
+    try {
+      return cluster.cluster().nodes().outage().isPresent()
+          ? Optional.empty()
+          : Optional.of(
+              cluster
+                  .cluster()
+                  .ask(
+                      SetServiceGrpc.getGetSetMethod(),
+                      GetSetRequest.newBuilder().setId(reference).build())
+                  .getAsset());
+    } catch (StatusRuntimeException e) {
+      if (e.getStatus().getCode() != Status.Code.NOT_FOUND && !CallFailure.of(e).isNodeFailure()) {
+        throw e;
+      }
+      return Optional.empty();
+    }
+  }
+
+  @Override
+  public Runnable placing(PlacedSet placed, VmFiles files) {
+    return directories.preparing(
+        placed,
+        files,
+        placed.set().pending().orElse(null) instanceof Pending pending
+            ? pending.entry().getContent()
+            : KnownSets.of(placed.set(), placed.variant()));
+  }
+
+  @Override
+  public Optional<Map.Entry<String, Variant>> placedWhilePending(Path directory, Asset set) {
+    return directories.all().stream()
+        .filter(
+            record ->
+                !record.getPrepared().getPublication().isEmpty()
+                    && record.getPrepared().getId().equals(set.getId())
+                    && Path.of(record.getPath()).equals(directory)
+                    && !directories.isGone(record))
+        .map(DirectoryRecord::getPrepared)
+        .filter(
+            prepared ->
+                journal
+                        .find(prepared.getPublication())
+                        .filter(entry -> entry.getDurable().getChecksum().equals(set.getChecksum()))
+                        .isPresent()
+                    && Files.exists(directory.resolve(Manifests.FILE_NAME)))
+        .findAny()
+        .map(prepared -> Map.entry(prepared.getPublication(), prepared.getVariant()));
+  }
+}

@@ -1,0 +1,335 @@
+package dev.assetmanagerd.agent.snapshot;
+
+import com.google.common.util.concurrent.Striped;
+import dev.assetmanagerd.agent.catalog.ClusterAssets;
+import dev.assetmanagerd.agent.catalog.OfflineAnswers;
+import dev.assetmanagerd.agent.cluster.Cluster;
+import dev.assetmanagerd.agent.lease.LeaseQueue;
+import dev.assetmanagerd.agent.v1.KnownSet;
+import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.base.Ulids;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.CallHeaders;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.host.files.SignatureCheck;
+import dev.assetmanagerd.host.prepare.AssetSource.Found;
+import dev.assetmanagerd.host.prepare.Preparation;
+import dev.assetmanagerd.host.prepare.VmDirectory;
+import dev.assetmanagerd.manifest.HostFacts;
+import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.manifest.SetContent;
+import dev.assetmanagerd.manifest.SnapshotRequests;
+import dev.assetmanagerd.set.v1.CreateSetRequest;
+import dev.assetmanagerd.set.v1.Manifest;
+import dev.assetmanagerd.set.v1.PublishSnapshotRequest;
+import dev.assetmanagerd.set.v1.PublishSnapshotResponse;
+import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.set.v1.SetServiceGrpc;
+import dev.assetmanagerd.set.v1.SnapshotFile;
+import dev.assetmanagerd.set.v1.Variant;
+import dev.assetmanagerd.storage.cache.CacheFullException;
+import dev.assetmanagerd.storage.file.DiskFailure;
+import dev.assetmanagerd.storage.place.PlacementException;
+import dev.assetmanagerd.storage.place.VmFiles;
+import dev.assetmanagerd.text.FileText;
+import io.grpc.Metadata;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.NoSuchFileException;
+import java.security.SecureRandom;
+import java.time.Clock;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.locks.Lock;
+import java.util.function.Consumer;
+import java.util.function.ToLongFunction;
+
+/**
+ * Answers PublishSnapshot. It refuses all that it can while the VM is still paused, because an
+ * accepted snapshot is a promise. Thread-safe; blocks.
+ */
+public final class SnapshotPublisher {
+  private static final Duration KEY_LIFE = Duration.ofHours(1);
+
+  private final ClusterAssets assets;
+  private final Preparation preparation;
+  private final SnapshotJournal journal;
+  private final DirectoryRecords directories;
+  private final UploadQueue uploads;
+  private final SignatureCheck signatures;
+  private final Ulids ids = new Ulids(new SecureRandom());
+  private final Striped<Lock> turns = Striped.lazyWeakLock(4096);
+
+  public SnapshotPublisher(
+      ClusterAssets assets,
+      Preparation preparation,
+      SnapshotJournal journal,
+      DirectoryRecords directories,
+      UploadQueue uploads,
+      SignatureCheck signatures) {
+    this.assets = assets;
+    this.preparation = preparation;
+    this.journal = journal;
+    this.directories = directories;
+    this.uploads = uploads;
+    this.signatures = signatures;
+  }
+
+  public PublishSnapshotResponse publish(PublishSnapshotRequest request, Metadata received) {
+    CallScope scope = CallScope.current();
+    String key = scope.idempotencyKey().map(given -> scope.callerName() + " " + given).orElse("");
+    // A repeated call has the same directory, so it waits here for the first.
+    Lock turn = turns.get(request.getDirectory());
+    turn.lock();
+    try {
+      Publication entry =
+          repeated(scope, key, request)
+              .orElseGet(() -> accept(scope, draft(request, received).setCallerKey(key)));
+      uploads.wake();
+      return entry.getResponse();
+    } finally {
+      turn.unlock();
+    }
+  }
+
+  private Optional<Publication> repeated(
+      CallScope scope, String key, PublishSnapshotRequest request) {
+    long oldest = Clock.systemUTC().instant().minus(KEY_LIFE).getEpochSecond();
+    Optional<Publication> before =
+        journal.latest(
+            entry ->
+                !key.isEmpty()
+                    && key.equals(entry.getCallerKey())
+                    && (SnapshotJournal.isPending(entry) || entry.getAcceptedAt() > oldest));
+    before.ifPresent(
+        entry -> {
+          if (!entry.getRequest().equals(request)) {
+            throw ApiErrors.invalid("header Idempotency-Key", "was used for another request");
+          }
+          if (entry.getDiscarded()) {
+            throw UploadQueue.discarded(entry);
+          }
+          scope.replayed();
+        });
+    return before;
+  }
+
+  /** Checks the request by itself. */
+  private Publication.Builder draft(PublishSnapshotRequest request, Metadata received) {
+    String token = newId();
+    String id = request.getId().isEmpty() ? token : Fields.id("id", request.getId());
+    // No channel: it may have moved since the VM started.
+    Fields.optionalId("parent", request.getParent());
+    received.discardAll(CallHeaders.SESSION); // a snapshot outlives it
+    Publication.Builder entry =
+        Publication.newBuilder()
+            .setToken(token)
+            .setRequest(request)
+            .setAcceptedAt(Clock.systemUTC().instant().getEpochSecond())
+            .putAllHeaders(
+                LeaseQueue.keep(
+                    Cluster.passedOn(SetServiceGrpc.getUploadSnapshotMethod(), received)));
+    CreateSetRequest.Builder set =
+        entry
+            .getSetBuilder()
+            .setId(id)
+            .setPublication(token)
+            .setName(Fields.text("name", request.getName(), Fields.MAX_NAME_CHARS))
+            .putAllLabels(Fields.labels("labels", request.getLabelsMap()))
+            .setKeepProofs(UploadAttempt.isPacked(entry) || !signatures.policy().isEmpty());
+    if (request.hasVm()) {
+      set.setVm(request.getVm());
+    }
+    if (request.hasLease()) {
+      set.setLease(request.getLease().toBuilder().setLeaseId(newId()));
+    }
+    SnapshotRequests.check(set.build());
+    Map<String, String> requires = new HashMap<>(HostFacts.machine());
+    requires.put(HostFacts.MONITOR, request.getMonitor());
+    requires.putAll(request.getRequiresMap());
+    requires.values().removeIf(String::isEmpty);
+    Variant.Builder named =
+        entry
+            .getContentBuilder()
+            .setId(id)
+            .addHistory(id)
+            .addMarks(token)
+            .setPublication(token)
+            .getVariantBuilder()
+            .putAllRequires(requires)
+            .clone();
+    for (SnapshotFile file : request.getFilesList()) {
+      if (file.getDiff() && file.getFull()) {
+        throw ApiErrors.invalid("files", file.getName(), "cannot be both diff and full");
+      }
+      if (request.getOmitList().contains(file.getName())) {
+        throw ApiErrors.invalid("omit", file.getName(), "is among the files to publish");
+      }
+      named.addFilesBuilder().setName(file.getName());
+    }
+    Manifests.check(Manifest.newBuilder().addVariants(named).build());
+    entry.getResponseBuilder().setId(id).setLeaseId(set.getLease().getLeaseId());
+    return entry;
+  }
+
+  private String newId() {
+    return ids.next(Clock.systemUTC().millis());
+  }
+
+  private Publication accept(CallScope scope, Publication.Builder entry) {
+    PublishSnapshotRequest request = entry.getRequest();
+    try (VmFiles directory = preparation.open(scope, request.getDirectory())) {
+      VmHistory history =
+          new VmHistory(
+              request, directory, directories, journal, () -> namedParent(scope, request));
+      PendingFiles files = journal.begin(entry.getToken(), entry.getSet().getId());
+      try {
+        copy(new SnapshotCopy(journal, directory, history, files, entry), entry, files, history);
+        entry
+            .setDirectory(history.after(entry.getContent()))
+            .getResponseBuilder()
+            .addAllWarnings(history.warnings);
+        return journal.accept(entry, files);
+      } catch (IOException | RuntimeException e) {
+        boolean full =
+            e instanceof IOException failure
+                && DiskFailure.of(failure, files.directory(), 0) == DiskFailure.NO_SPACE;
+        if (journal.find(entry.getToken()).isEmpty()) {
+          files.release();
+          history.afterRefusal().ifPresent(directories::put);
+        }
+        if (full || e instanceof CacheFullException) {
+          throw ApiErrors.resourceExhausted(
+              "files: MAX_CACHE_SIZE or the disk of the cache leaves no room for them: "
+                  + e.getMessage());
+        }
+        throw e;
+      }
+    } catch (PlacementException e) {
+      throw VmDirectory.refused("directory", e);
+    } catch (AccessDeniedException e) {
+      throw ApiErrors.failedPrecondition(
+          "files: this agent may not read or copy them; for those of another user, it needs CAP_DAC_OVERRIDE: "
+              + FileText.describe(e));
+    } catch (NoSuchFileException e) {
+      throw ApiErrors.notFound("directory: " + e.getFile() + " does not exist");
+    } catch (IOException e) {
+      throw ApiErrors.failedPrecondition(
+          "files: cannot copy them to the cache: " + FileText.describe(e));
+    }
+  }
+
+  private void copy(
+      SnapshotCopy copy, Publication.Builder entry, PendingFiles files, VmHistory history)
+      throws IOException {
+    copy.choose();
+    Consumer<String> conflict =
+        text -> {
+          entry.setConflict(true);
+          history.warnings.add(text + ", so it stays pending");
+        };
+    journal.pendingOf(entry.getSet().getVm().getName()).stream()
+        .filter(other -> !other.getConflict() && !SnapshotJournal.comesFrom(entry, other))
+        .findFirst()
+        .map(
+            other ->
+                "the VM has the pending snapshot "
+                    + ApiErrors.quoted(other.getSet().getId())
+                    + ", and this one does not come from it")
+        .ifPresent(conflict);
+    boolean mayNotFit = false;
+    try {
+      // Records and their headers make a pack of random bytes slightly larger than its data.
+      check(
+              entry,
+              announced(entry, name -> copy.dataBytes(name) + copy.dataBytes(name) / 32 + 4096))
+          .ifPresent(conflict);
+    } catch (StatusRuntimeException e) {
+      if (!UploadAttempt.isPacked(entry)) {
+        throw e;
+      }
+      check(entry, announced(entry, name -> 0)).ifPresent(conflict);
+      mayNotFit = true;
+    }
+    copy.copy();
+    // Close to a limit, only the packs themselves can tell. Their base must be durable for that.
+    if (mayNotFit && journal.pending(history.parent.getId()).isEmpty()) {
+      try (UploadAttempt upload = new UploadAttempt(assets, journal, entry.build(), files)) {
+        upload.askCluster();
+        var unused = check(entry, entry.setPlan(upload.newPlan()).getPlan());
+      }
+    }
+  }
+
+  /** The files as they will be uploaded, with estimates for the sizes of their packs. */
+  private static Variant announced(Publication.Builder entry, ToLongFunction<String> packBytes) {
+    Variant.Builder variant = entry.getContent().getVariant().toBuilder();
+    for (SetFile.Builder file : variant.getFilesBuilderList()) {
+      if (UploadAttempt.isPacked(entry) && file.getAssetId().isEmpty()) {
+        file.getPackBuilder()
+            .setSparseDigest("0".repeat(64))
+            .setSizeBytes(packBytes.applyAsLong(file.getName()));
+      }
+    }
+    return variant.build();
+  }
+
+  /**
+   * Throws what the cluster would refuse, and returns its warning. A paused VM does not wait long
+   * for that.
+   */
+  private Optional<String> check(Publication.Builder entry, Variant variant) {
+    CreateSetRequest request = UploadAttempt.request(journal, entry, variant);
+    Manifests.check(request.getManifest());
+    if (assets.cluster().nodes().outage().isEmpty()) {
+      var call =
+          assets
+              .cluster()
+              .call(
+                  SetServiceGrpc.getCheckSnapshotMethod(),
+                  request,
+                  LeaseQueue.headers(entry.getHeadersMap(), newId()));
+      var unused = Await.failure(call, OfflineAnswers.WAIT);
+      try {
+        if (!call.cancel(false)) {
+          return Optional.of(Cluster.await(call).message().getConflict())
+              .filter(text -> !text.isEmpty());
+        }
+      } catch (StatusRuntimeException e) {
+        if (UploadQueue.isRefusal(e.getStatus())) {
+          throw e;
+        }
+        if (e.getStatus().getCode() == Status.Code.UNIMPLEMENTED && UploadAttempt.isPacked(entry)) {
+          throw ApiErrors.failedPrecondition(
+              "packed: the node runs an older program; upgrade the cluster");
+        }
+      }
+    }
+    if (assets.catalog().find(request.getId()).isPresent()) {
+      throw ApiErrors.alreadyExists("id: asset " + ApiErrors.quoted(request.getId()) + " exists");
+    }
+    return Optional.empty();
+  }
+
+  private KnownSet namedParent(CallScope scope, PublishSnapshotRequest request) {
+    return journal
+        .pending(request.getParent())
+        .map(Publication::getContent)
+        .orElseGet(
+            () -> {
+              Found parent = assets.resolve(scope, List.of(request.getParent())).get(0);
+              if (!SetContent.isSet(parent.asset())) {
+                throw ApiErrors.invalid("parent", request.getParent(), "is not a set");
+              }
+              return KnownSets.of(
+                  parent, parent.content().variant(preparation.host(), request.getMonitor()));
+            });
+  }
+}

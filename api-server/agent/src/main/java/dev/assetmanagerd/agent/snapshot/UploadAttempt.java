@@ -1,0 +1,372 @@
+package dev.assetmanagerd.agent.snapshot;
+
+import com.google.common.collect.Iterables;
+import com.google.common.collect.Lists;
+import com.google.common.collect.Sets;
+import dev.assetmanagerd.agent.catalog.ClusterAssets;
+import dev.assetmanagerd.agent.cluster.Cluster;
+import dev.assetmanagerd.agent.lease.LeaseQueue;
+import dev.assetmanagerd.agent.snapshot.PendingFiles.Form;
+import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
+import dev.assetmanagerd.agent.v1.DescribeAssetsRequest;
+import dev.assetmanagerd.agent.v1.KnownSet;
+import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.PublicationOrBuilder;
+import dev.assetmanagerd.agent.v1.ResolveAssetsResponse;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.Deadlines;
+import dev.assetmanagerd.client.CallFailure;
+import dev.assetmanagerd.client.ErrorReason;
+import dev.assetmanagerd.host.files.SetFiles;
+import dev.assetmanagerd.host.prepare.AssetSource.Found;
+import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.manifest.SetUpload;
+import dev.assetmanagerd.packing.BadPackException;
+import dev.assetmanagerd.packing.Packs;
+import dev.assetmanagerd.set.v1.CreateSetRequest;
+import dev.assetmanagerd.set.v1.Pack;
+import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.set.v1.SetServiceGrpc;
+import dev.assetmanagerd.set.v1.Variant;
+import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.cache.CacheFullException;
+import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.storage.file.ByteSink;
+import dev.assetmanagerd.storage.index.ByteCounts;
+import io.grpc.CallOptions;
+import io.grpc.Channel;
+import io.grpc.ClientCall;
+import io.grpc.ClientInterceptors;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import io.grpc.stub.MetadataUtils;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** One attempt to make a pending snapshot durable. For one thread. */
+final class UploadAttempt implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(UploadAttempt.class);
+  private static final Duration TIMEOUT = Duration.ofHours(24);
+  private static final int IDS_PER_CALL = 100;
+
+  private final ClusterAssets assets;
+  private final SnapshotJournal journal;
+  private final Publication entry;
+  private final PendingFiles files;
+  private final KnownSet parent;
+  private final Map<String, LocalBlob> held = new HashMap<>();
+
+  /** What the cluster has under the ids that the snapshot or its parent name. */
+  private final Map<String, Asset> existing = new HashMap<>();
+
+  /** By which the node has verified the uploaded files, by their names. */
+  private final Map<String, String> sparseDigests = new HashMap<>();
+
+  private String node;
+
+  UploadAttempt(
+      ClusterAssets assets, SnapshotJournal journal, Publication entry, PendingFiles files) {
+    this.assets = assets;
+    this.journal = journal;
+    this.entry = entry;
+    this.files = files;
+    this.parent = journal.current(entry.getParent());
+    this.node = assets.cluster().nodes().home();
+  }
+
+  static boolean isPacked(PublicationOrBuilder entry) {
+    return entry.getRequest().getPacked() || entry.getRequest().hasVm();
+  }
+
+  static CreateSetRequest request(
+      SnapshotJournal journal, PublicationOrBuilder entry, Variant variant) {
+    CreateSetRequest.Builder set =
+        entry.getSet().toBuilder().addAllAncestors(journal.ancestry(entry.getParent()));
+    set.getManifestBuilder().addVariants(variant).addAllProofs(entry.getContent().getProofsList());
+    return (entry.getLeaseReleased() ? set.clearLease() : set).build();
+  }
+
+  /** After this, the snapshot does not depend on its parent's files. Needs no cluster. */
+  void mergeDiffs() throws IOException {
+    for (String name : entry.getDiffsMap().keySet()) {
+      var unused = plain(name);
+    }
+  }
+
+  private Path plain(String name) throws IOException {
+    LocalBlob file = held.get(name);
+    if (file == null) {
+      file = journal.hold(entry, files, name).orElseThrow();
+      held.put(name, file);
+    }
+    return file.path();
+  }
+
+  /** Finds a node that answers, and learns which members still exist. Call it before planning. */
+  void askCluster() {
+    existing.clear();
+    List<String> ids =
+        Stream.of(entry.getContent(), parent)
+            .flatMap(set -> set.getMembersList().stream())
+            .map(Asset::getId)
+            .distinct()
+            .toList();
+    for (List<String> some : ids.isEmpty() ? List.of(ids) : Lists.partition(ids, IDS_PER_CALL)) {
+      var reply =
+          Cluster.await(
+              assets
+                  .cluster()
+                  .call(
+                      AgentServiceGrpc.getDescribeAssetsMethod(),
+                      DescribeAssetsRequest.newBuilder().addAllAssetIds(some).build(),
+                      new Metadata()));
+      node = reply.node();
+      reply
+          .message()
+          .getAssetsList()
+          .forEach(known -> existing.put(known.getAsset().getId(), known.getAsset()));
+    }
+  }
+
+  /**
+   * Returns the earlier plan if the cluster still has all that it builds on. An earlier attempt may
+   * have succeeded unnoticed, and only the same request finds its set.
+   */
+  Optional<Variant> validPlan() {
+    return Optional.of(entry.getPlan())
+        .filter(plan -> entry.hasPlan() && plan.getFilesList().stream().allMatch(this::hasMembers));
+  }
+
+  private boolean hasMembers(SetFile file) {
+    return Manifests.hasMembers(
+        file,
+        id ->
+            Optional.ofNullable(existing.get(id))
+                .filter(any -> !entry.getLostIdsList().contains(id)));
+  }
+
+  /** Writes the packs. Inherited files that the cluster has lost become new ones. */
+  Variant newPlan() throws IOException {
+    Variant.Builder plan = entry.getContent().getVariant().toBuilder().clearFiles();
+    for (SetFile file : entry.getContent().getVariant().getFilesList()) {
+      if (!Manifests.isNew(file) && hasMembers(file)) {
+        plan.addFiles(file);
+      } else {
+        SetFile.Builder own =
+            file.toBuilder()
+                .clearAssetId()
+                .clearChecksum()
+                .clearPack()
+                .setSecret(true)
+                .setInherited(Manifests.isInherited(file));
+        plan.addFiles(isPacked(entry) ? own.setPack(pack(file.getName())) : own);
+      }
+    }
+    DurableFiles.syncTree(files.directory());
+    files.recount();
+    return plan.build();
+  }
+
+  /** A diff is packed without merging it. */
+  private Pack pack(String name) throws IOException {
+    if (entry.containsDiffs(name)
+        && Files.exists(files.path(name, Form.LINK))
+        && files.isIntact(entry, name)) {
+      Pack pack =
+          pack(
+              name,
+              new Packs.Source(files.diff(entry, name), Optional.of(files.path(name, Form.LINK))));
+      if (files.isIntact(entry, name)) {
+        return pack;
+      }
+    }
+    return pack(name, Packs.Source.of(plain(name)));
+  }
+
+  private Pack pack(String name, Packs.Source source) throws IOException {
+    Path target = files.path(name, Form.PACK);
+    Files.deleteIfExists(target);
+    Files.createFile(target);
+    files.room.freeDisk(source.dataBytes());
+    Pack base =
+        KnownSets.file(parent, name).map(Manifests::nextBase).orElse(Pack.getDefaultInstance());
+    if (!base.getBaseId().isEmpty() && hasMembers(SetFile.newBuilder().setPack(base).build())) {
+      try (LocalBlob bytes = journal.holdBase(parent, base, source.dataBytes())) {
+        long before = PendingFiles.modifiedNanos(bytes.path());
+        Pack pack =
+            Packs.write(
+                    source,
+                    Optional.of(
+                        new Packs.Base(bytes.path(), base.getBaseChecksum(), base.getBasePacked())),
+                    target)
+                .getPack();
+        if (before == PendingFiles.modifiedNanos(bytes.path())) {
+          return pack.getBaseChecksum().isEmpty()
+              ? pack
+              : pack.toBuilder().setBaseId(base.getBaseId()).build();
+        }
+      } catch (BadPackException | CacheFullException | StatusRuntimeException e) {
+        log.warn(
+            "{} of snapshot {} is packed without its base: {}",
+            name,
+            entry.getSet().getId(),
+            e.getMessage());
+      }
+    }
+    return Packs.write(source, Optional.empty(), target).getPack();
+  }
+
+  /** Blocks until the set is durable. */
+  Asset send(Variant plan) throws IOException {
+    Map<String, SetUpload.NewFile> sent = new LinkedHashMap<>();
+    for (SetFile file : Iterables.filter(plan.getFilesList(), Manifests::isNew)) {
+      String name = file.getName();
+      sent.put(
+          name,
+          file.hasPack()
+              ? new SetUpload.NewFile(files.path(name, Form.PACK), "")
+              : new SetUpload.NewFile(
+                  plain(name),
+                  KnownSets.file(parent, name)
+                      .filter(old -> !old.hasPack())
+                      .map(SetFile::getAssetId)
+                      .orElse("")));
+    }
+    CreateSetRequest request = request(journal, entry, plan);
+    Metadata headers =
+        LeaseQueue.headers(entry.getHeadersMap(), Manifests.checksum(request.toByteString()));
+    SetUpload upload =
+        new SetUpload(
+            SetServiceGrpc.getUploadSnapshotMethod(),
+            request,
+            List.copyOf(sent.values()),
+            new ByteCounts());
+    try {
+      Asset set =
+          upload.send(
+              ClientInterceptors.intercept(
+                  channel(), MetadataUtils.newAttachHeadersInterceptor(headers)),
+              ByteSink.NONE);
+      sent.forEach((name, file) -> sparseDigests.put(name, upload.sparseDigest(file.path())));
+      return set;
+    } catch (StatusRuntimeException e) {
+      if (CallFailure.of(e).isNodeFailure()
+          || CallFailure.of(e).isOverload()
+          || ErrorReason.of(e) == ErrorReason.TOO_MANY_STREAMS) {
+        assets.cluster().nodes().avoid(node);
+        throw e;
+      }
+      if (ErrorReason.of(e) == ErrorReason.BASE_UNREADABLE) {
+        String problem = String.valueOf(e.getStatus().getDescription());
+        journal.update(
+            entry,
+            next ->
+                next.addAllLostIds(
+                    Sets.filter(existing.keySet(), id -> problem.contains('"' + id + '"'))));
+        throw ApiErrors.unavailable(problem);
+      }
+      if (e.getStatus().getCode() == Status.Code.ABORTED && !entry.getConflict()) {
+        journal.update(entry, next -> next.setConflict(true));
+      }
+      askCluster();
+      throw plan.getFilesList().stream().allMatch(this::hasMembers)
+          ? e
+          : ApiErrors.unavailable("a file of its parent has just been deleted");
+    }
+  }
+
+  private Channel channel() {
+    return new Channel() {
+      @Override
+      public <Q, S> ClientCall<Q, S> newCall(MethodDescriptor<Q, S> method, CallOptions options) {
+        return assets
+            .cluster()
+            .nodes()
+            .newCall(node, method, options.withDeadline(Deadlines.after(TIMEOUT)));
+      }
+
+      @Override
+      public String authority() {
+        return node;
+      }
+    };
+  }
+
+  /**
+   * Leaves the files of the durable set in the cache, and returns it with the checksums that the
+   * node has computed.
+   */
+  KnownSet keep(Asset set) {
+    ResolveAssetsResponse reply;
+    try {
+      reply = Cluster.await(assets.online(List.of(set.getId()))).message();
+    } catch (StatusRuntimeException e) {
+      if (e.getStatus().getCode() != Status.Code.NOT_FOUND) {
+        throw ApiErrors.unavailable(
+            "the cluster has not described it: " + e.getStatus().getDescription());
+      }
+      return entry.getContent(); // somebody has deleted it already
+    }
+    Found found = ClusterAssets.found(reply.getAssets(0), reply.getMembersList());
+    if (!found.asset().getChecksum().equals(set.getChecksum())) {
+      return entry.getContent();
+    }
+    KnownSet stored = KnownSets.of(found, found.content().manifest().getVariants(0));
+    try {
+      for (SetFile file : stored.getVariant().getFilesList()) {
+        adopt(file);
+      }
+    } catch (IOException e) {
+      log.warn(
+          "snapshot {} is durable, but does not stay in the cache: {}", set.getId(), e.toString());
+    }
+    files.room.saveIndex();
+    return entry.getContent().toBuilder()
+        .clearPublication()
+        .setVariant(stored.getVariant())
+        .clearMembers()
+        .addAllMembers(stored.getMembersList())
+        .build();
+  }
+
+  private void adopt(SetFile file) throws IOException {
+    String digest = sparseDigests.get(file.getName());
+    Path plain = files.path(file.getName(), Form.PLAIN);
+    if (digest == null || !(file.hasPack() || Files.exists(plain))) {
+      return; // VMs have links to an inherited file, so its mode must stay
+    }
+    files
+        .room
+        .adopt(
+            file.hasPack() ? files.path(file.getName(), Form.PACK) : plain,
+            new Sha256(file.getChecksum()),
+            digest,
+            true)
+        .close();
+    if (file.hasPack() && Files.exists(plain)) {
+      files
+          .room
+          .adopt(plain, SetFiles.nameOf(file), file.getPack().getSparseDigest(), true)
+          .close();
+    }
+  }
+
+  @Override
+  public void close() {
+    held.values().forEach(LocalBlob::close);
+  }
+}

@@ -1,0 +1,241 @@
+package dev.assetmanagerd.cli.set;
+
+import dev.assetmanagerd.cli.base.AssetTable;
+import dev.assetmanagerd.cli.base.ChangeCommand;
+import dev.assetmanagerd.cli.base.RemoteCommand;
+import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.client.CallFailedException;
+import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.set.v1.AwaitSnapshotRequest;
+import dev.assetmanagerd.set.v1.CreateSetResponse;
+import dev.assetmanagerd.set.v1.PublishSnapshotRequest;
+import dev.assetmanagerd.set.v1.SetServiceGrpc;
+import io.grpc.Status;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code set publish} and {@code set wait}. */
+@Command(
+    name = "publish",
+    description =
+        "At an agent: stores files of a paused VM as a snapshot, and waits until it is durable. It requires this host's kind of CPU.")
+final class PublishCommand extends ChangeCommand {
+  private static final Duration TIMEOUT = Duration.ofHours(1);
+  private static final Duration PAUSE = Duration.ofMillis(500);
+  private static final int MAX_QUICK_FAILURES = 20;
+
+  @Parameters(index = "0", paramLabel = "DIR", description = "The VM's directory.")
+  private Path directory = Path.of("");
+
+  @Parameters(
+      index = "1..*",
+      arity = "1..*",
+      paramLabel = "NAME[=SOURCE]",
+      description = "A file's name in the set and, if that differs, in the directory.")
+  private List<String> files = new ArrayList<>();
+
+  @Mixin private SetCommands.Details set = new SetCommands.Details();
+
+  @Option(
+      names = "--parent",
+      paramLabel = "ASSET-ID",
+      description =
+          "The VM's last snapshot, or else its set. Only a directory that this agent has not prepared needs it.")
+  private String parent = "";
+
+  @Option(
+      names = "--shared",
+      paramLabel = "NAME",
+      description =
+          "All VMs of a host get this file as one, read-only. May be given several times.")
+  private List<String> shared = new ArrayList<>();
+
+  @Option(
+      names = "--diff",
+      paramLabel = "NAME",
+      description = "Holes in this file stand for the parent's bytes. May be given several times.")
+  private List<String> diffs = new ArrayList<>();
+
+  @Option(
+      names = "--full",
+      paramLabel = "NAME",
+      description =
+          "Holes in this file are zeros, although it looks like a diff. May be given several times.")
+  private List<String> full = new ArrayList<>();
+
+  @Option(
+      names = "--omit",
+      paramLabel = "NAME",
+      description = "Leaves out a prepared file on purpose. May be given several times.")
+  private List<String> omit = new ArrayList<>();
+
+  @Option(names = "--packed", description = "Stores only the changed pages, compressed.")
+  private boolean packed;
+
+  @Option(
+      names = "--vm",
+      paramLabel = "NAME",
+      description =
+          "Keeps the snapshot for this VM, so that vm:NAME prepares it. Implies --packed.")
+  private @Nullable String vm;
+
+  @Option(
+      names = "--keep",
+      paramLabel = "N",
+      description = "How many snapshots of the VM stay. Default: 1.")
+  private @Nullable Integer keep;
+
+  @Option(
+      names = "--ttl",
+      paramLabel = "DURATION",
+      description = "Deletes the VM's snapshots after this time without a new one. Default: never.")
+  private @Nullable Duration ttl;
+
+  @Option(
+      names = "--monitor",
+      paramLabel = "TEXT",
+      description = "The monitor and its version. Whoever resumes must say the same.")
+  private String monitor = "";
+
+  @Option(
+      names = "--lease-for",
+      paramLabel = "WHO",
+      description = "Takes a lease on the snapshot for this holder.")
+  private @Nullable String holder;
+
+  @Option(
+      names = "--lease-ttl",
+      paramLabel = "DURATION",
+      description = "Its length. Default: what the nodes configure.")
+  private @Nullable Duration leaseTtl;
+
+  @Option(names = "--no-wait", description = "Ends as soon as the VM may go on. See \"set wait\".")
+  private boolean noWait;
+
+  @Override
+  public Duration defaultTimeout() {
+    return TIMEOUT;
+  }
+
+  @Override
+  protected int run(NodeClient client) {
+    var response = change(client, SetServiceGrpc.getPublishSnapshotMethod(), request());
+    response.getWarningsList().forEach(text -> err().println("warning: " + Table.shown(text)));
+    if (!noWait) {
+      if (forPeople()) {
+        err().println("the VM may go on; waiting until " + response.getId() + " is durable");
+        err().flush();
+      }
+      var unused = await(client, response.getId());
+    }
+    // Whole ids: short ones match nothing until the set is durable.
+    Table table = new Table("ID", "STATE", "LEASE");
+    table.add(response.getId(), noWait ? "uploading" : "durable", response.getLeaseId());
+    return print(response, table);
+  }
+
+  private PublishSnapshotRequest request() {
+    var request =
+        PublishSnapshotRequest.newBuilder()
+            .setDirectory(directory.toAbsolutePath().normalize().toString())
+            .setParent(parent)
+            .setPacked(packed)
+            .addAllOmit(omit)
+            .setId(set.id)
+            .setName(set.name)
+            .putAllLabels(Values.Label.map(set.labels))
+            .setMonitor(monitor)
+            .putAllRequires(set.requires());
+    List<String> names = new ArrayList<>();
+    for (String file : files) {
+      String[] parts = file.split("=", 2);
+      require(!file.endsWith("="), "\"%s\" is not NAME or NAME=SOURCE", file);
+      names.add(parts[0]);
+      request
+          .addFilesBuilder()
+          .setName(parts[0])
+          .setSource(parts[parts.length - 1])
+          .setShared(shared.contains(parts[0]))
+          .setFull(full.contains(parts[0]))
+          .setDiff(diffs.contains(parts[0]));
+    }
+    require(names.containsAll(shared), "--shared: %s must be among the files %s", shared, names);
+    require(names.containsAll(diffs), "--diff: %s must be among the files %s", diffs, names);
+    require(names.containsAll(full), "--full: %s must be among the files %s", full, names);
+    require(vm != null || (keep == null && ttl == null), "--keep and --ttl need --vm");
+    require(keep == null || keep > 0, "--keep: must be 1 or more");
+    if (vm != null) {
+      request
+          .getVmBuilder()
+          .setName(vm)
+          .setKeep(keep == null ? 0 : keep)
+          .setTtlSeconds(positiveSeconds("--ttl", ttl));
+    }
+    require(leaseTtl == null || holder != null, "--lease-ttl needs --lease-for");
+    if (holder != null) {
+      request
+          .getLeaseBuilder()
+          .setAcquiredBy(holder)
+          .setTtlSeconds(seconds("--lease-ttl", leaseTtl));
+    }
+    return request.build();
+  }
+
+  /**
+   * Asks one agent only, because no other knows of the upload. It ends each long call with
+   * UNAVAILABLE.
+   */
+  private static CreateSetResponse await(NodeClient client, String id) {
+    var request = AwaitSnapshotRequest.newBuilder().setId(id).build();
+    try (NodeClient agent = client.forNodes(List.of(client.lastEndpoint()), ENDLESS)) {
+      int quickFailures = 0;
+      while (true) {
+        long begun = System.nanoTime();
+        try {
+          return agent.read(SetServiceGrpc.getAwaitSnapshotMethod(), request);
+        } catch (CallFailedException e) {
+          if (e.code() != Status.Code.UNAVAILABLE && e.code() != Status.Code.DEADLINE_EXCEEDED) {
+            throw e;
+          }
+          quickFailures = System.nanoTime() - begun < PAUSE.toNanos() ? quickFailures + 1 : 0;
+          if (quickFailures == MAX_QUICK_FAILURES || agent.deadline().isExpired()) {
+            throw new CallFailedException(
+                e.code(),
+                e.reason(),
+                /* outcomeUnknown= */ true,
+                e.getMessage() + "; ask again with \"set wait " + id + '"');
+          }
+        }
+        NodeClient.pause(PAUSE, true);
+      }
+    }
+  }
+
+  @Command(
+      name = "wait",
+      description =
+          "At the agent that has published a snapshot: waits until it is durable. The exit code is 4 if it was discarded, and 7 if that is not known yet.")
+  static final class WaitCommand extends RemoteCommand {
+    @Parameters(paramLabel = "ID", description = "The snapshot.")
+    private String id = "";
+
+    @Override
+    public Duration defaultTimeout() {
+      return TIMEOUT;
+    }
+
+    @Override
+    protected int run(NodeClient client) {
+      CreateSetResponse response = await(client, id);
+      return print(response, AssetTable.of(List.of(response.getAsset())));
+    }
+  }
+}

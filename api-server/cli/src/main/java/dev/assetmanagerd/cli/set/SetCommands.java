@@ -1,0 +1,192 @@
+package dev.assetmanagerd.cli.set;
+
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
+import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.api.v1.GetAssetRequest;
+import dev.assetmanagerd.cli.base.AssetNames;
+import dev.assetmanagerd.cli.base.RemoteCommand;
+import dev.assetmanagerd.cli.base.ShortIds;
+import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.client.CallFailedException;
+import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.manifest.SetContent;
+import dev.assetmanagerd.set.v1.CreateSetRequest;
+import dev.assetmanagerd.set.v1.GetSetRequest;
+import dev.assetmanagerd.set.v1.GetSetResponse;
+import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.set.v1.SetServiceGrpc;
+import dev.assetmanagerd.set.v1.Variant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code set}. */
+@Command(
+    name = "set",
+    mixinStandardHelpOptions = true,
+    description =
+        "Files that only work together, and snapshots of VMs. \"asset\" prepares and deletes them.",
+    subcommands = {
+      SetCommands.CreateCommand.class,
+      SetUploadCommand.class,
+      SetCommands.ShowCommand.class,
+      SetDownloadCommand.class,
+      PublishCommand.class,
+      PublishCommand.WaitCommand.class,
+      SnapshotCommands.ListCommand.class,
+      SnapshotCommands.PendingCommand.class,
+      SnapshotCommands.DiscardCommand.class,
+      SnapshotCommands.DeleteVmCommand.class,
+      ExpandCommand.class
+    })
+public final class SetCommands {
+  static GetSetResponse get(NodeClient client, String reference) {
+    return client.read(
+        SetServiceGrpc.getGetSetMethod(), GetSetRequest.newBuilder().setId(reference).build());
+  }
+
+  /** Options that describe a new set. */
+  static final class Details {
+    @Option(names = "--id", paramLabel = "ID", description = "Id of the set. Default: a new id.")
+    String id = "";
+
+    @Option(names = "--name", paramLabel = "NAME", description = "Its name. Default: the id.")
+    String name = "";
+
+    @Option(
+        names = "--label",
+        paramLabel = "KEY=VALUE",
+        description = "A label. May be given several times.")
+    List<Values.Label> labels = new ArrayList<>();
+
+    @Option(
+        names = "--require",
+        paramLabel = "KEY=VALUE",
+        description =
+            "What a host must have: arch, cpu_vendor, cpu_model, monitor or label.KEY. An empty value removes a requirement. May be given several times.")
+    private List<String> requires = new ArrayList<>();
+
+    Map<String, String> requires() {
+      Map<String, String> all = new TreeMap<>();
+      for (String text : requires) {
+        String[] parts = text.split("=", -1);
+        if (parts.length < 2
+            || text.matches(".*,.*=.*")
+            || all.put(parts[0].strip(), text.substring(parts[0].length() + 1).strip()) != null) {
+          throw CallFailedException.invalid(
+              "--require", text, "must be one KEY=VALUE, with a key of its own");
+        }
+      }
+      return all;
+    }
+  }
+
+  @Command(
+      name = "create",
+      description = "Makes a set of assets that exist, or of the variants of other sets.")
+  static final class CreateCommand extends NewSetCommand {
+    @Parameters(paramLabel = "NAME=ID|CHANNEL", description = "The name of a file, and its asset.")
+    private List<String> members = new ArrayList<>();
+
+    @Option(
+        names = "--variant",
+        arity = "1..*",
+        paramLabel = "ID|CHANNEL",
+        description = "Sets whose variants are joined. A VM gets the first that fits.")
+    private List<String> sets = new ArrayList<>();
+
+    @Override
+    List<Variant> variants(NodeClient client) {
+      require(members.isEmpty() != sets.isEmpty(), "give either NAME=ID|CHANNEL or --variant");
+      if (members.isEmpty()) {
+        return sets.stream()
+            .flatMap(set -> get(client, set).getManifest().getVariantsList().stream())
+            .toList();
+      }
+      Variant.Builder variant = Variant.newBuilder();
+      for (String member : members) {
+        String[] parts = member.split("=", 2);
+        require(parts.length == 2 && !parts[1].isEmpty(), "\"%s\" is not NAME=ID|CHANNEL", member);
+        variant.addFilesBuilder().setName(parts[0]).setAssetId(idOf(parts[1], client));
+      }
+      return List.of(variant.build());
+    }
+
+    private String idOf(String typed, NodeClient client) {
+      return typed.startsWith(AssetNames.PREFIX)
+          ? AssetNames.idOf(typed.substring(AssetNames.PREFIX.length()), false, client, err())
+          : ShortIds.whole(typed, client);
+    }
+
+    @Override
+    void complete(NodeClient client, SetFile.Builder file) {
+      var request = GetAssetRequest.newBuilder().setId(file.getAssetId()).build();
+      Asset member = client.read(AssetManagerServiceGrpc.getGetAssetMethod(), request).getAsset();
+      require(!SetContent.isSet(member), "%s is a set, and sets do not nest", member.getId());
+      require(!member.getChecksum().isEmpty(), "%s has no checksum", member.getId());
+      file.setChecksum(member.getChecksum())
+          .setSizeBytes(file.hasPack() ? file.getSizeBytes() : member.getSizeBytes())
+          .setSecret(member.getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE);
+    }
+
+    @Override
+    Asset store(NodeClient client, CreateSetRequest request) {
+      return changeOnce(client, NodeClient.unary(SetServiceGrpc.getCreateSetMethod(), request))
+          .getAsset();
+    }
+  }
+
+  @Command(name = "get", description = "Shows the variants of a set, and their files.")
+  static final class ShowCommand extends RemoteCommand {
+    @Parameters(paramLabel = "ID|CHANNEL", description = "The set.")
+    private String id = "";
+
+    @Override
+    protected int run(NodeClient client) {
+      GetSetResponse set = get(client, id);
+      Table table =
+          new Table("FILE", "VARIANT", "SIZE", "PLACED", "ASSET", "SHA-256")
+              .ids("ASSET")
+              .wideOnly("SHA-256");
+      int number = 0;
+      for (Variant variant : set.getManifest().getVariantsList()) {
+        number++;
+        if (forPeople() && variant.getRequiresCount() > 0) {
+          out()
+              .println(
+                  "variant "
+                      + number
+                      + " requires "
+                      + Table.shown(Table.labels(variant.getRequiresMap())));
+        }
+        for (SetFile file : variant.getFilesList()) {
+          String placed =
+              placed(file)
+                  + (file.getSecret() ? ", secret" : "")
+                  + (file.hasPack() ? ", packed" : "");
+          table.add(
+              file.getName(),
+              number,
+              Table.size(file.getSizeBytes()),
+              placed,
+              file.getAssetId(),
+              file.getChecksum());
+        }
+      }
+      return print(set, table);
+    }
+
+    private static String placed(SetFile file) {
+      if (file.getExtendToBytes() > 0) {
+        return "extended to " + Table.size(file.getExtendToBytes());
+      }
+      return file.getEmpty() ? "empty" : file.getShared() ? "shared" : "copied";
+    }
+  }
+}

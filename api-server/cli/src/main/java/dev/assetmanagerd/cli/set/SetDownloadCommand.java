@@ -1,0 +1,152 @@
+package dev.assetmanagerd.cli.set;
+
+import com.google.common.hash.Hashing;
+import dev.assetmanagerd.cli.asset.Download;
+import dev.assetmanagerd.cli.base.OutputFile;
+import dev.assetmanagerd.cli.base.Progress;
+import dev.assetmanagerd.cli.base.RemoteCommand;
+import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.client.CallFailedException;
+import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.packing.BadPackException;
+import dev.assetmanagerd.set.v1.GetSetResponse;
+import dev.assetmanagerd.set.v1.Manifest;
+import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.set.v1.Variant;
+import io.grpc.Status;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code set download}. */
+@Command(
+    name = "download",
+    description = {
+      "Writes the files of a set to a directory, and last its set.json. The exit code is 8 if they differ from the manifest.",
+      "It makes no empty disks and extends no files; \"asset prepare\" does."
+    })
+final class SetDownloadCommand extends RemoteCommand {
+  @Parameters(paramLabel = "ID|CHANNEL", description = "The set.")
+  private String id = "";
+
+  @Option(
+      names = "--to",
+      required = true,
+      paramLabel = "DIR",
+      description = "Files of the same names are replaced, unless it holds another set.")
+  private Path directory = Path.of("");
+
+  @Option(
+      names = "--variant",
+      paramLabel = "N",
+      description = "Its number in \"set get\". Needed if there are several.")
+  private @Nullable Integer number;
+
+  @Mixin private Progress.Options progress = new Progress.Options();
+
+  @Override
+  public Duration defaultTimeout() {
+    return Duration.ofHours(24);
+  }
+
+  @Override
+  protected int run(NodeClient client) throws IOException {
+    GetSetResponse set = SetCommands.get(client, id);
+    Manifest chosen = Manifest.newBuilder().addVariants(verifiedVariant(set)).build();
+    byte[] json = Manifests.write(chosen).toByteArray();
+    require(
+        Files.isDirectory(directory) || !Files.exists(directory),
+        "--to: %s is not a directory",
+        directory);
+    Files.createDirectories(directory);
+    OutputFile manifest = target(Manifests.FILE_NAME);
+    Path before = directory.resolve(Manifests.FILE_NAME);
+    if (Files.exists(before)
+        && (Files.size(before) != json.length
+            || !Arrays.equals(Files.readAllBytes(before), json))) {
+      throw new CallFailedException(
+          Status.Code.FAILED_PRECONDITION,
+          "--to: " + directory + " has the set.json of another set or variant");
+    }
+    // In this order, the part of a file "x" cannot replace a file "x.part".
+    List<SetFile> files =
+        Manifests.files(chosen).stream()
+            .filter(file -> !file.getEmpty())
+            .sorted(Comparator.comparing(SetFile::getName))
+            .toList();
+    Table table = new Table("PATH", "SIZE");
+    for (SetFile file : files) {
+      download(file, client);
+      table.add(directory.resolve(file.getName()), Table.size(file.getSizeBytes()));
+    }
+    Path part = directory.resolve(UUID.randomUUID() + ".part");
+    try {
+      manifest.publish(
+          Files.write(part, json, StandardOpenOption.CREATE_NEW, StandardOpenOption.SYNC));
+    } finally {
+      Files.deleteIfExists(part);
+    }
+    return print(set, table);
+  }
+
+  private void download(SetFile file, NodeClient client) throws IOException {
+    OutputFile target = file.getSecret() ? target(file.getName()).secret() : target(file.getName());
+    if (!file.hasPack()) {
+      new Download(file.getAssetId(), 0, 0, file.getChecksum(), progress, err()).to(target, client);
+      return;
+    }
+    try (PackDirectory packs = new PackDirectory(() -> directory)) {
+      Path pack =
+          packs
+              .download(file.getAssetId(), file.getChecksum(), client, progress, err())
+              .orElseThrow();
+      Optional<Path> base =
+          packs.download(
+              file.getPack().getBaseId(),
+              file.getPack().getBaseChecksum(),
+              client,
+              progress,
+              err());
+      ExpandCommand.expand(file, pack, base, directory.resolve(file.getName()), target);
+    } catch (BadPackException e) {
+      throw new CallFailedException(Status.Code.DATA_LOSS, file.getName() + ": " + e.getMessage());
+    }
+  }
+
+  private Variant verifiedVariant(GetSetResponse set) {
+    Manifest manifest = set.getManifest();
+    String checksum =
+        Hashing.sha256().hashBytes(Manifests.write(manifest).toByteArray()).toString();
+    if (!checksum.equals(set.getAsset().getChecksum())) {
+      throw new CallFailedException(
+          Status.Code.DATA_LOSS, "the manifest of " + id + " is damaged, or needs a newer program");
+    }
+    Manifests.check(manifest); // no name leads out of the directory
+    int count = manifest.getVariantsCount();
+    int chosen = number != null ? number : count == 1 ? 1 : 0;
+    require(
+        chosen >= 1 && chosen <= count,
+        "--variant: must be from 1 to %d, as \"set get\" shows",
+        count);
+    return manifest.getVariants(chosen - 1);
+  }
+
+  /** Follows no link, because the set has chosen the name, and not the user. */
+  private OutputFile target(String name) throws IOException {
+    OutputFile.requireRegularOrAbsent(directory.resolve(name));
+    return OutputFile.of(directory.resolve(name));
+  }
+}

@@ -1,0 +1,257 @@
+package dev.assetmanagerd.cli.set;
+
+import com.google.common.collect.Iterables;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.cli.asset.UploadedFile;
+import dev.assetmanagerd.cli.base.Progress;
+import dev.assetmanagerd.client.CallFailedException;
+import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.manifest.SetUpload;
+import dev.assetmanagerd.manifest.SettingsFile;
+import dev.assetmanagerd.packing.Packs;
+import dev.assetmanagerd.set.v1.CreateSetRequest;
+import dev.assetmanagerd.set.v1.Manifest;
+import dev.assetmanagerd.set.v1.Pack;
+import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.set.v1.SetServiceGrpc;
+import dev.assetmanagerd.set.v1.Variant;
+import dev.assetmanagerd.storage.file.ByteSink;
+import dev.assetmanagerd.storage.file.SparseFiles;
+import dev.assetmanagerd.text.FileText;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Collectors;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code set upload}. */
+@Command(
+    name = "upload",
+    description = {
+      "Stores the files of a directory as a set, all or nothing.",
+      "A set.json there gives sharing, disks and requirements; options override it. An empty disk that exists as a file is uploaded, because a VM may have written to it."
+    })
+final class SetUploadCommand extends NewSetCommand {
+  private static final int MAX_MANIFEST_BYTES = 1 << 20;
+
+  @Parameters(paramLabel = "DIR", description = "Has only regular files.")
+  private Path directory = Path.of("");
+
+  @Option(
+      names = "--base",
+      paramLabel = "ID|CHANNEL",
+      description = "A similar set. Blocks that its files of the same names have are not sent.")
+  private String base = "";
+
+  @Option(
+      names = "--snapshot",
+      description =
+          "The files are secret. Not for a diff snapshot, whose holes would become zeros: use \"set publish --diff\".")
+  private boolean snapshot;
+
+  @Option(
+      names = "--packed",
+      description = "Stores the files compressed, without zeros and the pages that --base has.")
+  private boolean packed;
+
+  @Option(
+      names = "--temp-dir",
+      paramLabel = "DIR",
+      defaultValue = "${env:TMPDIR:-/var/tmp}",
+      description = "Holds the packs and their bases. Default: TMPDIR, else /var/tmp.")
+  private Path temporary = Path.of("");
+
+  private final PackDirectory packs = new PackDirectory(() -> temporary);
+
+  /** What is sent instead of the files, by their names. */
+  private final Map<String, Path> packFiles = new HashMap<>();
+
+  @Mixin private Progress.Options progress = new Progress.Options();
+
+  @Override
+  public Duration defaultTimeout() {
+    return Duration.ofHours(24);
+  }
+
+  @Override
+  List<Variant> variants(NodeClient client) throws IOException {
+    Map<String, SetFile.Builder> files = listed();
+    require(
+        snapshot || !files.containsKey(SettingsFile.NAME),
+        "DIR: %s may hold secrets; remove it, or add --snapshot",
+        SettingsFile.NAME);
+    Variant described =
+        files.remove(Manifests.FILE_NAME) == null ? Variant.getDefaultInstance() : described();
+    for (SetFile was : described.getFilesList()) {
+      String name = was.getName();
+      require(snapshot || !was.getSecret(), "set.json: \"%s\" is secret; add --snapshot", name);
+      SetFile.Builder file = files.get(name);
+      if (file == null) {
+        require(was.getEmpty(), "set.json: \"%s\" is missing in %s", name, directory);
+        files.put(name, was.toBuilder());
+      } else {
+        // A kernel becomes secret here. Older agents refuse the mark, as they refuse packs.
+        file.setInherited(snapshot && packed && Manifests.isInherited(was));
+        boolean grows = !snapshot && was.getExtendToBytes() >= file.getSizeBytes();
+        file.setShared(was.getShared()).setExtendToBytes(grows ? was.getExtendToBytes() : 0);
+      }
+    }
+    Variant.Builder variant = described.toBuilder().clearFiles();
+    if (packed) {
+      pack(client, described, files.values());
+    }
+    files.values().forEach(variant::addFiles);
+    return List.of(variant.build());
+  }
+
+  @Override
+  protected int run(NodeClient client) throws IOException {
+    try (packs) {
+      return super.run(client);
+    }
+  }
+
+  private void pack(NodeClient client, Variant own, Collection<SetFile.Builder> files)
+      throws IOException {
+    Map<String, SetFile> bases = bases(client, own);
+    for (SetFile.Builder file : Iterables.filter(files, one -> !one.getEmpty())) {
+      Path source = directory.resolve(file.getName());
+      require(
+          file.getSizeBytes() <= Packs.MAX_FILE_BYTES, "--packed: %s is larger than 1 TiB", source);
+      SetFile similar = bases.getOrDefault(file.getName(), SetFile.getDefaultInstance());
+      require(
+          snapshot || !similar.getSecret(),
+          "--base: its file \"%s\" is secret; add --snapshot",
+          file.getName());
+      Pack below = Manifests.nextBase(similar);
+      Optional<Packs.Base> bytes =
+          packs
+              .download(below.getBaseId(), below.getBaseChecksum(), client, progress, err())
+              .map(path -> new Packs.Base(path, below.getBaseChecksum(), below.getBasePacked()));
+      Path target = packs.newFile();
+      FileTime before = Files.getLastModifiedTime(source);
+      file.mergeFrom(Packs.write(Packs.Source.of(source), bytes, target));
+      require(
+          before.equals(Files.getLastModifiedTime(source)),
+          "%s has changed while it was read; upload it when it is complete",
+          source);
+      if (!file.getPack().getBaseChecksum().isEmpty()) {
+        file.getPackBuilder().setBaseId(below.getBaseId());
+      }
+      packFiles.put(file.getName(), target);
+    }
+  }
+
+  private Path sent(String name) {
+    return packFiles.getOrDefault(name, directory.resolve(name));
+  }
+
+  private Map<String, SetFile.Builder> listed() throws IOException {
+    require(Files.isDirectory(directory), "DIR: %s is not a directory", directory);
+    Map<String, SetFile.Builder> files = new TreeMap<>();
+    try (var paths = Files.newDirectoryStream(directory)) {
+      for (Path path : paths) {
+        require(
+            Files.isRegularFile(path, LinkOption.NOFOLLOW_LINKS),
+            "DIR: %s is not a regular file",
+            path);
+        require(Files.isReadable(path), "DIR: %s is not readable", path);
+        String name = String.valueOf(path.getFileName());
+        files.put(
+            name,
+            SetFile.newBuilder().setName(name).setSizeBytes(Files.size(path)).setSecret(snapshot));
+      }
+    }
+    return files;
+  }
+
+  private Variant described() throws IOException {
+    Path path = directory.resolve(Manifests.FILE_NAME);
+    require(Files.size(path) <= MAX_MANIFEST_BYTES, "%s: is larger than 1 MiB", path);
+    try {
+      Manifest manifest = ManifestFile.read(FileText.decode(Files.readAllBytes(path)));
+      int count = manifest.getVariantsCount();
+      require(count == 1, "%s: has %d variants; a directory holds one", path, count);
+      if (manifest.getVariants(0).getFilesCount() > 0) { // it may have only requirements
+        Manifests.check(manifest);
+      }
+      return manifest.getVariants(0);
+    } catch (StatusRuntimeException e) {
+      throw usage(path + ": " + e.getStatus().getDescription());
+    }
+  }
+
+  @Override
+  void complete(NodeClient client, SetFile.Builder file) throws IOException {
+    file.setChecksum(UploadedFile.sha256(sent(file.getName())));
+  }
+
+  @Override
+  Asset store(NodeClient client, CreateSetRequest request) throws IOException {
+    Variant variant = request.getManifest().getVariants(0);
+    Map<String, SetFile> bases = packed ? Map.of() : bases(client, variant);
+    long zeros = 0;
+    List<SetUpload.NewFile> files = new ArrayList<>();
+    long bytes = 0;
+    for (SetFile file : variant.getFilesList()) {
+      if (Manifests.isNew(file)) {
+        String name = file.getName();
+        files.add(
+            new SetUpload.NewFile(
+                sent(name), bases.getOrDefault(name, SetFile.getDefaultInstance()).getAssetId()));
+        bytes += Manifests.storedBytes(file);
+        zeros += packed ? 0 : file.getSizeBytes() - SparseFiles.dataBytes(sent(name));
+      }
+    }
+    Packs.warningOfZeros(zeros).ifPresent(text -> err().println("warning: " + text));
+    var method =
+        snapshot ? SetServiceGrpc.getUploadSnapshotMethod() : SetServiceGrpc.getUploadSetMethod();
+    try (Progress shown = progress.start(directory.toString(), bytes, err())) {
+      return changeOnce(
+          client,
+          channel -> {
+            shown.restart(0);
+            try {
+              // One step behind, because bytes are seen before they are counted as moved or reused.
+              AtomicLong last = new AtomicLong();
+              Asset set =
+                  new SetUpload(method, request, files, shown.counts())
+                      .send(channel, ByteSink.counting(seen -> shown.sent(last.getAndSet(seen))));
+              shown.sent(last.get());
+              return set;
+            } catch (IOException e) {
+              throw new CallFailedException(Status.Code.INTERNAL, FileText.describe(e));
+            }
+          });
+    }
+  }
+
+  /** By file name. A variant with the same requirements is likely the most similar. */
+  private Map<String, SetFile> bases(NodeClient client, Variant own) {
+    return base.isEmpty()
+        ? Map.of()
+        : SetCommands.get(client, base).getManifest().getVariantsList().stream()
+            .sorted(
+                Comparator.comparing(each -> !each.getRequiresMap().equals(own.getRequiresMap())))
+            .flatMap(each -> each.getFilesList().stream())
+            .collect(Collectors.toMap(SetFile::getName, file -> file, (first, later) -> first));
+  }
+}

@@ -1,0 +1,129 @@
+package dev.assetmanagerd.cli.set;
+
+import dev.assetmanagerd.cli.base.ChangeCommand;
+import dev.assetmanagerd.cli.base.RemoteCommand;
+import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.set.v1.DeleteVmRequest;
+import dev.assetmanagerd.set.v1.DiscardSnapshotRequest;
+import dev.assetmanagerd.set.v1.ListPendingSnapshotsRequest;
+import dev.assetmanagerd.set.v1.ListSetsRequest;
+import dev.assetmanagerd.set.v1.ListSetsResponse;
+import dev.assetmanagerd.set.v1.PendingSnapshot;
+import dev.assetmanagerd.set.v1.SetServiceGrpc;
+import dev.assetmanagerd.set.v1.SetSummary;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The commands that list snapshots, and clean them up. */
+final class SnapshotCommands {
+  private SnapshotCommands() {}
+
+  @Command(
+      name = "list",
+      description =
+          "Lists sets and snapshots, the newest first. Stored bytes that several share count for one of them.")
+  static final class ListCommand extends RemoteCommand {
+    @Option(names = "--vm", paramLabel = "NAME", description = "Only the snapshots of this VM.")
+    private String vm = "";
+
+    @Override
+    protected int run(NodeClient client) {
+      ListSetsResponse.Builder all = ListSetsResponse.newBuilder();
+      ListSetsRequest.Builder request = ListSetsRequest.newBuilder().setVm(vm);
+      do {
+        ListSetsResponse page = client.read(SetServiceGrpc.getListSetsMethod(), request.build());
+        all.addAllSets(page.getSetsList());
+        request.setPageToken(page.getNextPageToken());
+      } while (!request.getPageToken().isEmpty());
+      Table table =
+          new Table("ID", "VM", "PARENT", "AGE", "STATE", "FULL", "STORED").ids("ID", "PARENT");
+      for (SetSummary set : all.getSetsList()) {
+        table.add(
+            set.getAsset().getId(),
+            set.getVm(),
+            set.getParent(),
+            Table.age(set.getAsset().getCreatedAt()),
+            set.getState(),
+            Table.size(set.getFullBytes()),
+            Table.size(set.getStoredBytes()));
+      }
+      int code = print(all.build(), table);
+      if (forPeople() && all.getSetsCount() > 1) {
+        out()
+            .println(
+                Table.size(all.getSetsList().stream().mapToLong(SetSummary::getStoredBytes).sum())
+                    + " stored in all");
+      }
+      return code;
+    }
+  }
+
+  @Command(
+      name = "pending",
+      description = "At an agent: lists the snapshots that only its host has.")
+  static final class PendingCommand extends RemoteCommand {
+    @Override
+    protected int run(NodeClient client) {
+      var response =
+          client.read(
+              SetServiceGrpc.getListPendingSnapshotsMethod(),
+              ListPendingSnapshotsRequest.getDefaultInstance());
+      Table table =
+          new Table("ID", "VM", "PARENT", "AGE", "SIZE", "DIRECTORY", "PROBLEM")
+              .wideOnly("DIRECTORY");
+      for (PendingSnapshot one : response.getSnapshotsList()) {
+        table.add(
+            one.getId(),
+            one.getVm(),
+            one.getParent(),
+            Table.age(one.getAcceptedAt()),
+            Table.size(one.getHeldBytes()),
+            one.getDirectory(),
+            one.getProblem());
+      }
+      return print(response, table);
+    }
+  }
+
+  @Command(
+      name = "discard",
+      description = "At an agent: deletes a pending snapshot. That cannot be undone.")
+  static final class DiscardCommand extends ChangeCommand {
+    @Parameters(paramLabel = "SNAPSHOT", description = "Its id in \"set pending\".")
+    private String id = "";
+
+    @Override
+    protected int run(NodeClient client) {
+      return print(
+          change(
+              client,
+              SetServiceGrpc.getDiscardSnapshotMethod(),
+              DiscardSnapshotRequest.newBuilder().setId(id).build()),
+          "discarded");
+    }
+  }
+
+  @Command(
+      name = "delete-vm",
+      description = "Deletes all snapshots of a VM. An agent also discards its pending ones.")
+  static final class DeleteVmCommand extends ChangeCommand {
+    @Parameters(paramLabel = "VM", description = "Its name.")
+    private String name = "";
+
+    @Override
+    protected int run(NodeClient client) {
+      var response =
+          change(
+              client,
+              SetServiceGrpc.getDeleteVmMethod(),
+              DeleteVmRequest.newBuilder().setName(name.replaceFirst("^vm:", "")).build());
+      return print(
+          response,
+          response.getSnapshotIdsCount() == 0
+              ? "the VM has no snapshots"
+              : "deleting " + String.join(", ", response.getSnapshotIdsList()));
+    }
+  }
+}

@@ -1,0 +1,277 @@
+package dev.assetmanagerd.manifest;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.util.JsonFormat;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.packing.Packs;
+import dev.assetmanagerd.set.v1.Manifest;
+import dev.assetmanagerd.set.v1.Pack;
+import dev.assetmanagerd.set.v1.Proof;
+import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.set.v1.Variant;
+import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.place.Placement;
+import dev.assetmanagerd.storage.place.PlacementException;
+import dev.assetmanagerd.storage.stream.Digests;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.BiPredicate;
+import java.util.function.Function;
+import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
+
+/** Checks, writes and reads the content of sets. */
+public final class Manifests {
+  /** Says which files of a directory belong to a set. */
+  public static final String FILE_NAME = Placement.MANIFEST;
+
+  public static final int MAX_FILES = 64;
+  private static final int MAX_PROOF_BYTES = 512 << 10;
+  private static final int MAX_REQUIREMENTS = 8;
+  private static final long MIN_EMPTY_BYTES = 16 << 20;
+  private static final long MAX_DISK_BYTES = 1L << 40;
+  private static final int SECTOR_BYTES = 512;
+
+  private Manifests() {}
+
+  /** Throws {@code INVALID_ARGUMENT} for all that is wrong regardless of the members. */
+  public static void check(Manifest manifest) {
+    int count = files(manifest).size();
+    if (count == 0 || count > MAX_FILES) {
+      throw ApiErrors.invalid(
+          "files",
+          "there are %d; a set has 1 to %d in all its variants".formatted(count, MAX_FILES));
+    }
+    if (manifest.getProofsList().stream().mapToLong(Proof::getSerializedSize).sum()
+        > MAX_PROOF_BYTES) {
+      throw ApiErrors.invalid("proofs", "may have at most " + MAX_PROOF_BYTES + " bytes");
+    }
+    List<Variant> earlier = new ArrayList<>();
+    for (Variant variant : manifest.getVariantsList()) {
+      check(variant);
+      if (earlier.stream()
+          .anyMatch(
+              first ->
+                  variant
+                      .getRequiresMap()
+                      .entrySet()
+                      .containsAll(first.getRequiresMap().entrySet()))) {
+        throw ApiErrors.invalid(
+            "requires",
+            "no host would get variant %d, because an earlier one fits wherever it does"
+                .formatted(earlier.size() + 1));
+      }
+      earlier.add(variant);
+    }
+  }
+
+  private static void check(Variant variant) {
+    if (variant.getFilesCount() == 0 || variant.getRequiresCount() > MAX_REQUIREMENTS) {
+      throw ApiErrors.invalid(
+          "variants", "each needs a file, and may have " + MAX_REQUIREMENTS + " requirements");
+    }
+    variant.getRequiresMap().forEach(HostFacts::checkRequirement);
+    Set<String> names = new HashSet<>(Set.of(FILE_NAME));
+    for (SetFile file : variant.getFilesList()) {
+      check("files", file);
+      if (!names.add(file.getName())) {
+        throw ApiErrors.invalid(
+            "files",
+            file.getName(),
+            file.getName().equals(FILE_NAME)
+                ? "is reserved for the manifest"
+                : "is the name of two files");
+      }
+    }
+  }
+
+  /** Throws unless a host can place this file. */
+  public static void check(String field, SetFile file) {
+    String name = file.getName();
+    try {
+      Placement.checkFileName(name);
+    } catch (PlacementException e) {
+      throw ApiErrors.invalid(field, String.valueOf(e.getMessage()));
+    }
+    if (file.hasPack()) {
+      checkPack(field, file);
+    }
+    if (file.getEmpty()) {
+      if (file.getShared()
+          || file.hasPack()
+          || file.getExtendToBytes() != 0
+          || !file.getAssetId().isEmpty()
+          || !file.getChecksum().isEmpty()) {
+        throw ApiErrors.invalid(field, name, "is an empty disk, which has only a name and a size");
+      }
+      checkSize(field, name, file.getSizeBytes(), MIN_EMPTY_BYTES);
+    } else if (file.getExtendToBytes() != 0) {
+      if (file.getShared() || file.getSecret()) {
+        throw ApiErrors.invalid(
+            field, name, "cannot be extended, because it is shared or belongs to a snapshot");
+      }
+      checkSize(field, name, file.getExtendToBytes(), Math.max(SECTOR_BYTES, file.getSizeBytes()));
+    }
+  }
+
+  private static void checkPack(String field, SetFile file) {
+    Pack pack = file.getPack();
+    if (file.getSizeBytes() > Packs.MAX_FILE_BYTES
+        || pack.getDataBytes() < 0
+        || pack.getDataBytes() > file.getSizeBytes()) {
+      throw ApiErrors.invalid(
+          field,
+          file.getName(),
+          "has %d bytes, with %d of data; a packed file has at most 1 TiB, and no more data than bytes"
+              .formatted(file.getSizeBytes(), pack.getDataBytes()));
+    }
+    if (!Sha256.isDigest(pack.getSparseDigest())
+        || !(pack.getBaseChecksum().isEmpty() || Sha256.isDigest(pack.getBaseChecksum()))) {
+      throw ApiErrors.invalid(
+          field,
+          file.getName(),
+          "needs 64 hexadecimal digits in lower case for each digest of its pack");
+    }
+  }
+
+  private static void checkSize(String field, String name, long bytes, long least) {
+    if (bytes < least || bytes > MAX_DISK_BYTES || bytes % SECTOR_BYTES != 0) {
+      throw ApiErrors.invalid(
+          field,
+          name,
+          "would have %d bytes; it needs a multiple of %d, from %d bytes to 1 TiB"
+              .formatted(bytes, SECTOR_BYTES, least));
+    }
+  }
+
+  /** The files of all variants, in their order. */
+  public static List<SetFile> files(Manifest manifest) {
+    return manifest.getVariantsList().stream()
+        .flatMap(variant -> variant.getFilesList().stream())
+        .toList();
+  }
+
+  /** Replaces each file, in that order. */
+  public static Manifest map(Manifest manifest, UnaryOperator<SetFile> change) {
+    Manifest.Builder changed = manifest.toBuilder();
+    for (Variant.Builder variant : changed.getVariantsBuilderList()) {
+      for (int i = 0; i < variant.getFilesCount(); i++) {
+        variant.setFiles(i, change.apply(variant.getFiles(i)));
+      }
+    }
+    return changed.build();
+  }
+
+  /** The checksums of the members that a file is made of. */
+  public static List<String> checksums(SetFile file) {
+    return Stream.of(file.getChecksum(), file.getPack().getBaseChecksum())
+        .filter(text -> !text.isEmpty())
+        .toList();
+  }
+
+  /** Whether the assets that a file names are available, and have its bytes. */
+  public static boolean hasMembers(SetFile file, Function<String, Optional<Asset>> assets) {
+    BiPredicate<String, String> has =
+        (id, checksum) ->
+            id.isEmpty()
+                || assets
+                    .apply(id)
+                    .filter(
+                        asset ->
+                            asset.getChecksum().equals(checksum)
+                                && asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE)
+                    .isPresent();
+    return has.test(file.getAssetId(), file.getChecksum())
+        && has.test(file.getPack().getBaseId(), file.getPack().getBaseChecksum());
+  }
+
+  /** Whether the snapshots of a VM have this file without being told. */
+  public static boolean isInherited(SetFile file) {
+    return file.getShared() && (!file.getSecret() || file.getInherited());
+  }
+
+  /** The size of a file's own member. */
+  public static long storedBytes(SetFile file) {
+    return file.hasPack() ? file.getPack().getSizeBytes() : file.getSizeBytes();
+  }
+
+  /** Names the members of a file. Those whose checksums are not in the map get no id. */
+  public static SetFile withIds(SetFile file, Map<String, String> ids) {
+    SetFile.Builder named = file.toBuilder().setAssetId(ids.getOrDefault(file.getChecksum(), ""));
+    if (file.hasPack()) {
+      named.getPackBuilder().setBaseId(ids.getOrDefault(file.getPack().getBaseChecksum(), ""));
+    }
+    return named.build();
+  }
+
+  /** Says what the next pack of a file builds on: the base of its pack, or else its own member. */
+  public static Pack nextBase(SetFile file) {
+    return file.getPack().getBaseChecksum().isEmpty()
+        ? Pack.newBuilder()
+            .setBaseId(file.getAssetId())
+            .setBaseChecksum(file.getChecksum())
+            .setBasePacked(file.hasPack())
+            .build()
+        : file.getPack();
+  }
+
+  /**
+   * Returns the signatures of the proofs that list a member, by the checksums that they are over.
+   */
+  public static Map<String, List<ByteString>> proofsOf(Manifest manifest, Asset member) {
+    Map<String, List<ByteString>> proofs = new HashMap<>();
+    for (Proof proof : manifest.getProofsList()) {
+      if (files(read(proof.getManifest())).stream()
+          .anyMatch(file -> checksums(file).contains(member.getChecksum()))) {
+        proofs.put(checksum(proof.getManifestBytes()), proof.getSignaturesList());
+      }
+    }
+    return proofs;
+  }
+
+  public static String checksum(ByteString bytes) {
+    return HexFormat.of().formatHex(Digests.newSha256().digest(bytes.toByteArray()));
+  }
+
+  /** Whether the bytes of a request's file must be uploaded. */
+  public static boolean isNew(SetFile file) {
+    return !file.getEmpty() && file.getAssetId().isEmpty();
+  }
+
+  /**
+   * Returns the bytes of a set. They name no ids, so they can be signed before an upload, and are
+   * the same in every cluster.
+   */
+  public static ByteString write(Manifest manifest) {
+    try {
+      return ByteString.copyFromUtf8(
+          JsonFormat.printer()
+                  .sortingMapKeys()
+                  .print(map(manifest, file -> withIds(file, Map.of())))
+              + "\n");
+    } catch (InvalidProtocolBufferException e) {
+      throw new IllegalStateException(e);
+    }
+  }
+
+  /** Refuses unknown fields, because a host must not ignore what a newer set demands. */
+  public static Manifest read(String json) {
+    Manifest.Builder manifest = Manifest.newBuilder();
+    try {
+      JsonFormat.parser().merge(json, manifest);
+    } catch (InvalidProtocolBufferException e) {
+      throw ApiErrors.failedPrecondition(
+          "the manifest is damaged, or needs a newer program: " + e.getMessage());
+    }
+    return manifest.build();
+  }
+}

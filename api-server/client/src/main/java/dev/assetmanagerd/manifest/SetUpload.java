@@ -1,0 +1,184 @@
+package dev.assetmanagerd.manifest;
+
+import com.google.protobuf.ByteString;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.client.ErrorReason;
+import dev.assetmanagerd.packing.BaseBlocks;
+import dev.assetmanagerd.packing.Packer;
+import dev.assetmanagerd.packing.v1.PackedChunk;
+import dev.assetmanagerd.packing.v1.Packing;
+import dev.assetmanagerd.set.v1.CreateSetRequest;
+import dev.assetmanagerd.set.v1.CreateSetResponse;
+import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.set.v1.UploadSetRequest;
+import dev.assetmanagerd.storage.file.ByteSink;
+import dev.assetmanagerd.storage.file.SparseReader;
+import dev.assetmanagerd.storage.index.ByteCounts;
+import dev.assetmanagerd.storage.stream.Digests;
+import dev.assetmanagerd.storage.stream.SparseDigest;
+import dev.assetmanagerd.transfer.v1.FindBaseRequest;
+import dev.assetmanagerd.transfer.v1.FindBaseResponse;
+import dev.assetmanagerd.transfer.v1.TransferServiceGrpc;
+import io.grpc.CallOptions;
+import io.grpc.Channel;
+import io.grpc.MethodDescriptor;
+import io.grpc.StatusException;
+import io.grpc.StatusRuntimeException;
+import io.grpc.stub.BlockingClientCall;
+import io.grpc.stub.ClientCalls;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.util.EnumSet;
+import java.util.HashMap;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Sends a set with its new files to one node, without zeros and the blocks of their bases. For one
+ * thread.
+ */
+public final class SetUpload {
+  /**
+   * A file whose bytes are sent.
+   *
+   * @param baseId a similar asset; may be empty
+   */
+  public record NewFile(Path path, String baseId) {}
+
+  private final MethodDescriptor<UploadSetRequest, CreateSetResponse> method;
+  private final CreateSetRequest request;
+  private final List<NewFile> files;
+  private final ByteCounts counts;
+  private final Map<Path, String> sparseDigests = new HashMap<>();
+  private boolean plain;
+
+  /**
+   * Sends nothing yet.
+   *
+   * @param files in the order of the manifest
+   */
+  public SetUpload(
+      MethodDescriptor<UploadSetRequest, CreateSetResponse> method,
+      CreateSetRequest request,
+      List<NewFile> files,
+      ByteCounts counts) {
+    this.method = method;
+    this.request = request;
+    this.files = files;
+    this.counts = counts;
+  }
+
+  /** The digest that the node has confirmed; empty for a small file. */
+  public String sparseDigest(Path file) {
+    return sparseDigests.getOrDefault(file, "");
+  }
+
+  /**
+   * Blocks until the set is durable. May be repeated at another node.
+   *
+   * @param seen gets all bytes that are read
+   */
+  public Asset send(Channel channel, ByteSink seen) throws IOException {
+    var call = ClientCalls.blockingClientStreamingCall(channel, method, CallOptions.DEFAULT);
+    try {
+      boolean open = call.write(UploadSetRequest.newBuilder().setSet(request).build());
+      for (NewFile file : files) {
+        open = open && sendFile(channel, call, file, seen);
+      }
+      if (open) {
+        call.halfClose();
+      }
+      Asset set = Objects.requireNonNull(call.read()).getAsset();
+      var unused = call.hasNext(); // lets the call end
+      return set;
+    } catch (StatusException e) {
+      StatusRuntimeException error = e.getStatus().asRuntimeException(e.getTrailers());
+      if (plain
+          || !EnumSet.of(
+                  ErrorReason.PACKING_REFUSED,
+                  ErrorReason.BASE_UNREADABLE,
+                  ErrorReason.CHECKSUM_MISMATCH)
+              .contains(ErrorReason.of(error))) {
+        throw error;
+      }
+      plain = true;
+      return send(channel, seen);
+    } catch (InterruptedException e) {
+      throw Await.interrupted("for a node", e);
+    } finally {
+      call.cancel("the upload has ended", null);
+    }
+  }
+
+  private boolean sendFile(
+      Channel channel, BlockingClientCall<UploadSetRequest, ?> call, NewFile file, ByteSink seen)
+      throws IOException, StatusException, InterruptedException {
+    FileTime before = Files.getLastModifiedTime(file.path());
+    long size = Files.size(file.path());
+    Digests digests = size < SparseDigest.MIN_BLOB_BYTES ? Digests.sha256() : Digests.sparse();
+    try (SparseReader in = SparseReader.open(file.path(), 0);
+        BaseBlocks base = plain ? null : baseOf(channel, file)) {
+      Packer packer =
+          new Packer(
+              in,
+              plain || Manifests.files(request.getManifest()).stream().anyMatch(SetFile::hasPack)
+                  ? Packing.PACKING_ZEROS
+                  : Packing.PACKING_ZSTD,
+              0,
+              size,
+              Packer.CHUNK_BYTES,
+              base == null ? Packer.Sources.NONE : base,
+              counts);
+      PackedChunk chunk;
+      while ((chunk = packer.next(seen.andThen(digests))) != null) {
+        // A channel that retries keeps its messages, and the packer reuses its buffer.
+        ByteString data = ByteString.copyFrom(chunk.getData().asReadOnlyByteBuffer());
+        UploadSetRequest.Builder message =
+            chunk.getRunsCount() == 0
+                ? UploadSetRequest.newBuilder().setChunk(data)
+                : UploadSetRequest.newBuilder()
+                    .setPacked(
+                        chunk.toBuilder()
+                            .setData(data)
+                            .setBaseId(base == null ? "" : file.baseId()));
+        if (!call.write(message.build())) {
+          return false;
+        }
+      }
+    }
+    if (size != Files.size(file.path()) || !before.equals(Files.getLastModifiedTime(file.path()))) {
+      throw ApiErrors.failedPrecondition(
+          "the file "
+              + file.path()
+              + " has changed during the upload; upload it again when it is complete");
+    }
+    Digests.Result found = digests.finish();
+    sparseDigests.put(file.path(), found.sparse());
+    return call.write(
+        UploadSetRequest.newBuilder()
+            .setEndDigest(found.sparse().isEmpty() ? found.sha256() : found.sparse())
+            .build());
+  }
+
+  private static @Nullable BaseBlocks baseOf(Channel channel, NewFile file) {
+    if (file.baseId().isEmpty()) {
+      return null;
+    }
+    try {
+      Iterator<FindBaseResponse> messages =
+          TransferServiceGrpc.newBlockingStub(channel)
+              .findBase(FindBaseRequest.newBuilder().setBase(file.baseId()).build());
+      Asset base = messages.next().getAsset();
+      return messages.hasNext() ? new BaseBlocks(base, messages) : null;
+    } catch (IOException | StatusRuntimeException e) {
+      return null; // all data is sent
+    }
+  }
+}

@@ -1,0 +1,47 @@
+package dev.assetmanagerd.manifest;
+
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.set.v1.CreateSetRequest;
+import dev.assetmanagerd.set.v1.Vm;
+
+/**
+ * Checks the fields that only snapshots have. Agents do that too, because the cluster may be away.
+ */
+public final class SnapshotRequests {
+  public static final int MAX_ANCESTORS = 300;
+  private static final int MAX_KEEP = 1000;
+
+  private SnapshotRequests() {}
+
+  public static void check(CreateSetRequest request) {
+    Fields.optionalId("publication", request.getPublication());
+    if (request.getAncestorsCount() > MAX_ANCESTORS) {
+      throw ApiErrors.invalid("ancestors", "may have at most " + MAX_ANCESTORS + " entries");
+    }
+    request.getAncestorsList().forEach(ancestor -> Fields.id("ancestors", idOf(ancestor)));
+    request
+        .getManifest()
+        .getProofsList()
+        .forEach(proof -> Manifests.check(Manifests.read(proof.getManifest())));
+    if (request.hasVm()) {
+      Vm vm = request.getVm();
+      Fields.id("vm.name", vm.getName());
+      Fields.seconds("vm.ttl_seconds", vm.getTtlSeconds());
+      if (vm.getKeep() < 0 || vm.getKeep() > MAX_KEEP) {
+        throw ApiErrors.invalid(
+            "vm.keep", "is " + vm.getKeep() + "; must be from 1 to " + MAX_KEEP);
+      }
+    }
+    if (request.hasLease()) {
+      Fields.requiredText(
+          "lease.acquired_by", request.getLease().getAcquiredBy(), Fields.MAX_NAME_CHARS);
+      Fields.seconds("lease.ttl_seconds", request.getLease().getTtlSeconds());
+    }
+  }
+
+  /** Returns an ancestor without its checksum. */
+  public static String idOf(String ancestor) {
+    return ancestor.replaceFirst("@[0-9a-f]{64}$", "");
+  }
+}

@@ -1,5 +1,0 @@
-/** What nodes, agents and commands share about sets: manifests, variants, and their upload. */
-@NullMarked
-package dev.assetmanagerd.set;
-
-import org.jspecify.annotations.NullMarked;

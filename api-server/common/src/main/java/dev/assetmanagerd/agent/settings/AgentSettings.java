@@ -1,0 +1,29 @@
+package dev.assetmanagerd.agent.settings;
+
+import dev.assetmanagerd.host.prefetch.PrefetchOptions;
+import dev.assetmanagerd.host.prepare.PrepareOptions;
+import dev.assetmanagerd.storage.cache.BlobCacheOptions;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+
+/**
+ * The options of an agent's own work.
+ *
+ * @param nodes API addresses of some nodes
+ * @param peerAddress where other agents read this one's cache; empty if they cannot
+ * @param directory holds the {@link StateFile}
+ * @param offlineStarts how long it answers without the cluster
+ */
+public record AgentSettings(
+    String hostId,
+    String clusterId,
+    List<String> nodes,
+    String peerAddress,
+    Path directory,
+    Duration offlineStarts,
+    boolean offlineLeases,
+    Duration readMaxAge,
+    BlobCacheOptions cache,
+    PrepareOptions prepare,
+    PrefetchOptions prefetch) {}

@@ -1,0 +1,225 @@
+package dev.assetmanagerd.set;
+
+import com.google.protobuf.ByteString;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.asset.AssetReads;
+import dev.assetmanagerd.asset.AssetSettings;
+import dev.assetmanagerd.base.Ulids;
+import dev.assetmanagerd.call.Answers;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.host.files.SignatureCheck;
+import dev.assetmanagerd.lease.LeaseLimits;
+import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.ExpireVm;
+import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.manifest.SetContent;
+import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.set.v1.AwaitSnapshotRequest;
+import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
+import dev.assetmanagerd.set.v1.CreateSetRequest;
+import dev.assetmanagerd.set.v1.CreateSetResponse;
+import dev.assetmanagerd.set.v1.DeleteVmRequest;
+import dev.assetmanagerd.set.v1.DeleteVmResponse;
+import dev.assetmanagerd.set.v1.DiscardSnapshotRequest;
+import dev.assetmanagerd.set.v1.DiscardSnapshotResponse;
+import dev.assetmanagerd.set.v1.GetSetRequest;
+import dev.assetmanagerd.set.v1.GetSetResponse;
+import dev.assetmanagerd.set.v1.ListPendingSnapshotsRequest;
+import dev.assetmanagerd.set.v1.ListPendingSnapshotsResponse;
+import dev.assetmanagerd.set.v1.ListSetsRequest;
+import dev.assetmanagerd.set.v1.ListSetsResponse;
+import dev.assetmanagerd.set.v1.Manifest;
+import dev.assetmanagerd.set.v1.PublishSnapshotRequest;
+import dev.assetmanagerd.set.v1.PublishSnapshotResponse;
+import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.set.v1.SetServiceGrpc;
+import dev.assetmanagerd.set.v1.UploadSetRequest;
+import dev.assetmanagerd.transfer.TransferModule;
+import dev.assetmanagerd.transfer.UploadChunks;
+import io.grpc.ServerServiceDefinition;
+import io.grpc.stub.StreamObserver;
+import java.security.SecureRandom;
+import java.time.Clock;
+import java.util.List;
+import java.util.concurrent.Executor;
+
+/**
+ * Makes and describes sets.
+ *
+ * @param threads wait for the store; may refuse a call
+ */
+public record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Executor threads)
+    implements SetServiceGrpc.AsyncService {
+  public static ServerServiceDefinition bind(
+      RegistryAccess registry,
+      TransferModule.Intake intake,
+      AssetSettings assets,
+      LeaseLimits leases,
+      SignatureCheck signatures,
+      Clock clock) {
+    Ulids ids = new Ulids(new SecureRandom());
+    var node =
+        new SetDraft.Shared(
+            registry,
+            intake.uploads(),
+            intake.publisher(),
+            assets,
+            leases,
+            signatures,
+            () -> ids.next(clock.millis()));
+    return SetServiceGrpc.bindService(new SetService(node, intake.chunks(), intake.threads()));
+  }
+
+  @Override
+  public void createSet(CreateSetRequest request, StreamObserver<CreateSetResponse> response) {
+    Answers.answerOn(
+        threads,
+        "manifest",
+        response,
+        () -> {
+          try (SetDraft draft = new SetDraft(node, CallScope.current(), request, false).reserve()) {
+            return draft.publish();
+          }
+        });
+  }
+
+  @Override
+  public StreamObserver<UploadSetRequest> uploadSet(StreamObserver<CreateSetResponse> response) {
+    return node.uploads()
+        .start(response, () -> new SetUploadCall(node, new UploadChunks(chunks), false));
+  }
+
+  @Override
+  public StreamObserver<UploadSetRequest> uploadSnapshot(
+      StreamObserver<CreateSetResponse> response) {
+    return node.uploads()
+        .start(response, () -> new SetUploadCall(node, new UploadChunks(chunks), true));
+  }
+
+  @Override
+  public void getSet(GetSetRequest request, StreamObserver<GetSetResponse> response) {
+    Answers.answer(
+        request,
+        response,
+        (scope, asked) ->
+            node.registry()
+                .read(
+                    scope,
+                    node.registry().deadline(),
+                    view -> describe(view, Fields.idChannelOrVm("id", asked.getId()))));
+  }
+
+  private static GetSetResponse describe(RegistryView view, String reference) {
+    Asset set = AssetReads.found(view, "id", AssetReads.resolved(view, "id", reference));
+    if (!SetContent.isSet(set) || set.getStatus() == AssetStatus.ASSET_STATUS_DELETING) {
+      throw ApiErrors.notFound(
+          "id: asset "
+              + ApiErrors.quoted(set.getId())
+              + (SetContent.isSet(set) ? " is being deleted" : " is not a set"));
+    }
+    List<Asset> members = view.sets().members(set);
+    SetContent content =
+        SetContent.of(
+            set, view.metadata(set.getId()).orElse(ByteString.EMPTY), SetContent.idsOf(members));
+    return GetSetResponse.newBuilder()
+        .setAsset(set)
+        .addAllMembers(members)
+        .setManifest(
+            Manifests.map(content.manifest(), file -> Manifests.withIds(file, content.memberIds())))
+        .build();
+  }
+
+  @Override
+  public void publishSnapshot(
+      PublishSnapshotRequest request, StreamObserver<PublishSnapshotResponse> response) {
+    response.onError(notAnAgent());
+  }
+
+  @Override
+  public void awaitSnapshot(
+      AwaitSnapshotRequest request, StreamObserver<CreateSetResponse> response) {
+    response.onError(notAnAgent());
+  }
+
+  @Override
+  public void listPendingSnapshots(
+      ListPendingSnapshotsRequest request, StreamObserver<ListPendingSnapshotsResponse> response) {
+    response.onError(notAnAgent());
+  }
+
+  @Override
+  public void discardSnapshot(
+      DiscardSnapshotRequest request, StreamObserver<DiscardSnapshotResponse> response) {
+    response.onError(notAnAgent());
+  }
+
+  @Override
+  public void checkSnapshot(
+      CreateSetRequest request, StreamObserver<CheckSnapshotResponse> response) {
+    Answers.answerBlocking(
+        response,
+        () -> {
+          Manifest manifest =
+              node.registry()
+                  .readLinearizableAndWait(
+                      node.registry().deadline(),
+                      view -> Manifests.map(request.getManifest(), file -> newIfLost(view, file)));
+          try (SetDraft draft =
+              new SetDraft(
+                  node,
+                  CallScope.current(),
+                  request.toBuilder().setManifest(manifest).build(),
+                  true)) {
+            return draft.check();
+          }
+        });
+  }
+
+  /** An agent uploads the inherited files that the cluster has lost. */
+  private static SetFile newIfLost(RegistryView view, SetFile file) {
+    return file.getAssetId().isEmpty() || Manifests.hasMembers(file, view::asset)
+        ? file
+        : file.toBuilder().clearAssetId().clearPack().setSizeBytes(0).build();
+  }
+
+  @Override
+  public void deleteVm(DeleteVmRequest request, StreamObserver<DeleteVmResponse> response) {
+    Answers.answerBlocking(
+        response,
+        () -> {
+          CallScope scope = CallScope.current();
+          scope.asksFor(request);
+          ExpireVm.Builder expire =
+              ExpireVm.newBuilder().setName(Fields.id("name", request.getName()));
+          Outcome outcome =
+              node.registry()
+                  .proposeAndWait(
+                      scope,
+                      scope.keyed(Command.newBuilder().setExpireVm(expire)),
+                      node.registry().deadline());
+          return DeleteVmResponse.newBuilder()
+              .addAllSnapshotIds(outcome.getVmExpired().getAssetIdsList())
+              .build();
+        });
+  }
+
+  @Override
+  public void listSets(ListSetsRequest request, StreamObserver<ListSetsResponse> response) {
+    Answers.answer(
+        request,
+        response,
+        (scope, asked) ->
+            node.registry()
+                .read(scope, node.registry().deadline(), view -> SetLists.list(view, asked)));
+  }
+
+  private static RuntimeException notAnAgent() {
+    return ApiErrors.failedPrecondition(
+        "this is a node; call the agent of the VM's host (port 8093). Without an agent, use \"set upload --snapshot\"");
+  }
+}
