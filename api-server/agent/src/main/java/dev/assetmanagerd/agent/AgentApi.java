@@ -235,7 +235,7 @@ final class AgentApi {
                           .build()));
     }
     if (request instanceof AwaitSnapshotRequest asked) {
-      return cast(snapshots.await(scope, asked.getId()).thenCompose(AgentApi::ownAnswer));
+      return cast(snapshots.waits().await(scope, asked.getId()).thenCompose(AgentApi::ownAnswer));
     }
     if (request instanceof ListPendingSnapshotsRequest) {
       return cast(ownAnswer(snapshots.list()));
@@ -245,6 +245,7 @@ final class AgentApi {
           snapshots.journal().pending(asked.getAssetId()).isEmpty()
               ? leases.acquire(scope, asked, received)
               : snapshots
+                  .waits()
                   .await(scope, asked.getAssetId())
                   .thenComposeAsync(
                       durable -> leases.acquire(scope, asked, received),

@@ -148,6 +148,10 @@ public final class SnapshotJournal {
         .max(Comparator.comparingLong(Publication::getNumber));
   }
 
+  Optional<Publication> latest(String id) {
+    return latest(entry -> entry.getSet().getId().equals(id));
+  }
+
   /** Empty once the snapshot has ended. */
   Optional<PendingFiles> files(Publication entry) {
     return Optional.ofNullable(files.get(entry.getToken()));

@@ -4,129 +4,32 @@ import com.google.common.base.Ascii;
 import com.google.common.collect.Lists;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.agent.cluster.Cluster;
-import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
-import dev.assetmanagerd.agent.v1.DescribeAssetsRequest;
-import dev.assetmanagerd.agent.v1.KnownAsset;
 import dev.assetmanagerd.agent.v1.Publication;
-import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.set.v1.CreateSetResponse;
 import dev.assetmanagerd.set.v1.DeleteVmRequest;
 import dev.assetmanagerd.set.v1.DeleteVmResponse;
 import dev.assetmanagerd.set.v1.DiscardSnapshotRequest;
 import dev.assetmanagerd.set.v1.DiscardSnapshotResponse;
-import dev.assetmanagerd.set.v1.GetSetRequest;
 import dev.assetmanagerd.set.v1.ListPendingSnapshotsResponse;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.set.v1.SnapshotLease;
 import dev.assetmanagerd.text.FileText;
 import io.grpc.Metadata;
-import io.grpc.Status;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 
 /** Answers the calls about snapshots that this agent has accepted. Thread-safe. */
 public record Snapshots(
     Cluster cluster, SnapshotPublisher publisher, SnapshotJournal journal, UploadQueue uploads) {
-  /**
-   * Means this host's last publication of the id, whatever the cluster has under it. Does not
-   * block.
-   */
-  public CompletableFuture<CreateSetResponse> await(CallScope scope, String given) {
-    String id = Fields.id("id", given);
-    Optional<Publication> own = latest(id);
-    scope.doing(
-        "the snapshot is being uploaded"
-            + own.map(uploads::problem)
-                .filter(text -> !text.isEmpty())
-                .map(text -> " (" + text + ")")
-                .orElse(""));
-    return Answers.inTime(
-            own.map(entry -> entry.hasDurable() ? confirmed(entry) : uploads.outcome(entry))
-                .orElseGet(() -> stored(id)),
-            cluster.timer(),
-            "id")
-        .thenApply(set -> CreateSetResponse.newBuilder().setAsset(set).build());
-  }
-
-  /**
-   * A restore may have lost a durable snapshot. One that a later snapshot of its VM has replaced
-   * still counts.
-   */
-  private CompletableFuture<Asset> confirmed(Publication entry) {
-    Asset set = entry.getDurable();
-    Predicate<Publication> replaces =
-        later ->
-            entry.getSet().hasVm()
-                && (SnapshotJournal.comesFrom(later, entry)
-                    || later.getContent().getMarksList().contains(set.getChecksum()));
-    Asset last =
-        journal
-            .latest(later -> later.hasDurable() && replaces.test(later))
-            .orElse(entry)
-            .getDurable();
-    var request =
-        DescribeAssetsRequest.newBuilder()
-            .addAssetIds(set.getId())
-            .addAssetIds(last.getId())
-            .build();
-    return cluster
-        .call(AgentServiceGrpc.getDescribeAssetsMethod(), request, new Metadata())
-        .thenApply(
-            reply -> {
-              List<Asset> found =
-                  reply.message().getAssetsList().stream().map(KnownAsset::getAsset).toList();
-              Optional<Asset> same =
-                  found.stream()
-                      .filter(
-                          one ->
-                              one.getId().equals(set.getId())
-                                  && one.getChecksum().equals(set.getChecksum()))
-                      .findAny();
-              if (same.isEmpty()
-                  && found.stream().noneMatch(one -> one.getChecksum().equals(last.getChecksum()))
-                  && journal.pending().stream().noneMatch(replaces)) {
-                throw ApiErrors.notFound(
-                    "id: snapshot "
-                        + ApiErrors.quoted(set.getId())
-                        + " was durable, but has been deleted, or lost in a restore");
-              }
-              return same.orElse(set);
-            });
-  }
-
-  private Optional<Publication> latest(String id) {
-    return journal.latest(entry -> entry.getSet().getId().equals(id));
-  }
-
-  private CompletableFuture<Asset> stored(String id) {
-    return cluster
-        .call(
-            SetServiceGrpc.getGetSetMethod(),
-            GetSetRequest.newBuilder().setId(id).build(),
-            new Metadata())
-        .handle(
-            (reply, failure) -> {
-              if (failure == null) {
-                return reply.message().getAsset();
-              }
-              throw Status.fromThrowable(failure).getCode() == Status.Code.NOT_FOUND
-                  ? ApiErrors.notFound(
-                      "id: there is no set "
-                          + ApiErrors.quoted(id)
-                          + ", and this agent has accepted no such snapshot")
-                  : ApiErrors.of(failure);
-            });
+  public SnapshotWaits waits() {
+    return new SnapshotWaits(cluster, journal, uploads);
   }
 
   public ListPendingSnapshotsResponse list() {
@@ -149,7 +52,8 @@ public record Snapshots(
   public DiscardSnapshotResponse discard(DiscardSnapshotRequest request) throws IOException {
     String id = Fields.id("id", request.getId());
     Publication entry =
-        latest(id)
+        journal
+            .latest(id)
             .orElseThrow(
                 () ->
                     ApiErrors.notFound(
