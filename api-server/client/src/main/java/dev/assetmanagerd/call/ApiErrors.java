@@ -7,6 +7,7 @@ import com.google.rpc.BadRequest;
 import com.google.rpc.Code;
 import com.google.rpc.RetryInfo;
 import dev.assetmanagerd.client.CallFailure;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.log.v1.Rejection;
 import dev.assetmanagerd.options.ProtoOptions;
 import dev.assetmanagerd.storage.blob.InvalidLocationException;
@@ -150,6 +151,8 @@ public final class ApiErrors {
               ? status(Code.INVALID_ARGUMENT, message)
               : invalid(field, rejection.getMessage());
       case RULE_KEY_REUSED -> invalid("header Idempotency-Key", rejection.getMessage());
+      case RULE_QUOTA_EXCEEDED ->
+          ErrorReason.QUOTA_EXCEEDED.addTo(status(codeOf(rejection.getRule()), message));
       case RULE_TERM_ENDED -> withOutcome(Code.UNAVAILABLE, message, "unchanged");
       case RULE_UNSPECIFIED, UNRECOGNIZED ->
           status(

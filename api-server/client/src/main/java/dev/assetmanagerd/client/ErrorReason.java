@@ -1,10 +1,13 @@
 package dev.assetmanagerd.client;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.google.common.base.Ascii;
 import com.google.common.base.Enums;
 import io.grpc.Metadata;
-import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
+import java.util.Objects;
+import java.util.Optional;
 
 /**
  * Why a call failed, for callers that act on more than its code. It travels as a trailer, which
@@ -21,6 +24,8 @@ public enum ErrorReason {
   CHECKSUM_MISMATCH,
   /** The node receives as many uploads as it may. */
   TOO_MANY_STREAMS,
+  /** A quota has no room. */
+  QUOTA_EXCEEDED,
   /** Within a command: its file was written during the upload. */
   FILE_CHANGED,
   /** Within a pull: the fault is with the server or what it sent, so another may do better. */
@@ -30,6 +35,11 @@ public enum ErrorReason {
 
   private static final Metadata.Key<String> TRAILER =
       Metadata.Key.of("assetmanager-reason", Metadata.ASCII_STRING_MARSHALLER);
+  private static final Metadata.Key<byte[]> SUBJECT =
+      Metadata.Key.of("assetmanager-subject-bin", Metadata.BINARY_BYTE_MARSHALLER);
+
+  /** A longer text is no id, and might not fit into the trailers. */
+  private static final int MAX_SUBJECT_CHARS = 512;
 
   /** Returns a copy of the error that has this reason. */
   public StatusRuntimeException addTo(StatusRuntimeException error) {
@@ -41,26 +51,27 @@ public enum ErrorReason {
     return error.getStatus().asRuntimeException(trailers);
   }
 
+  /** Returns a copy of the error that has this reason, and the id that the error is about. */
+  public StatusRuntimeException addTo(StatusRuntimeException error, String subject) {
+    StatusRuntimeException copy = addTo(error);
+    if (subject.length() <= MAX_SUBJECT_CHARS) {
+      Objects.requireNonNull(copy.getTrailers()).put(SUBJECT, subject.getBytes(UTF_8));
+    }
+    return copy;
+  }
+
+  /** Returns the id that the error is about, if the node has named one. */
+  public static Optional<String> subjectOf(StatusRuntimeException error) {
+    byte[] subject = error.getTrailers() == null ? null : error.getTrailers().get(SUBJECT);
+    return subject == null
+        ? OlderNodeErrors.subject(error.getStatus())
+        : Optional.of(new String(subject, UTF_8));
+  }
+
   public static ErrorReason of(StatusRuntimeException error) {
     String name = error.getTrailers() == null ? null : error.getTrailers().get(TRAILER);
     return name == null
-        ? ofOlderNode(error.getStatus())
+        ? OlderNodeErrors.reason(error.getStatus())
         : Enums.getIfPresent(ErrorReason.class, Ascii.toUpperCase(name)).or(OTHER);
-  }
-
-  /** Older nodes send only these words. Older commands match them, so nodes must keep them. */
-  private static ErrorReason ofOlderNode(Status status) {
-    String words = String.valueOf(status.getDescription());
-    boolean invalid = status.getCode() == Status.Code.INVALID_ARGUMENT;
-    if (words.startsWith("upload_id: another call completes")) {
-      return COMPLETION_RUNNING;
-    }
-    if (words.startsWith("packed.base_id: ")) {
-      return BASE_UNREADABLE;
-    }
-    if (invalid && (words.startsWith("data: ") || words.startsWith("packed: "))) {
-      return PACKING_REFUSED;
-    }
-    return invalid && words.contains(", but the bytes of the ") ? CHECKSUM_MISMATCH : OTHER;
   }
 }

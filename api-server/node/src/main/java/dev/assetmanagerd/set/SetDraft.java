@@ -149,9 +149,8 @@ final class SetDraft implements AutoCloseable {
             && !node.publisher().isThere(member.getLocation(), member.getSizeBytes())) {
           throw ErrorReason.BASE_UNREADABLE.addTo(
               ApiErrors.failedPrecondition(
-                  "manifest: the store has lost the bytes of the member \""
-                      + member.getId()
-                      + '"'));
+                  "manifest: the store has lost the bytes of the member \"" + member.getId() + '"'),
+              member.getId());
         }
       }
     }

@@ -129,7 +129,8 @@ public final class UploadChunks implements Closeable {
   private static StatusRuntimeException unreadable(String id, @Nullable String why) {
     return ErrorReason.BASE_UNREADABLE.addTo(
         ApiErrors.failedPrecondition(
-            "packed.base_id: cannot read " + ApiErrors.quoted(id) + ": " + why));
+            "packed.base_id: cannot read " + ApiErrors.quoted(id) + ": " + why),
+        id);
   }
 
   @Override
