@@ -1,8 +1,8 @@
 # shellcheck shell=bash disable=SC2154 # run sets seed, chosen and work, and tools.sh sets tools
 # The stages of .ci/run. Each can run alone.
 
-last_release=7c82a1b0
-older_releases=(867e25fe e8447b49 e804278)
+last_release=49fb3257
+older_releases=(7c82a1b0 867e25fe e8447b49 e804278)
 
 # Builds everything with the packages, once in a run. New jars would need new class archives.
 build() {

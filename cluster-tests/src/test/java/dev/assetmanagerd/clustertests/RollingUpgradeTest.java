@@ -62,10 +62,11 @@ final class RollingUpgradeTest {
       Cli.ok(nodes, sign);
     }
     String createSet = "set create disk=" + assets.get(LOOPS);
-    String[] tooNew =
-        Map.of(3, move, 4, unsign, 5, createSet, 6, "set delete-vm vm")
-            .get(oldLevel)
-            .split(" ", -1);
+    // Level 8 changes rules, and has no command that level 7 refuses.
+    Optional<String[]> tooNew =
+        Optional.ofNullable(
+                Map.of(3, move, 4, unsign, 5, createSet, 6, "set delete-vm vm").get(oldLevel))
+            .map(line -> line.split(" ", -1));
     List<LeaseLedger> ledgers;
     try (LeaseLoops loops = LeaseLoops.persistent(nodes, assets.subList(0, LOOPS))) {
       loops.startSlowly();
@@ -73,7 +74,10 @@ final class RollingUpgradeTest {
       upgrade(cluster, first, loops);
       // The old leader must understand what the new program sends it, and the old nodes what a new
       // leader logs.
-      assertRefused(Cli.run(List.of(first), tooNew), oldLevel == 5 ? "level" : "older program");
+      tooNew.ifPresent(
+          line ->
+              assertRefused(
+                  Cli.run(List.of(first), line), oldLevel == 5 ? "level" : "older program"));
       assertThat(Cli.ok(List.of(first), "asset delete " + assets.get(LOOPS + 1)))
           .matches(
               said ->
@@ -82,7 +86,7 @@ final class RollingUpgradeTest {
 
       assertRefused(
           Cli.run(List.of(first), "cluster", "upgrade"), "supports levels up to " + oldLevel);
-      assertRefused(Cli.run(List.of(first), tooNew), "cluster upgrade");
+      tooNew.ifPresent(line -> assertRefused(Cli.run(List.of(first), line), "cluster upgrade"));
       upgrade(cluster, followers.get(1), loops);
       assertThat(Cli.ok(List.of(first), "cluster check")).contains("equal");
       upgrade(cluster, leader, loops);

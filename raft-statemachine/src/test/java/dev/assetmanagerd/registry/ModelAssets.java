@@ -246,6 +246,7 @@ final class ModelAssets {
     Deque<String> named = new ArrayDeque<>(command.getAssetIdsList());
     Deque<String> files = new ArrayDeque<>();
     MarkDeleting ofFiles = MarkDeleting.newBuilder().setReason(command.getReason()).build();
+    long ofNamed = 0;
     while (!named.isEmpty() || !files.isEmpty()) {
       boolean withItsSet = !files.isEmpty();
       String id = withItsSet ? files.remove() : named.remove();
@@ -253,7 +254,13 @@ final class ModelAssets {
       if (withItsSet && why != null) {
         continue;
       }
+      long window = withItsSet ? ofNamed : command.getUndeleteMillis();
+      if (withItsSet || command.getReason() == MarkDeleting.Reason.REASON_GARBAGE) {
+        window = Math.max(window, model.deleted.neededMillis(id));
+      }
+      ofNamed = withItsSet ? ofNamed : window;
       if (command.getPurgeDeleted()
+          && window == command.getUndeleteMillis()
           && (why == null || !byId.containsKey(id) || existing(id).getStatus() == DELETING)) {
         purged |= model.deleted.purgeAllOf(id);
       }
@@ -263,9 +270,9 @@ final class ModelAssets {
       }
       Asset.Builder asset = existing(id);
       model.leases.endAll(id);
-      boolean kept = command.getUndeleteMillis() > 0;
+      boolean kept = window > 0;
       if (kept) {
-        model.deleted.add(asset.build(), command.getUndeleteMillis());
+        model.deleted.add(asset.build(), window);
       }
       asset.setStatus(DELETING);
       marked.add(text(id));
@@ -273,7 +280,7 @@ final class ModelAssets {
         forget(id);
       }
       if (kept
-          ? blobs.goesLater(asset.getLocation())
+          ? command.getUndeleteMillis() > 0 && blobs.goesLater(asset.getLocation())
           : blobs.condemnUnlessNeeded(asset.getLocation())) {
         freed += asset.getSizeBytes();
       }

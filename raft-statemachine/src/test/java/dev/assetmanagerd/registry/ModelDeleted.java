@@ -58,6 +58,15 @@ final class ModelDeleted {
         .anyMatch(entry -> entry.asset().getLocation().equals(location));
   }
 
+  long neededMillis(String id) {
+    return live()
+        .filter(
+            entry -> entry.members().stream().anyMatch(member -> member.getAssetId().equals(id)))
+        .mapToLong(entry -> entry.until() - model.clock)
+        .max()
+        .orElse(0);
+  }
+
   private Stream<Entry> live() {
     return entries.descendingMap().values().stream().filter(entry -> entry.until() > model.clock);
   }

@@ -25,6 +25,8 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** The set "s" has the file "f", which was uploaded for it, and the asset "kernel". */
 class SetRulesTest {
@@ -83,6 +85,39 @@ class SetRulesTest {
     assertThat(registry.one(undelete("s")).hasAssetUndeleted()).isTrue();
     registry.apply(setAside("s"), purgeDeleted("s"));
     assertThat(rule(undelete("f"))).isEqualTo(Rule.RULE_ASSET_NOT_FOUND);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"0, true", "0, false", "10, false"})
+  void deletedSetKeepsItsFileHoweverTheLastSetGoes(long window, boolean purge) {
+    Command.Builder last = setAside("t").toBuilder();
+    last.getMarkDeletingBuilder().setUndeleteMillis(window).setPurgeDeleted(purge);
+    registry.apply(newSet("t", "f", "g"), setAside("s"), last.build());
+    registry.advanceClock(900);
+
+    assertThat(rule(undelete("g"))).isEqualTo(Rule.RULE_ASSET_NOT_FOUND);
+    assertThat(registry.one(undelete("s")).hasAssetUndeleted()).isTrue();
+  }
+
+  @Test
+  void fileThatWasKeptForADeletedSetIsPurgedWithIt() {
+    registry.apply(newSet("t", "f"), setAside("s"), Commands.mark(0, true, "t"), purgeDeleted("s"));
+
+    assertThat(rule(undelete("f"))).isEqualTo(Rule.RULE_ASSET_NOT_FOUND);
+  }
+
+  @Test
+  void memberOfADeletedSetGoesForGoodOnlyIfSomebodyNamesIt() {
+    Command.Builder now = setAside("kernel").toBuilder();
+    now.getMarkDeletingBuilder()
+        .clearUndeleteMillis()
+        .setReason(MarkDeleting.Reason.REASON_GARBAGE);
+    registry.apply(setAside("s"), now.build());
+    assertThat(registry.one(undelete("s")).hasAssetUndeleted()).isTrue();
+
+    now.getMarkDeletingBuilder().clearReason();
+    registry.apply(setAside("s"), now.build());
+    assertThat(rule(undelete("s"))).isEqualTo(Rule.RULE_ASSET_NOT_AVAILABLE);
   }
 
   @Test

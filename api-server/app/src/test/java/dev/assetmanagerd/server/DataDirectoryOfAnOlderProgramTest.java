@@ -100,7 +100,7 @@ class DataDirectoryOfAnOlderProgramTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {2, 3, 4, 5, 6})
+  @ValueSource(ints = {2, 3, 4, 5, 6, 7})
   void oldRegistryHasTheSameHashAsInTheOldProgram(int level) throws IOException {
     unpack(level);
     try (RegistryDatabase registry =
@@ -113,7 +113,7 @@ class DataDirectoryOfAnOlderProgramTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {2, 3, 4, 5, 6})
+  @ValueSource(ints = {2, 3, 4, 5, 6, 7})
   void oldLogIsReplayedToTheSameHash(int level) throws IOException {
     unpack(level);
     Path segment;
@@ -230,6 +230,33 @@ class DataDirectoryOfAnOlderProgramTest {
           .hasSameBinaryContentAs(vm.resolve("memory"))
           .content()
           .startsWith("the memory of paused");
+      assertThat(server.terminated()).isNotDone();
+    }
+  }
+
+  @Test
+  void vmsOfLevelSevenKeepTheirSnapshotsAndTheDeletedOnesComeBack() throws Exception {
+    unpack(7);
+    try (NodeServer server = NodeServer.start(config())) {
+      awaitReady();
+      assertThat(levels()).startsWith(7);
+      assertThat(command("set list --vm web -o name").lines()).containsOnly("web-2", "web-3");
+
+      ok(node.call(CLUSTER + "UpgradeCluster", "{}"));
+
+      assertHoldsAllThatItHeld();
+      assertThat(command("asset undelete web-1") + command("asset undelete ended-2"))
+          .doesNotContain("error");
+      Map.of("vm:web", "web-3", "web-1", "web-1", "vm:ended", "ended-2")
+          .forEach(
+              (reference, id) -> {
+                assertThat(command("set download " + reference + " --to " + directory.resolve(id)))
+                    .contains("memory");
+                assertThat(directory.resolve(id + "/memory"))
+                    .content()
+                    .startsWith("the memory of " + id)
+                    .endsWith("9999\n");
+              });
       assertThat(server.terminated()).isNotDone();
     }
   }

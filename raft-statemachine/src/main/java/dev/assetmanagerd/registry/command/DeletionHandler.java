@@ -24,6 +24,7 @@ import dev.assetmanagerd.registry.table.AssetUse;
 import dev.assetmanagerd.registry.table.BlobRows;
 import dev.assetmanagerd.registry.table.ChangeCapture;
 import dev.assetmanagerd.registry.table.ChannelRows;
+import dev.assetmanagerd.registry.table.DeletedRows;
 import dev.assetmanagerd.registry.table.KeptBlobs;
 import dev.assetmanagerd.registry.table.QuotaBook;
 import dev.assetmanagerd.registry.table.SetRows;
@@ -95,7 +96,9 @@ final class DeletionHandler {
     DeletionMarked.Builder marked =
         DeletionMarked.newBuilder().setKept(command.getUndeleteMillis() > 0);
     for (String id : command.getAssetIdsList()) {
-      mark(id, command, time.caller(), time, marked);
+      // Whoever names a member means it. A collection takes whatever is idle.
+      boolean collected = command.getReason() == MarkDeleting.Reason.REASON_GARBAGE;
+      mark(id, collected ? sparingDeletedSets(id, command, time) : command, time, marked);
     }
     return Outcome.newBuilder().setDeletionMarked(marked).build();
   }
@@ -120,12 +123,17 @@ final class DeletionHandler {
     return Outcome.newBuilder().setAssetsPurged(purged).build();
   }
 
+  /** Returns a command that keeps the asset for as long as a deleted set needs it to come back. */
+  private MarkDeleting sparingDeletedSets(String id, MarkDeleting command, EntryTime time) {
+    long needed =
+        time.has(Feature.FILES_OF_DELETED_SETS) ? new DeletedRows(sql, time).neededMillis(id) : 0;
+    return needed > command.getUndeleteMillis()
+        ? command.toBuilder().setUndeleteMillis(needed).clearPurgeDeleted().build()
+        : command;
+  }
+
   private void mark(
-      String id,
-      MarkDeleting command,
-      String caller,
-      EntryTime time,
-      DeletionMarked.Builder marked) {
+      String id, MarkDeleting command, EntryTime time, DeletionMarked.Builder marked) {
     Optional<Asset.Builder> found = AssetRows.find(sql, id);
     if (found.isEmpty()) {
       purgeDeleted(id, command, time, marked);
@@ -176,8 +184,8 @@ final class DeletionHandler {
         asset.getSizeBytes());
     quotas.gone(asset, time);
     boolean freed =
-        marked.getKept()
-            ? setAside(asset.build(), command, caller, time)
+        command.getUndeleteMillis() > 0
+            ? setAside(asset.build(), command, time) && marked.getKept()
             : kept.condemnUnlessNeeded(asset.getBackendValue(), asset.getLocation(), time);
     if (freed) {
       marked.setBytesFreed(Math.addExact(marked.getBytesFreed(), asset.getSizeBytes()));
@@ -203,8 +211,11 @@ final class DeletionHandler {
     int refused = marked.getRefusedCount();
     mark(
         file.getId(),
-        ofSet.toBuilder().clearMinIdleSeconds().clearEndLeases().clearOnlyExpired().build(),
-        time.caller(),
+        sparingDeletedSets(file.getId(), ofSet, time).toBuilder()
+            .clearMinIdleSeconds()
+            .clearEndLeases()
+            .clearOnlyExpired()
+            .build(),
         time,
         marked);
     if (marked.getRefusedCount() > refused) {
@@ -223,8 +234,8 @@ final class DeletionHandler {
    * Purges a marked asset at once, and keeps it for undeleting. Returns whether its blob goes when
    * that time is over.
    */
-  private boolean setAside(Asset asset, MarkDeleting command, String caller, EntryTime time) {
-    undeletes.keep(asset, command, caller, time);
+  private boolean setAside(Asset asset, MarkDeleting command, EntryTime time) {
+    undeletes.keep(asset, command, time);
     changes.purging(asset.getId());
     sql.updateOne(PURGE, asset.getId());
     tally.assetRemoved(

@@ -114,7 +114,7 @@ final class UndeleteHandler {
   }
 
   /** Records all that is needed to bring back an asset that is about to be purged. */
-  void keep(Asset asset, MarkDeleting command, String caller, EntryTime time) {
+  void keep(Asset asset, MarkDeleting command, EntryTime time) {
     DeletedRecord.Builder record =
         DeletedRecord.newBuilder()
             .setAsset(asset.toBuilder().clearReferenceCount())
@@ -135,7 +135,7 @@ final class UndeleteHandler {
                                     .build())
                         .toList())
             .setDeletedAt(time.wallSeconds())
-            .setDeletedBy(caller)
+            .setDeletedBy(time.caller())
             .setCollected(command.getReason() == MarkDeleting.Reason.REASON_GARBAGE)
             .setCollection(command.getCollection());
     new SnapshotRows(sql, time).find(asset.getId()).ifPresent(record::setSnapshot);

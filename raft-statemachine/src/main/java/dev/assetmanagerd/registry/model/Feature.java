@@ -56,7 +56,9 @@ public enum Feature {
   /** A set is available only with all its members, and uploading their bytes heals it. */
   SET_STATUS(7),
   /** Snapshots can have packs, proofs, a VM, and a lease that is announced ahead. */
-  SNAPSHOTS(7);
+  SNAPSHOTS(7),
+  /** A deleted file can be undeleted for as long as a deleted set that has it. */
+  FILES_OF_DELETED_SETS(8);
 
   private final int level;
 

@@ -107,6 +107,15 @@ public final class DeletedRows {
         clockMillis);
   }
 
+  /** How much longer a deleted set with this member can be undeleted; 0 if there is none. */
+  public long neededMillis(String assetId) {
+    long end =
+        sql.integer(
+            "SELECT coalesce(max(expires_at), 0) FROM deleted_members CROSS JOIN deleted_assets USING (number) WHERE asset_id = ?",
+            assetId);
+    return Math.max(0, end - clockMillis);
+  }
+
   public boolean isInDeletedSet(String assetId) {
     return sql.first(
             "SELECT 1 FROM deleted_members WHERE asset_id = ? LIMIT 1", row -> true, assetId)
