@@ -72,6 +72,11 @@ public final class OfflineAnswers {
     this.limit = limit;
   }
 
+  /** Writes the catalog now, so that a crash loses nothing of it. Blocks for I/O. */
+  public void save() {
+    file.save(catalog);
+  }
+
   public long count() {
     return count.sum();
   }

@@ -54,7 +54,7 @@ public final class OfflineCatalog {
   private String lineage = "";
   private List<String> members;
   private boolean channelsStale;
-  private long changesSeen;
+  private final RecentChanges changes = new RecentChanges();
   private long version;
   private OptionalLong contactNanos;
   private volatile Runnable learned = () -> {};
@@ -93,7 +93,7 @@ public final class OfflineCatalog {
 
   /** Read this before a call whose answer goes to {@link #learn}. */
   synchronized long changesSeen() {
-    return changesSeen;
+    return changes.count();
   }
 
   /** Takes over the assets that the cluster has returned for ids and channels. */
@@ -117,7 +117,7 @@ public final class OfflineCatalog {
     if (news) {
       put(known);
       // A change that arrived during the call may be later than its answer.
-      if (changesSeen != changesBefore) {
+      if (changes.anySince(changesBefore, change -> isAbout(change, known) && !isKnown(change))) {
         stale.add(id);
       }
     }
@@ -127,6 +127,19 @@ public final class OfflineCatalog {
       return true;
     }
     return news;
+  }
+
+  private static boolean isAbout(Change change, KnownAsset known) {
+    return change.getId().equals(known.getAsset().getId())
+        || known.getMembersMap().containsValue(change.getId());
+  }
+
+  /** The host that has uploaded an asset may know it before the watch stream announces it. */
+  private boolean isKnown(Change change) {
+    KnownAsset known = assets.get(change.getId());
+    return change.getAction() == Change.Action.ACTION_ADDED
+        && known != null
+        && known.getAsset().equals(change.getAsset());
   }
 
   /** These change with every VM, and would have the file written each time. */
@@ -145,8 +158,9 @@ public final class OfflineCatalog {
               change.getAction() == Change.Action.ACTION_REMOVED ? null : change.getChannel());
       version++;
     } else {
-      changesSeen++;
+      changes.add(change);
       if ((assets.containsKey(change.getId()) || !missingWith(change.getId()).isEmpty())
+          && !isKnown(change)
           && stale.add(change.getId())) {
         // The signatures of a member decide about its sets, too.
         stale.addAll(
@@ -159,7 +173,7 @@ public final class OfflineCatalog {
 
   /** Call this when a watch begins: what was learned before may have missed changes. */
   synchronized List<String> beginWatch() {
-    changesSeen++;
+    changes.addUnknown();
     channelsStale = true;
     return Stream.concat(assets.values().stream(), missing.values().stream())
         .map(known -> known.getAsset().getId())

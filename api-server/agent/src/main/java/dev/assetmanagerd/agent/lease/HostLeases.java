@@ -1,5 +1,6 @@
 package dev.assetmanagerd.agent.lease;
 
+import com.google.common.cache.CacheBuilder;
 import com.google.rpc.Code;
 import dev.assetmanagerd.agent.catalog.ClusterAssets;
 import dev.assetmanagerd.agent.catalog.OfflineAnswers;
@@ -29,6 +30,7 @@ import java.security.SecureRandom;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -53,6 +55,14 @@ public final class HostLeases {
   private final boolean offlineLeases;
   private final Executor disk;
   private final Ulids ids = new Ulids(new SecureRandom());
+
+  /** The cluster's answers by the callers' keys, to repeat them in an outage. */
+  private final Map<String, AcquireAssetResponse> answered =
+      CacheBuilder.newBuilder()
+          .maximumSize(1000)
+          .expireAfterWrite(Duration.ofHours(1))
+          .<String, AcquireAssetResponse>build()
+          .asMap();
 
   public HostLeases(ClusterAssets assets, LeaseQueue queue, boolean offlineLeases, Executor disk) {
     this.cluster = assets.cluster();
@@ -89,6 +99,8 @@ public final class HostLeases {
             .setAcquire(request)
             .putAllHeaders(LeaseQueue.keep(headers))
             .setCallerKey(key.orElse(""))
+            .setIdempotencyKey(key.map(any -> headers.get(CallHeaders.IDEMPOTENCY_KEY)).orElse(""))
+            .setReference(reference)
             .build();
     headers.put(CallHeaders.LEASE_ID, lease.getLeaseId());
     if (key.isEmpty() && !Fields.isChannel(reference)) {
@@ -109,7 +121,10 @@ public final class HostLeases {
     Supplier<CompletableFuture<Reply<AcquireAssetResponse>>> online =
         () -> cluster.call(method, request, headers);
     CompletableFuture<Reply<AcquireAssetResponse>> result;
-    if (known.isPresent()) {
+    Optional<AcquireAssetResponse> earlier = key.map(answered::get);
+    if (known.isPresent() && earlier.isPresent()) {
+      result = orQueued(scope, online, sent -> earlier.get());
+    } else if (known.isPresent()) {
       PendingLease resolved =
           lease.toBuilder()
               .setAcquire(request.toBuilder().setAssetId(known.get().getAsset().getId()))
@@ -134,6 +149,7 @@ public final class HostLeases {
     }
     return result.thenApply(
         reply -> {
+          key.ifPresent(text -> answered.putIfAbsent(text, reply.message()));
           catalog.addLeased(List.of(reply.message().getAsset().getId()));
           return reply;
         });

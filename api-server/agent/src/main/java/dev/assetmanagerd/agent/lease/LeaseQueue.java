@@ -12,6 +12,7 @@ import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallHeaders;
+import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.lease.v1.GetLeaseRequest;
 import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
 import dev.assetmanagerd.telemetry.Meters;
@@ -64,7 +65,7 @@ public final class LeaseQueue implements AutoCloseable {
   /** Leases that the cluster has certainly not heard of. */
   private final Set<String> unsent = new HashSet<>();
 
-  /** The cluster does not know the callers' keys of these leases, so it could not replay them. */
+  /** The cluster may not know the callers' keys of these leases, so it could not replay them. */
   private final Map<String, PendingLease> byCallerKey =
       CacheBuilder.newBuilder()
           .maximumSize(MAX_PENDING)
@@ -165,7 +166,10 @@ public final class LeaseQueue implements AutoCloseable {
     PendingLease before =
         pending.getOrDefault(
             leaseId, PendingLease.newBuilder().setLeaseId(leaseId).putAllHeaders(headers).build());
-    if (unsent.remove(leaseId)) {
+    // An earlier call with the caller's key may have a lease. Room for new VMs matters more,
+    // though.
+    boolean askCluster = !before.getIdempotencyKey().isEmpty() && pending.size() < MAX_PENDING / 2;
+    if (unsent.remove(leaseId) && !askCluster) {
       remove(before);
     } else {
       add(before.toBuilder().setRelease(true).build(), true);
@@ -201,11 +205,17 @@ public final class LeaseQueue implements AutoCloseable {
 
   private void deliver(PendingLease lease) {
     String id = lease.getLeaseId();
+    Optional<String> ofKey = repeatCallersCall(lease);
     Optional<String> refusal =
-        lease.hasAcquire() ? refusalOf(() -> acquire(lease)) : Optional.empty();
+        lease.hasAcquire() && !ofKey.equals(Optional.of(id))
+            ? refusalOf(() -> acquire(lease))
+            : Optional.empty();
+    if (lease.getRelease() || refusal.isEmpty()) {
+      // The caller has repeated its call because it never got this id.
+      ofKey.filter(other -> !other.equals(id)).ifPresent(other -> releaseOrWarn(other, lease));
+    }
     if (lease.getRelease()) {
-      refusalOf(() -> sendRelease(id, lease))
-          .ifPresent(why -> log.warn("the lease {} is not released: {}", id, why));
+      releaseOrWarn(id, lease);
     } else if (refusal.isPresent() && !exists(id)) {
       lost.increment();
       log.error(
@@ -217,15 +227,43 @@ public final class LeaseQueue implements AutoCloseable {
     remove(lease);
   }
 
-  private void acquire(PendingLease lease) {
-    Metadata headers = headers(lease.getHeadersMap(), lease.getLeaseId());
+  private void releaseOrWarn(String id, PendingLease lease) {
+    refusalOf(() -> sendRelease(id, lease))
+        .ifPresent(why -> log.warn("the lease {} is not released: {}", id, why));
+  }
+
+  /**
+   * Returns the lease that the cluster has for the caller's key: this one, or that of an earlier
+   * call.
+   */
+  private Optional<String> repeatCallersCall(PendingLease lease) {
+    // A channel may have moved, and a running VM needs the lease on its own image.
+    if (lease.getIdempotencyKey().isEmpty()
+        || (Fields.isChannel(lease.getReference()) && !lease.getRelease())) {
+      return Optional.empty();
+    }
+    try {
+      return Optional.of(sendAcquire(lease, lease.getReference(), lease.getIdempotencyKey()));
+    } catch (StatusRuntimeException e) {
+      if (!FINAL.contains(e.getStatus().getCode())) {
+        throw e;
+      }
+      return Optional.empty();
+    }
+  }
+
+  private String sendAcquire(PendingLease lease, String reference, String key) {
+    Metadata headers = headers(lease.getHeadersMap(), key);
     headers.put(CallHeaders.LEASE_ID, lease.getLeaseId());
-    String id =
-        Cluster.await(
-                cluster.call(
-                    AssetManagerServiceGrpc.getAcquireAssetMethod(), lease.getAcquire(), headers))
-            .message()
-            .getLeaseId();
+    var request = lease.getAcquire().toBuilder().setAssetId(reference).build();
+    return Cluster.await(
+            cluster.call(AssetManagerServiceGrpc.getAcquireAssetMethod(), request, headers))
+        .message()
+        .getLeaseId();
+  }
+
+  private void acquire(PendingLease lease) {
+    String id = sendAcquire(lease, lease.getAcquire().getAssetId(), lease.getLeaseId());
     if (!id.equals(lease.getLeaseId())) {
       sendRelease(id, lease); // nobody knows this id
       throw ApiErrors.failedPrecondition("the node runs an older program");

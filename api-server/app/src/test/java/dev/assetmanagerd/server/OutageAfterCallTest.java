@@ -1,0 +1,56 @@
+package dev.assetmanagerd.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** The cluster goes away right after it has answered. */
+@Tag("slow")
+final class OutageAfterCallTest extends SnapshotFixture {
+  private static final String KEY = "Idempotency-Key";
+
+  @Test
+  void snapshotThatHasJustBecomeDurableResumesOnItsHost() throws Exception {
+    TestAgent agent = agent("pausing", ROOMY);
+    byte[] memory = bytes(1, 16 * PAGE);
+    memory(agent, memory);
+    store(agent, "first", MEMORY + ", 'vm': {'name': 'web'}");
+    dirty(agent, memory, 3);
+    store(agent, "second", DIFF + ", 'vm': {'name': 'web'}");
+    cutOff(agent);
+
+    assertThat(resume(agent, "second")).isEqualTo(memory);
+    assertThat(resume(agent.start(), "second")).isEqualTo(memory);
+  }
+
+  @Test
+  void repeatedAcquireLeavesNoLeaseAfterItsRelease() throws Exception {
+    TestAgent agent = agent("leasing", "OFFLINE_LEASES=true");
+    upload("image", 100);
+    prepare(agent, "image");
+    String first = acquire(agent, "image", "vm-1", KEY, "one");
+    acquire(agent, "image", "vm-2", KEY, "two");
+    acquire(agent, "image", "vm-3", KEY, "three");
+    cutOff(agent);
+
+    assertThat(acquire(agent, "image", "vm-1", KEY, "one")).isEqualTo(first);
+    ok(release(agent, first));
+    agent.start();
+    ok(release(agent, acquire(agent, "image", "vm-2", KEY, "two")));
+    String running = acquire(agent, "image", "vm-3", KEY, "three");
+    String offline = acquire(agent, "image", "vm-4", KEY, "four");
+    network.heal();
+    soon(() -> assertThat(agent.metric("assetmanager_agent_leases_pending")).isZero());
+    assertThat(asset("image").get("referenceCount").getAsInt()).isEqualTo(2);
+
+    agent.start();
+    assertThat(
+            acquire(
+                agent, "image", "vm-4", KEY, "four", "Assetmanager-Consistency", "linearizable"))
+        .isEqualTo(offline);
+    ok(release(agent, running));
+    ok(release(agent, offline));
+    soon(() -> assertThat(asset("image").has("referenceCount")).isFalse());
+  }
+}
