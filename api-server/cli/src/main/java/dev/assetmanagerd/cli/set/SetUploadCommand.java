@@ -6,6 +6,7 @@ import dev.assetmanagerd.cli.asset.UploadedFile;
 import dev.assetmanagerd.cli.base.Progress;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.image.FileKind;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SetUpload;
 import dev.assetmanagerd.manifest.SettingsFile;
@@ -108,8 +109,12 @@ final class SetUploadCommand extends NewSetCommand {
         require(was.getEmpty(), "set.json: \"%s\" is missing in %s", name, directory);
         files.put(name, was.toBuilder());
       } else {
-        // A kernel becomes secret here. Older agents refuse the mark, as they refuse packs.
-        file.setInherited(snapshot && packed && Manifests.isInherited(was));
+        // A kernel becomes secret here. Agents that know no packs refuse the mark, so a plain file
+        // gets it only if its bytes do not tell a host what it is.
+        file.setInherited(
+            snapshot
+                && Manifests.isInherited(was)
+                && (packed || FileKind.of(directory.resolve(name)) != FileKind.DISK_OR_KERNEL));
         boolean grows = !snapshot && was.getExtendToBytes() >= file.getSizeBytes();
         file.setShared(was.getShared()).setExtendToBytes(grows ? was.getExtendToBytes() : 0);
       }

@@ -8,11 +8,15 @@ import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.VmSettings;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.image.Ext4Header;
+import dev.assetmanagerd.image.FileKind;
+import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SettingsFile;
+import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.storage.place.PlacementItem;
 import dev.assetmanagerd.storage.place.PlacementMode;
 import dev.assetmanagerd.storage.place.PlacementSource;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -36,6 +40,7 @@ final class GuestSetup {
     for (int i = 0; i < layout.entries.size(); i++) {
       Layout.Entry entry = layout.entries.get(i);
       String name = entry.file().getName();
+      checkKind(entry, fetched.path(i));
       boolean extended = entry.file().getExtendToBytes() > entry.file().getSizeBytes();
       if (extended || request.hasSettings()) {
         Ext4Header.of(fetched.path(i)).ifPresent(header -> headers.put(name, header));
@@ -47,6 +52,29 @@ final class GuestSetup {
             "%s is longer now, but its file system is not, and the init of a pulled image does not grow it; run resize2fs on the file, pull the image with --free-space, or use --shared with --empty"
                 .formatted(ApiErrors.quoted(name)));
       }
+    }
+  }
+
+  private void checkKind(Layout.Entry entry, Path bytes) throws IOException {
+    SetFile file = entry.file();
+    AssetType type = entry.asset().getType();
+    boolean mayBePack =
+        !file.hasPack()
+            && (type == AssetType.ASSET_TYPE_SET_FILE
+                || type == AssetType.ASSET_TYPE_SNAPSHOT_FILE);
+    // An uploaded snapshot need not say which of its shared files is the memory.
+    boolean mayBeMemory = entry.isMember() && file.getShared() && !Manifests.isInherited(file);
+    if (entry.named().pending().isPresent() || !(mayBePack || mayBeMemory)) {
+      return;
+    }
+    FileKind kind = FileKind.of(bytes);
+    if (mayBePack && kind == FileKind.PACK) {
+      warnings.add(
+          "%s is a pack, which no VM can read; prepare the set that the asset %s was uploaded with, or use \"set expand\""
+              .formatted(
+                  ApiErrors.quoted(file.getName()), ApiErrors.quoted(entry.asset().getId())));
+    } else if (mayBeMemory && kind == FileKind.DISK_OR_KERNEL) {
+      layout.markInherited(file.getName());
     }
   }
 

@@ -226,6 +226,16 @@ final class Layout {
     entries.set(at, new Entry(entry.named(), entry.asset(), file, entry.placedAs()));
   }
 
+  /** Lets the VM's snapshots inherit a file of its set. The placed manifest stays as it is. */
+  void markInherited(String name) {
+    Map.Entry<Found, Variant> set = chosen.orElseThrow();
+    Variant.Builder variant = set.getValue().toBuilder();
+    variant.getFilesBuilderList().stream()
+        .filter(file -> file.getName().equals(name))
+        .forEach(file -> file.setInherited(true));
+    chosen = Optional.of(Map.entry(set.getKey(), variant.build()));
+  }
+
   /** The metadata of a pulled image in a set, unless another file may have its name. */
   Optional<PlacementItem> metadataOfMember(Entry entry) {
     String name = FileNames.metadataOf(entry.file().getName());

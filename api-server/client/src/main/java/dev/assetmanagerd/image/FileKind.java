@@ -1,0 +1,57 @@
+package dev.assetmanagerd.image;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.file.Files;
+import java.nio.file.Path;
+
+/** What the first bytes tell about a file of a VM. */
+public enum FileKind {
+  /** A file system, a partitioned disk or a kernel, and thus not the VM's memory. */
+  DISK_OR_KERNEL,
+  PACK,
+  UNKNOWN;
+
+  private static final int HEAD_BYTES = 2048;
+
+  public static FileKind of(Path file) throws IOException {
+    byte[] bytes;
+    try (InputStream in = Files.newInputStream(file)) {
+      bytes = in.readNBytes(HEAD_BYTES);
+    }
+    String head = new String(bytes, ISO_8859_1);
+    if (head.startsWith("AMPACK1\n")) {
+      return PACK;
+    }
+    if (bytes.length < HEAD_BYTES) {
+      return UNKNOWN;
+    }
+    ByteBuffer numbers = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
+    return isDisk(head, numbers) || isKernel(head, numbers, Files.size(file))
+        ? DISK_OR_KERNEL
+        : UNKNOWN;
+  }
+
+  private static boolean isDisk(String head, ByteBuffer numbers) {
+    boolean ext4 =
+        numbers.getShort(1080) == (short) 0xEF53 && numbers.getInt(1100) == 1; // revision
+    boolean erofs = numbers.getInt(1024) == 0xE0F5E1E2;
+    return ext4
+        || erofs
+        || head.startsWith("hsqs")
+        || head.startsWith("XFSB")
+        || head.startsWith("EFI PART", 512);
+  }
+
+  private static boolean isKernel(String head, ByteBuffer numbers, long sizeBytes) {
+    // A dump of memory is an ELF file too, but not an executable one.
+    boolean elf = head.startsWith("\177ELF") && numbers.getShort(16) == 2;
+    // Memory may begin with this kernel, but is larger than the kernel's header says.
+    boolean arm64 = head.startsWith("ARMd", 56) && sizeBytes <= numbers.getLong(16);
+    return elf || arm64 || head.startsWith("HdrS", 514);
+  }
+}
