@@ -53,6 +53,7 @@ final class AgentCommand extends DaemonCommand {
     Path path = Path.of(environment.getOrDefault(RUNTIME_DIRECTORY, ""), "handover");
     return serve(
         config.common(),
+        config.settings().directory(),
         environment,
         (failPoints, stop, report) -> {
           var setup = new AgentHandover.Setup(config, path, failPoints, stop, report);

@@ -81,7 +81,8 @@ abstract class DaemonCommand implements Callable<Integer> {
   }
 
   @SuppressWarnings("try") // the server only has to be closed
-  final int serve(NodeConfig config, Map<String, String> environment, Starter starter) {
+  final int serve(
+      NodeConfig config, Path directory, Map<String, String> environment, Starter starter) {
     configureLog(config.log());
     ConfigText.withoutEffect(environment).forEach(log::warn);
     FailPoints failPoints;
@@ -94,6 +95,7 @@ abstract class DaemonCommand implements Callable<Integer> {
     CompletableFuture<Stop> stop = toldToStop();
     Duration stopBound = config.shutdownDelay().plus(config.shutdownTimeout()).plus(STOP_GRACE);
     haltIfNotStoppedIn(stopBound, stop);
+    NativeLibraries.load(directory);
     try (ServiceReport report = report(environment, stop, stopBound);
         Running server = starter.start(failPoints, stop, report)) {
       return await(stop);

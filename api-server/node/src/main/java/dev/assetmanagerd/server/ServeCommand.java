@@ -44,7 +44,10 @@ final class ServeCommand extends DaemonCommand {
       return EXIT_FAILED;
     }
     return serve(
-        config, environment, (failPoints, stop, report) -> start(config, failPoints, stop, report));
+        config,
+        config.cluster().dataDirectory(),
+        environment,
+        (failPoints, stop, report) -> start(config, failPoints, stop, report));
   }
 
   private NodeServer start(

@@ -80,6 +80,8 @@ public final class RestoredDirectory {
   private static Optional<Path> anythingIn(Path directory) throws IOException {
     List<Path> children = DurableFiles.list(directory, "*");
     children.removeAll(Leftovers.matching(directory, Leftovers.UNFINISHED_MARKERS));
+    // A node that was killed during its start leaves its unpacked libraries.
+    children.removeAll(Leftovers.matching(directory, ".assetmanagerd-native-*"));
     return children.stream()
         .filter(child -> !child.endsWith(LOCK) && !child.endsWith(LOST_AND_FOUND))
         .filter(child -> !Incarnation.isFile(child))
