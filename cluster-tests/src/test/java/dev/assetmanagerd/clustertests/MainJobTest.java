@@ -22,11 +22,21 @@ import dev.assetmanagerd.clustertests.client.Sha256Sum;
 import dev.assetmanagerd.clustertests.observe.StoreAudit;
 import dev.assetmanagerd.prefetch.v1.ListHostsRequest;
 import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
+import dev.assetmanagerd.set.v1.AwaitSnapshotRequest;
+import dev.assetmanagerd.set.v1.PublishSnapshotRequest;
+import dev.assetmanagerd.set.v1.SetServiceGrpc;
+import dev.assetmanagerd.set.v1.SnapshotFile;
 import io.grpc.ManagedChannel;
+import io.grpc.StatusRuntimeException;
 import io.grpc.netty.NettyChannelBuilder;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.List;
+import java.util.Random;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -41,7 +51,7 @@ final class MainJobTest {
   @RegisterExtension final Clusters clusters = new Clusters();
 
   @Test
-  void assetsCanBeStoredLeasedPreparedAndDeletedWhileTheLeaderDies() throws Exception {
+  void assetsAreServedAndVmsArePausedWhileTheLeaderDies() throws Exception {
     // For four starts of a node, an archive of classes takes longer to make than it saves.
     TestCluster cluster = clusters.start(3, ClusterOptions::withoutClassArchive);
     Node leader = cluster.leader();
@@ -76,11 +86,13 @@ final class MainJobTest {
             .until(() -> hasAgentElsewhere(leader));
         cluster.kill(leader);
         assertThat(Sha256Sum.of(prepare(host, vm, "image"))).isEqualTo(content.sha256());
+        cluster.awaitLeader();
+        pauseAndResume(channel, one, cluster.jailerDirectory());
       } finally {
         channel.shutdownNow();
       }
     }
-    cluster.awaitLeader();
+
     assertThat(leasesOn(one, "image")).as("the lease survives").isEqualTo(1);
     assertThat(delete(other, "image")).as("deleted although it is leased").isFalse();
     release(other, acquire(one, "copy"));
@@ -98,6 +110,51 @@ final class MainJobTest {
     cluster.start(leader);
     cluster.awaitReady();
     cluster.assertReplicasEqual();
+  }
+
+  /** Pauses a VM in full, resumes it, pauses it as a diff, and resumes it on both hosts. */
+  private static void pauseAndResume(ManagedChannel agent, Node elsewhere, Path jails)
+      throws IOException {
+    var host = AssetManagerServiceGrpc.newBlockingStub(agent);
+    byte[] memory = new byte[1 << 20];
+    new Random(2).nextBytes(memory);
+    Path booted = Files.createDirectories(jails.resolve("booted"));
+    Files.write(booted.resolve("memory"), memory);
+    pause(agent, booted, "web-1", SnapshotFile.newBuilder());
+    Path resumed = jails.resolve("resumed");
+    assertThat(prepare(host, resumed, "web-1").resolveSibling("memory")).hasBinaryContent(memory);
+
+    int changed = 64 << 10;
+    Arrays.fill(memory, 0, changed, (byte) 7);
+    try (RandomAccessFile diff = new RandomAccessFile(resumed.resolve("diff").toFile(), "rw")) {
+      diff.setLength(memory.length);
+      diff.write(memory, 0, changed);
+    }
+    pause(agent, resumed, "web-2", SnapshotFile.newBuilder().setSource("diff").setDiff(true));
+    assertThat(prepare(host, jails.resolve("here"), "web-2").resolveSibling("memory"))
+        .hasBinaryContent(memory);
+    assertThat(prepare(stub(elsewhere), jails.resolve("there"), "web-2").resolveSibling("memory"))
+        .hasBinaryContent(memory);
+    assertThat(delete(elsewhere, "web-2")).isTrue();
+    assertThat(delete(elsewhere, "web-1")).isTrue();
+  }
+
+  private static void pause(
+      ManagedChannel agent, Path directory, String id, SnapshotFile.Builder memory) {
+    var sets = SetServiceGrpc.newBlockingStub(agent);
+    var request =
+        PublishSnapshotRequest.newBuilder()
+            .setId(id)
+            .setDirectory(directory.toString())
+            .setPacked(true)
+            .addFiles(memory.setName("memory").setShared(true));
+    assertThat(sets.publishSnapshot(request.build()).getId()).isEqualTo(id);
+    await("the snapshot is durable")
+        .atMost(COLLECTED_MAX)
+        .ignoreException(StatusRuntimeException.class)
+        .until(
+            () ->
+                sets.awaitSnapshot(AwaitSnapshotRequest.newBuilder().setId(id).build()).hasAsset());
   }
 
   /** Registers another asset with the same bytes. */
