@@ -7,6 +7,7 @@ import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.cli.base.Finding;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.Endpoint;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc;
 import dev.assetmanagerd.cluster.v1.ListMembersRequest;
@@ -80,11 +81,12 @@ record AgentNodeChecks(AgentSettings settings, Optional<NodeSecurity> security) 
 
   private static Finding refused(String name, CallFailedException failure) {
     String found = String.valueOf(failure.getMessage());
-    if (found.contains("belongs to the cluster")) {
+    if (failure.reason() == ErrorReason.OTHER_CLUSTER) {
       return Finding.problem(name, found, "correct AGENT_NODES or CLUSTER_ID");
     }
     // The port is open, so the handshake has failed.
-    if (found.contains("cannot be reached") || found.contains(CallFailedException.NEEDS_TLS)) {
+    if (failure.reason() == ErrorReason.NOT_CONNECTED
+        || failure.reason() == ErrorReason.NEEDS_TLS) {
       return Finding.problem(
           name, found, "compare TLS_MODE, the authorities and TLS_PEER_NAMES with the node's");
     }

@@ -6,7 +6,7 @@ import io.grpc.StatusRuntimeException;
 /** A call that failed on every node that was asked. */
 public final class CallFailedException extends RuntimeException {
   /** The message of a call that was sent in plain text to a port with TLS. */
-  public static final String NEEDS_TLS = "this port speaks TLS";
+  static final String NEEDS_TLS = "this port speaks TLS";
 
   private static final long serialVersionUID = 1L;
 
@@ -43,7 +43,7 @@ public final class CallFailedException extends RuntimeException {
   static CallFailedException of(StatusRuntimeException error, boolean changes) {
     CallFailure failure = CallFailure.of(error);
     String description = error.getStatus().getDescription();
-    if (description != null && description.contains(NEEDS_TLS)) {
+    if (ErrorReason.of(error) == ErrorReason.NEEDS_TLS) {
       description = NEEDS_TLS;
     }
     return new CallFailedException(

@@ -26,6 +26,12 @@ public enum ErrorReason {
   TOO_MANY_STREAMS,
   /** A quota has no room. */
   QUOTA_EXCEEDED,
+  /** The node belongs to another cluster than the agent. */
+  OTHER_CLUSTER,
+  /** Within a command: the connection or its handshake has failed. */
+  NOT_CONNECTED,
+  /** Within a command: it has sent plain text to a port with TLS. */
+  NEEDS_TLS,
   /** Within a command: its file was written during the upload. */
   FILE_CHANGED,
   /** Within a pull: the fault is with the server or what it sent, so another may do better. */

@@ -23,6 +23,7 @@ import io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.MetadataUtils;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -208,6 +209,7 @@ public final class NodeClient implements AutoCloseable {
       Function<Channel, T> call, boolean changes, boolean repeatable, boolean probes) {
     List<String> reasons = new ArrayList<>();
     boolean unknown = false;
+    Set<ErrorReason> kinds = EnumSet.noneOf(ErrorReason.class);
     int begin = first;
     for (int i = 0; i < endpoints.size(); i++) {
       first = (begin + i) % endpoints.size();
@@ -232,9 +234,14 @@ public final class NodeClient implements AutoCloseable {
       Optional.ofNullable(channels.remove(endpoint)).ifPresent(ManagedChannel::shutdownNow);
       unknown |= failure.outcomeUnknown();
       lostAnswer |= unknown;
+      kinds.add(failure.reason());
       reasons.add(endpoint + ": " + failure.getMessage());
     }
-    throw new CallFailedException(Status.Code.UNAVAILABLE, unknown, String.join("; ", reasons));
+    throw new CallFailedException(
+        Status.Code.UNAVAILABLE,
+        kinds.size() == 1 ? kinds.iterator().next() : ErrorReason.OTHER,
+        unknown,
+        String.join("; ", reasons));
   }
 
   /** Every channel of a command begins here. */
@@ -271,7 +278,11 @@ public final class NodeClient implements AutoCloseable {
                 new CallFailedException(
                     Status.Code.UNAVAILABLE, "no connection within " + waitMillis + " ms"));
     if (state != ConnectivityState.READY) {
-      throw new CallFailedException(Status.Code.UNAVAILABLE, "cannot be reached" + reason(channel));
+      throw new CallFailedException(
+          Status.Code.UNAVAILABLE,
+          ErrorReason.NOT_CONNECTED,
+          false,
+          "cannot be reached" + reason(channel));
     }
     return channel;
   }

@@ -28,6 +28,13 @@ final class OlderNodeErrors {
     if (status.getCode() == Status.Code.RESOURCE_EXHAUSTED && words.contains("the quota of ")) {
       return ErrorReason.QUOTA_EXCEEDED;
     }
+    if (words.startsWith("this node belongs to the cluster ")) {
+      return ErrorReason.OTHER_CLUSTER;
+    }
+    // All versions send this as a page, and gRPC passes on only its text.
+    if (status.getCode() == Status.Code.INTERNAL && words.contains(CallFailedException.NEEDS_TLS)) {
+      return ErrorReason.NEEDS_TLS;
+    }
     if (words.startsWith("packed.base_id: ")) {
       return ErrorReason.BASE_UNREADABLE;
     }

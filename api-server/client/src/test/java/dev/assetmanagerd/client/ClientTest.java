@@ -81,4 +81,18 @@ class ClientTest {
     assertThat(ErrorReason.of(status.asRuntimeException())).isEqualTo(reason);
     assertThat(ErrorReason.of(status.asRuntimeException(newer))).isEqualTo(ErrorReason.OTHER);
   }
+
+  @Test
+  void reasonAndSubjectComeFromTrailersOrElseFromTheWordsOfOlderNodes() {
+    var older =
+        Status.RESOURCE_EXHAUSTED
+            .withDescription("the quota of caller \"ci\" is 1")
+            .asRuntimeException();
+    assertThat(ErrorReason.of(older)).isEqualTo(ErrorReason.QUOTA_EXCEEDED);
+    assertThat(ErrorReason.subjectOf(older)).contains("ci");
+
+    var newer = ErrorReason.BASE_UNREADABLE.addTo(older, "bäse");
+    assertThat(ErrorReason.of(newer)).isEqualTo(ErrorReason.BASE_UNREADABLE);
+    assertThat(ErrorReason.subjectOf(newer)).contains("bäse");
+  }
 }

@@ -3,6 +3,7 @@ package dev.assetmanagerd.fleet;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.CallingHost;
+import dev.assetmanagerd.client.ErrorReason;
 import io.grpc.Context;
 import io.grpc.Contexts;
 import io.grpc.Metadata;
@@ -22,9 +23,10 @@ public record ClusterCheck(String clusterId, boolean confinesHosts) implements S
     try {
       if (wanted != null && !wanted.equals(clusterId)) {
         // As unavailable, so that the agent goes on to the addresses that are right.
-        throw ApiErrors.unchanged(
-            "this node belongs to the cluster %s, and the agent's CLUSTER_ID is %s"
-                .formatted(ApiErrors.quoted(clusterId), ApiErrors.quoted(wanted)));
+        throw ErrorReason.OTHER_CLUSTER.addTo(
+            ApiErrors.unchanged(
+                "this node belongs to the cluster %s, and the agent's CLUSTER_ID is %s"
+                    .formatted(ApiErrors.quoted(clusterId), ApiErrors.quoted(wanted))));
       }
       context = CallingHost.attach(headers, confinesHosts);
     } catch (StatusRuntimeException refusal) {

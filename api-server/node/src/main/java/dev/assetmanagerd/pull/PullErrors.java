@@ -3,6 +3,7 @@ package dev.assetmanagerd.pull;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.storage.blob.InvalidLocationException;
+import dev.assetmanagerd.storage.http.ForbiddenHostException;
 import dev.assetmanagerd.storage.http.HttpSourceException;
 import dev.assetmanagerd.text.FileText;
 import io.grpc.Status;
@@ -46,7 +47,7 @@ final class PullErrors {
 
   static StatusRuntimeException forbidden(String field, InvalidLocationException refused) {
     String why = String.valueOf(refused.getMessage());
-    if (why.contains("not an allowed source")) {
+    if (refused instanceof ForbiddenHostException) {
       return ApiErrors.failedPrecondition(field + ": " + why + "; see PULL_HOSTS");
     }
     return ApiErrors.invalid(field, why);

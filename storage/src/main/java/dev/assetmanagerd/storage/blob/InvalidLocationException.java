@@ -6,7 +6,7 @@ import java.io.IOException;
  * A location is malformed, or leads out of the store. The message names the rule that it breaks. It
  * is always safe to log, because the location in it is escaped and shortened.
  */
-public final class InvalidLocationException extends IOException {
+public class InvalidLocationException extends IOException {
   private static final long serialVersionUID = 1L;
   private static final int MAX_SHOWN = 128;
 

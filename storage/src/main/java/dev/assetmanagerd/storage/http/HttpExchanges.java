@@ -7,6 +7,7 @@ import dev.assetmanagerd.storage.http.HttpSourceException.Kind;
 import java.io.IOException;
 import java.net.UnknownHostException;
 import java.nio.file.NoSuchFileException;
+import java.security.cert.CertPathBuilderException;
 import java.security.cert.CertificateException;
 import java.time.Duration;
 import java.util.Map;
@@ -224,7 +225,7 @@ final class HttpExchanges implements AutoCloseable {
             Kind.REFUSED,
             target,
             "has a certificate that is not trusted: "
-                + (String.valueOf(e.getMessage()).contains("PKIX path building")
+                + (hasUnknownAuthority(e)
                     ? "its authority is unknown; add it to the trust store (javax.net.ssl.trustStore)"
                     : e.getMessage()),
             e);
@@ -264,6 +265,12 @@ final class HttpExchanges implements AutoCloseable {
       }
     }
     return false;
+  }
+
+  private static boolean hasUnknownAuthority(Throwable failure) {
+    Throwable cause = failure.getCause();
+    return failure instanceof CertPathBuilderException
+        || (cause != null && hasUnknownAuthority(cause));
   }
 
   /** Converts a response without the object to an exception. */

@@ -78,7 +78,10 @@ record HttpLocation(URI uri) {
           allowPlain && !isTls(),
           MAX_REDIRECT_CHARS);
     } catch (InvalidLocationException e) {
-      throw invalid(shown(), "redirects to a forbidden location: " + e.getMessage());
+      String rule = "redirects to a forbidden location: " + e.getMessage();
+      throw e instanceof ForbiddenHostException
+          ? new ForbiddenHostException(shown(), rule)
+          : invalid(shown(), rule);
     }
   }
 
@@ -161,8 +164,8 @@ record HttpLocation(URI uri) {
     }
     boolean ownPort = port == ownPort(tls);
     if (!hosts.allows(host, port, ownPort)) {
-      throw invalid(
-          location,
+      throw new ForbiddenHostException(
+          shown(location),
           "is at host " + host + (ownPort ? "" : ":" + port) + ", which is not an allowed source");
     }
     String query = uri.getRawQuery();

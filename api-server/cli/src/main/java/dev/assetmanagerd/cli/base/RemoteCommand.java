@@ -1,9 +1,8 @@
 package dev.assetmanagerd.cli.base;
 
-import static dev.assetmanagerd.client.CallFailedException.NEEDS_TLS;
-
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.Endpoint;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.text.FileText;
 import dev.assetmanagerd.tls.ChannelSecurity;
@@ -116,7 +115,8 @@ public abstract class RemoteCommand extends PrintingCommand {
   protected static String errorLine(CallFailedException failure) {
     String advice =
         "; use --tls-ca with --tls-cert and --tls-key or with --token-file, or use --spiffe-socket";
-    String message = String.valueOf(failure.getMessage()).replace(NEEDS_TLS, NEEDS_TLS + advice);
+    String message =
+        failure.getMessage() + (failure.reason() == ErrorReason.NEEDS_TLS ? advice : "");
     return "error: %s: %s"
         .formatted(failure.code().name().toLowerCase(Locale.ROOT), message.replace('\n', ' '));
   }
