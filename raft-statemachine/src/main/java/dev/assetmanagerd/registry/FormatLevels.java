@@ -78,6 +78,11 @@ public final class FormatLevels {
         || command.getMarkDeleting().getOnlyExpired()) {
       kind = Math.max(kind, Feature.SNAPSHOTS.level());
     }
+    if (set.getSeenRevision() != 0
+        || set.getSnapshot().hasNote()
+        || !set.getSnapshot().getPublication().isEmpty()) {
+      kind = Math.max(kind, Feature.VMS.level());
+    }
     return command.hasRaiseFormatLevel()
         ? Math.max(kind, command.getRaiseFormatLevel().getLevel())
         : kind;

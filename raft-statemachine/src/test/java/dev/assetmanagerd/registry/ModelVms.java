@@ -18,6 +18,7 @@ final class ModelVms {
   final Set<String> unlisted = new HashSet<>();
 
   private final Map<String, Long> expiry = new HashMap<>();
+  private final Map<String, Long> revisions = new HashMap<>();
   private final Model model;
 
   ModelVms(Model model) {
@@ -51,8 +52,10 @@ final class ModelVms {
   void add(String id, RegisterSet c) {
     String vm = c.getSnapshot().getVm();
     long last = of(vm).stream().mapToLong(other -> records.get(other).getNumber()).max().orElse(0);
+    long number = Math.max(Math.max(last, revisions.getOrDefault(vm, 1L)) + 1, model.clock);
+    revisions.put(vm, number);
     kept(vm).stream().skip(Math.max(0, c.getKeep() - 1)).forEach(old -> expiry.put(old, 0L));
-    restore(id, c.getSnapshot().toBuilder().setNumber(Math.max(last + 1, model.clock)).build());
+    restore(id, c.getSnapshot().toBuilder().setNumber(number).build());
   }
 
   void restore(String id, SnapshotRecord record) {

@@ -203,6 +203,26 @@ class SetRulesTest {
   }
 
   @Test
+  void deletingTheWinnerHelpsOnlyAHostThatHasSeenIt() {
+    registry.one(ofVm("common", ""));
+    Command loser = seenNow(ofVm("loser", "common"));
+    registry.one(ofVm("winner", "common"));
+    Command onPurpose = seenNow(ofVm("back", "common"));
+    registry.one(setAside("winner"));
+
+    assertThat(rule(loser)).isEqualTo(Rule.RULE_CHANGED);
+    assertThat(registry.one(onPurpose).hasAssetRegistered()).isTrue();
+  }
+
+  private Command seenNow(Command snapshot) {
+    Command.Builder command = snapshot.toBuilder();
+    command
+        .getRegisterSetBuilder()
+        .setSeenRevision(registry.database.read(view -> view.snapshots().vms().revision("vm")));
+    return command.build();
+  }
+
+  @Test
   void leasedSnapshotPinsNoMemoryInTheCachesOfNodes() {
     Command.Builder paused = leased("paused").toBuilder();
     paused

@@ -15,6 +15,7 @@ import dev.assetmanagerd.log.v1.DeletedRecord;
 import dev.assetmanagerd.log.v1.LogEntry;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.PullOrder;
+import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.registry.command.RegistryFeatures;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.Table;
@@ -98,6 +99,7 @@ class StoredFormatTest {
             Outcome.getDescriptor(),
             AuditedEntries.getDescriptor(),
             DeletedRecord.getDescriptor(),
+            VmRecord.getDescriptor(),
             PullOrder.getDescriptor(),
             Channel.getDescriptor())
         .forEach(message -> collect(message, lines));

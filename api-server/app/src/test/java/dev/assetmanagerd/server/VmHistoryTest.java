@@ -19,7 +19,10 @@ class VmHistoryTest extends SnapshotFixture {
 
   private TestAgent cloneOf(String id, byte[] memory, String files) throws Exception {
     TestAgent agent = agent(id);
-    Files.writeString(memory(agent, memory).resolveSibling("state"), "a state");
+    memory(agent, memory);
+    if (files.contains("state")) {
+      Files.writeString(vm(agent, "vm/state"), "a state");
+    }
     store(agent, id, files);
     start(agent, id, ", 'preparedFor': 'vm-1'");
     return agent;
@@ -54,20 +57,6 @@ class VmHistoryTest extends SnapshotFixture {
       store(agent, "a" + page, "'parent': 'a0', " + DIFF);
       assertThat(resume(agent, "a" + page)).isEqualTo(memory);
     }
-  }
-
-  @Test
-  void diffAfterOneThatWasRefusedGetsAWarning() throws Exception {
-    byte[] memory = bytes(4, 8 * PAGE);
-    TestAgent agent = cloneOf("taken", memory, MEMORY);
-    dirty(agent, memory, 1);
-    assertThat(publish(agent, "taken", "'parent': 'taken', " + DIFF).body())
-        .contains("already_exists");
-    Files.delete(vm(agent, "vm/diff"));
-    dirty(agent, memory, 3);
-
-    assertThat(store(agent, "gap", "'parent': 'taken', " + DIFF))
-        .contains("publish a full snapshot");
   }
 
   @ParameterizedTest
@@ -131,7 +120,8 @@ class VmHistoryTest extends SnapshotFixture {
         .contains("ReleaseHolder")
         .doesNotContain("state");
     assertThat(store(agent, "old-memory", files.formatted(""))).contains("as its source");
-    assertThat(store(agent, "holes", files.formatted(", 'source': 'diff'"))).contains("set diff");
+    assertThat(publish(agent, "", files.formatted(", 'source': 'diff'")).body())
+        .contains("failed_precondition", "set diff");
     assertThat(store(agent, "qemu", "'monitor': 'qemu 7.2', " + files.formatted("")))
         .doesNotContain("as its source");
     assertThat(store(agent, "punched", named + files.formatted(", 'source': 'diff', 'full': true")))

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.manifest;
 
+import com.google.protobuf.ByteString;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
@@ -11,6 +12,7 @@ import dev.assetmanagerd.set.v1.Vm;
 public final class SnapshotRequests {
   public static final int MAX_ANCESTORS = 300;
   private static final int MAX_KEEP = 1000;
+  private static final int MAX_NOTE_BYTES = 64 << 10;
 
   private SnapshotRequests() {}
 
@@ -24,6 +26,9 @@ public final class SnapshotRequests {
         .getManifest()
         .getProofsList()
         .forEach(proof -> Manifests.check(Manifests.read(proof.getManifest())));
+    if (request.getNote().getSerializedSize() > MAX_NOTE_BYTES) {
+      throw ApiErrors.invalid("note", "may have at most " + MAX_NOTE_BYTES + " bytes");
+    }
     if (request.hasVm()) {
       Vm vm = request.getVm();
       Fields.id("vm.name", vm.getName());
@@ -43,5 +48,10 @@ public final class SnapshotRequests {
   /** Returns an ancestor without its checksum. */
   public static String idOf(String ancestor) {
     return ancestor.replaceFirst("@[0-9a-f]{64}$", "");
+  }
+
+  /** Returns what stands for the checksum of an ancestor that is known only by its publication. */
+  public static String markOf(String publication) {
+    return publication.isEmpty() ? "" : Manifests.checksum(ByteString.copyFromUtf8(publication));
   }
 }

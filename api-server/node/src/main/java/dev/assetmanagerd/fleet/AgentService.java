@@ -243,6 +243,7 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
         .setAsset(found.asset())
         .addAllSignatures(found.signatures())
         .putAllMembers(found.memberIds())
+        .setSnapshot(found.snapshot())
         .setLineage(lineage())
         .setSparseDigest(new RecordedDigests(registry).of(found.asset()))
         .setRefusal(found.refusalBy(signatures.policy()))

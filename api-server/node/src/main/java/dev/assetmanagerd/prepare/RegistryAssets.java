@@ -20,6 +20,7 @@ import dev.assetmanagerd.manifest.SetContent;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.AssetStates;
 import dev.assetmanagerd.registry.model.Idle;
+import dev.assetmanagerd.set.v1.SnapshotDetails;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.place.PlacementSource;
 import io.grpc.Deadline;
@@ -213,7 +214,12 @@ public final class RegistryAssets implements AssetSource {
         view.signatures(asset.getId()),
         json.map(bytes -> new PlacementSource.OfBytes("metadata.json", bytes.toByteArray())),
         "",
-        view.sets().members(asset).stream().map(member -> found(view, member)).toList());
+        view.sets().members(asset).stream().map(member -> found(view, member)).toList(),
+        (SetContent.isSet(asset)
+                ? view.snapshots().info(asset.getId())
+                : Optional.<SnapshotDetails>empty())
+            .orElse(SnapshotDetails.getDefaultInstance()),
+        Optional.empty());
   }
 
   private final class Taken implements Leases {

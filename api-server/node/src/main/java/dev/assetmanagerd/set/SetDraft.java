@@ -195,13 +195,13 @@ final class SetDraft implements AutoCloseable {
                     "id: asset " + ApiErrors.quoted(set.getId()) + " exists");
               }
               return CheckSnapshotResponse.newBuilder()
-                  .setConflict(conflict(view).orElse(""))
+                  .setConflict(view.snapshots().conflict(command).orElse(""))
+                  .setRevision(
+                      view.has(Feature.VMS)
+                          ? view.snapshots().vms().revision(request.getVm().getName())
+                          : 0)
                   .build();
             });
-  }
-
-  private Optional<String> conflict(RegistryView view) {
-    return view.snapshots().conflict(request.getVm().getName(), request.getAncestorsList());
   }
 
   private void checkHistory() {
@@ -246,17 +246,7 @@ final class SetDraft implements AutoCloseable {
               .formatted(packed ? "packs and VMs" : "sets", needed.level(), view.formatLevel()));
     }
     if (snapshot && view.has(Feature.SNAPSHOTS)) {
-      command
-          .addAllAncestors(request.hasVm() ? request.getAncestorsList() : List.of())
-          .setKeep(request.getVm().getKeep())
-          .getSnapshotBuilder()
-          .setVm(request.getVm().getName())
-          .setParent(
-              request.getAncestorsList().stream()
-                  .findFirst()
-                  .map(SnapshotRequests::idOf)
-                  .orElse(""))
-          .setTtlMillis(request.getVm().getTtlSeconds() * 1000);
+      command.mergeFrom(SnapshotFields.of(view, request));
     }
     return Manifests.map(request.getManifest(), file -> resolveBase(view, resolve(view, file)));
   }

@@ -63,6 +63,7 @@ final class SetLists {
         .setAsset(set)
         .setVm(snapshot.getVm())
         .setParent(snapshot.getParent())
+        .setNote(snapshot.getNote())
         .setState(state(view.snapshots(), set, snapshot.getVm()))
         .setFullBytes(
             manifest.getVariantsList().stream().mapToLong(SetLists::fullBytes).max().orElse(0))

@@ -126,7 +126,9 @@ public record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Execu
     SetContent content =
         SetContent.of(
             set, view.metadata(set.getId()).orElse(ByteString.EMPTY), SetContent.idsOf(members));
-    return GetSetResponse.newBuilder()
+    GetSetResponse.Builder response = GetSetResponse.newBuilder();
+    view.snapshots().info(set.getId()).ifPresent(response::setSnapshot);
+    return response
         .setAsset(set)
         .addAllMembers(members)
         .setManifest(

@@ -30,6 +30,7 @@ import dev.assetmanagerd.registry.table.PromisedLeases;
 import dev.assetmanagerd.registry.table.QuotaBook;
 import dev.assetmanagerd.registry.table.SetRows;
 import dev.assetmanagerd.registry.table.SnapshotRows;
+import dev.assetmanagerd.registry.table.VmRows;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -62,6 +63,8 @@ final class SetHandler {
               SetRows.TABLE,
               DeletedRows.MEMBERS,
               SnapshotRows.TABLE,
+              SnapshotRows.NOTES,
+              VmRows.TABLE,
               PromisedLeases.TABLE,
               KeptBlobs.UNLISTED));
 
@@ -176,9 +179,7 @@ final class SetHandler {
   }
 
   private @Nullable Outcome refusal(RegisterSet command, EntryTime time) {
-    Optional<String> conflict =
-        new SnapshotRows(sql, time)
-            .conflict(command.getSnapshot().getVm(), command.getAncestorsList());
+    Optional<String> conflict = new SnapshotRows(sql, time).conflict(command);
     if (conflict.isPresent()) {
       return Outcomes.rejected(Rule.RULE_CHANGED, "vm", conflict.get());
     }

@@ -58,7 +58,9 @@ public enum Feature {
   /** Snapshots can have packs, proofs, a VM, and a lease that is announced ahead. */
   SNAPSHOTS(7),
   /** A deleted file can be undeleted for as long as a deleted set that has it. */
-  FILES_OF_DELETED_SETS(8);
+  FILES_OF_DELETED_SETS(8),
+  /** VMs have a record, and snapshots a note. */
+  VMS(8);
 
   private final int level;
 

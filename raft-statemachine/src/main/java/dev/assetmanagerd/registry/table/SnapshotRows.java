@@ -1,9 +1,14 @@
 package dev.assetmanagerd.registry.table;
 
+import dev.assetmanagerd.log.v1.RegisterSetOrBuilder;
 import dev.assetmanagerd.log.v1.SnapshotRecord;
+import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.registry.model.EntryTime;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.sql.StoredMessages;
+import dev.assetmanagerd.set.v1.SnapshotDetails;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 
@@ -30,6 +35,15 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
           "CREATE INDEX snapshots_by_vm ON snapshots (vm, number, id)",
           "CREATE INDEX snapshots_by_expiry ON snapshots (expires_at, id)");
 
+  /** record has the fields of a {@link SnapshotRecord} that the other table lacks. */
+  public static final Table NOTES =
+      Table.table(
+          Feature.VMS,
+          "snapshot_notes",
+          "SELECT id, record FROM snapshot_notes ORDER BY id",
+          "TB",
+          "CREATE TABLE snapshot_notes (id TEXT NOT NULL PRIMARY KEY REFERENCES snapshots (id) ON DELETE CASCADE, record BLOB NOT NULL) STRICT, WITHOUT ROWID");
+
   private static final String KEPT =
       "SELECT id FROM snapshots WHERE vm = ?1 AND expires_at > ?2 ORDER BY number DESC, id DESC";
 
@@ -43,13 +57,51 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
         : sql.first(
             "SELECT vm, parent, ttl_millis, number FROM snapshots WHERE id = ?",
             row ->
-                SnapshotRecord.newBuilder()
+                noted(id).toBuilder()
                     .setVm(row.text(1))
                     .setParent(row.text(2))
                     .setTtlMillis(row.integer(3))
                     .setNumber(row.integer(4))
                     .build(),
             id);
+  }
+
+  private SnapshotRecord noted(String id) {
+    return !Feature.VMS.isIn(formatLevel)
+        ? SnapshotRecord.getDefaultInstance()
+        : sql.first(
+                "SELECT record FROM snapshot_notes WHERE id = ?",
+                row -> StoredMessages.decoded(SnapshotRecord.parser(), row.bytes(1)),
+                id)
+            .orElse(SnapshotRecord.getDefaultInstance());
+  }
+
+  public VmRows vms() {
+    return new VmRows(sql, formatLevel, clockMillis);
+  }
+
+  /** Empty for an asset that is no snapshot. */
+  public Optional<SnapshotDetails> info(String id) {
+    return find(id)
+        .filter(any -> Feature.VMS.isIn(formatLevel))
+        .map(
+            snapshot -> {
+              SnapshotDetails.Builder info =
+                  SnapshotDetails.newBuilder()
+                      .setNote(snapshot.getNote())
+                      .setPublication(snapshot.getPublication());
+              if (!snapshot.getVm().isEmpty()) {
+                info.setRevision(vms().revision(snapshot.getVm()))
+                    .getVmBuilder()
+                    .setName(snapshot.getVm());
+              }
+              return info.build();
+            });
+  }
+
+  /** The ids of the snapshots that a VM keeps, the newest first. */
+  public List<String> kept(String vm) {
+    return vm.isEmpty() ? List.of() : texts(KEPT, vm, clockMillis);
   }
 
   /** The id of a VM's newest snapshot, unless that has expired. */
@@ -101,18 +153,45 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
         .isEmpty();
   }
 
-  /** Says why a snapshot with these ancestors would replace the work of another host. */
-  public Optional<String> conflict(String vm, List<String> ancestors) {
-    return newest(vm)
-        .filter(
-            id ->
-                !ancestors.contains(id)
-                    && !ancestors.contains(
-                        id + "@" + AssetRows.find(sql, id).orElseThrow().getChecksum()))
-        .map(
-            id ->
-                "the newest snapshot of the VM \"%s\" is \"%s\", and this one does not come from it"
-                    .formatted(vm, id));
+  /** Says why a snapshot would replace the work of another host. */
+  public Optional<String> conflict(RegisterSetOrBuilder command) {
+    String vm = command.getSnapshot().getVm();
+    List<String> ancestors = command.getAncestorsList();
+    Optional<String> other = newest(vm).filter(id -> Collections.disjoint(ancestors, names(id)));
+    if (other.isPresent()) {
+      return Optional.of(
+          "the newest snapshot of the VM \"%s\" is \"%s\", and this one does not come from it"
+              .formatted(vm, other.get()));
+    }
+    // Deleting the winner does not help a loser.
+    VmRecord record = vms().get(vm);
+    boolean missed =
+        command.getSeenRevision() != 0 && command.getSeenRevision() < record.getRevision();
+    return missed && Collections.disjoint(ancestors, record.getLastList())
+        ? Optional.of(
+            "the VM \"%s\" was paused as \"%s\" meanwhile, and this snapshot does not come from that"
+                .formatted(vm, record.getLast(0)))
+        : Optional.empty();
+  }
+
+  /** The names by which an ancestor can mean a snapshot. */
+  private List<String> names(String id) {
+    String exact = id + "@" + AssetRows.find(sql, id).orElseThrow().getChecksum();
+    String publication = noted(id).getPublication();
+    return publication.isEmpty() ? List.of(id, exact) : List.of(id, exact, id + "@" + publication);
+  }
+
+  /** The snapshots that expire when a VM gets this one. The last one without doubts stays. */
+  public List<String> replacedBy(SnapshotRecord next, int keep) {
+    List<String> kept = kept(next.getVm());
+    Optional<String> sound =
+        next.getNote().getDoubtsCount() == 0
+            ? Optional.empty()
+            : kept.stream().filter(id -> noted(id).getNote().getDoubtsCount() == 0).findFirst();
+    return kept.stream()
+        .skip(Math.max(1, keep) - 1L)
+        .filter(id -> !sound.equals(Optional.of(id)))
+        .toList();
   }
 
   /** Adds a VM's newest snapshot. The older ones expire with it, or at once beyond {@code keep}. */
@@ -120,15 +199,20 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
     String vm = record.getVm();
     // The clock keeps the order when all snapshots of a VM were deleted, and one is undeleted
     // later.
-    long next = sql.integer("SELECT coalesce(max(number), 0) + 1 FROM snapshots WHERE vm = ?", vm);
-    if (!vm.isEmpty()) {
-      sql.update(
-          "UPDATE snapshots SET expires_at = 0 WHERE id IN (" + KEPT + " LIMIT -1 OFFSET ?3)",
-          vm,
-          clockMillis,
-          Math.max(1, keep) - 1);
+    long number =
+        Math.max(
+            clockMillis,
+            sql.integer("SELECT coalesce(max(number), 0) + 1 FROM snapshots WHERE vm = ?", vm));
+    boolean hasRecord = !vm.isEmpty() && Feature.VMS.isIn(formatLevel);
+    if (hasRecord) {
+      number = Math.max(number, vms().revision(vm) + 1);
     }
-    restore(id, record.toBuilder().setNumber(Math.max(next, clockMillis)).build());
+    replacedBy(record, keep)
+        .forEach(old -> sql.updateOne("UPDATE snapshots SET expires_at = 0 WHERE id = ?", old));
+    restore(id, record.toBuilder().setNumber(number).build());
+    if (hasRecord) {
+      vms().put(vm, VmRecord.newBuilder().setRevision(number).addAllLast(names(id)));
+    }
   }
 
   /**
@@ -144,6 +228,18 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
         record.getTtlMillis(),
         record.getNumber(),
         Long.MAX_VALUE);
+    if (Feature.VMS.isIn(formatLevel)) {
+      sql.updateOne(
+          "INSERT INTO snapshot_notes VALUES (?, ?)",
+          id,
+          record.toBuilder()
+              .clearVm()
+              .clearParent()
+              .clearTtlMillis()
+              .clearNumber()
+              .build()
+              .toByteArray());
+    }
     newest(vm)
         .flatMap(this::find)
         .map(SnapshotRecord::getTtlMillis)

@@ -10,12 +10,15 @@ import dev.assetmanagerd.storage.file.SparseReader;
 import dev.assetmanagerd.storage.place.PlacementException.Reason;
 import java.io.EOFException;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
@@ -81,6 +84,21 @@ public final class VmFile {
 
   public long dataBytes() throws IOException {
     return data().stream().mapToLong(Data::bytes).sum();
+  }
+
+  /** Whether a prepare has made it as a VM's own disk. */
+  public boolean isOwnDisk() {
+    return !Origins.of(inode).isEmpty() && isWritable();
+  }
+
+  public boolean isWritable() {
+    return inode.permissions().contains(PosixFilePermission.OWNER_WRITE);
+  }
+
+  public boolean beginsWith(byte[] bytes) throws IOException {
+    try (InputStream in = Files.newInputStream(held.path())) {
+      return Arrays.equals(in.readNBytes(bytes.length), bytes);
+    }
   }
 
   public boolean hasOtherLinks() {

@@ -1,22 +1,30 @@
 package dev.assetmanagerd.storage.place;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.assetmanagerd.storage.file.LibC;
 import dev.assetmanagerd.storage.place.PlacementException.Reason;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.HexFormat;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.UUID;
+import java.util.stream.Stream;
 
 /**
  * A VM's directory, opened to read its files. The VM's user may put links there, so everything is
  * held before it is checked. For one thread.
  */
 public final class VmFiles implements AutoCloseable {
+  private static final int MAX_LISTED = 256;
+
   private final HeldPaths held = new HeldPaths();
   private final HeldPath directory;
   private final Map<String, Path> staged;
@@ -41,9 +49,32 @@ public final class VmFiles implements AutoCloseable {
     }
   }
 
-  /** Differs for a directory that is made at the same path later. */
+  /**
+   * Differs for a directory that is made at the same path later. It includes the path, because a
+   * handle is unique only within its file system.
+   */
   public String identity() throws IOException {
+    return handle()
+        + "-"
+        + UUID.nameUUIDFromBytes(directory.path().toRealPath().toString().getBytes(UTF_8));
+  }
+
+  /** The first part of the identity. */
+  public String handle() throws IOException {
     return identity(directory);
+  }
+
+  /** Lists the directory. Its VM can create any number of files, so this has a limit. */
+  public List<String> names() throws IOException {
+    try (Stream<Path> files = Files.list(directory.path())) {
+      return files
+          .limit(MAX_LISTED)
+          .map(file -> String.valueOf(file.getFileName()))
+          .sorted()
+          .toList();
+    } catch (AccessDeniedException e) {
+      return List.of(); // reading a file needs no right to list its directory
+    }
   }
 
   /**

@@ -189,7 +189,9 @@ public record ClusterAssets(
             .filter(member -> known.getMembersMap().containsValue(member.getAsset().getId()))
             .distinct()
             .map(member -> found(member, List.of()))
-            .toList());
+            .toList(),
+        known.getSnapshot(),
+        Optional.empty());
   }
 
   private static void noteIndex(CallScope scope, Nodes.Reply<?> reply) {

@@ -8,6 +8,8 @@ import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.host.prepare.AssetSource;
+import dev.assetmanagerd.manifest.FileRole;
+import dev.assetmanagerd.manifest.SettingsFile;
 import dev.assetmanagerd.storage.place.Placement;
 import dev.assetmanagerd.storage.place.PlacementItem;
 import dev.assetmanagerd.storage.place.PlacementMode;
@@ -28,6 +30,9 @@ import java.util.OptionalInt;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -40,6 +45,8 @@ public final class DirectoryRecords {
 
   /** An ACL on ext4 has room for about 500 users, so a burst of VMs cannot wait for the timer. */
   private static final int USERS_BETWEEN_SWEEPS = 100;
+
+  private static final String LOST = "this agent has lost its record of the directory";
 
   private final Path root;
   private final Placement placement;
@@ -71,7 +78,29 @@ public final class DirectoryRecords {
   }
 
   Optional<DirectoryRecord> find(VmFiles directory) throws IOException {
-    return Optional.ofNullable(records.get(directory.identity()));
+    DirectoryRecord record = records.get(directory.identity());
+    DirectoryRecord old = record == null ? records.get(directory.handle()) : null;
+    if (old == null) {
+      return Optional.ofNullable(record);
+    }
+    // Records of format level 7 have only the handle.
+    try (VmFiles recorded = placement.open(Path.of(old.getPath()))) {
+      return recorded.identity().equals(directory.identity()) ? Optional.of(old) : Optional.empty();
+    } catch (NoSuchFileException e) {
+      return Optional.empty();
+    }
+  }
+
+  /** Records an offer, and returns the directory's record. */
+  DirectoryRecord note(Offer offer) throws IOException {
+    DirectoryRecord before =
+        find(offer.directory())
+            .orElse(begin(offer.directory(), offer.request().getDirectory()).build());
+    DirectoryRecord record = offer.notedIn(before);
+    if (!record.equals(before)) {
+      put(record);
+    }
+    return record;
   }
 
   Collection<DirectoryRecord> all() {
@@ -91,8 +120,19 @@ public final class DirectoryRecords {
         .setModifiedNanos(file.modifiedNanos());
   }
 
-  /** Looks at the files of a prepare. The result records them, once they are in place. */
-  Runnable preparing(AssetSource.PlacedSet placed, VmFiles directory, KnownSet set) {
+  /** Whether two descriptions show one file that nobody has written to in between. */
+  static boolean isSame(
+      DirectoryRecord.PlacedOrBuilder now, DirectoryRecord.@Nullable Placed before) {
+    return before != null
+        && before.getIdentity().equals(now.getIdentity())
+        && before.getModifiedNanos() == now.getModifiedNanos();
+  }
+
+  /**
+   * Looks at the files of a prepare. The result records them, once they are in place, and returns
+   * warnings.
+   */
+  Supplier<List<String>> preparing(AssetSource.PlacedSet placed, VmFiles directory, KnownSet set) {
     PrepareAssetsRequest request = placed.request();
     try {
       DirectoryRecord.Builder record =
@@ -114,24 +154,48 @@ public final class DirectoryRecords {
         record.putPlaced(item.fileName(), file.build());
       }
       DirectoryRecord fresh = record.build();
-      boolean isNew = directory.isNew(Placement.MANIFEST);
+      DirectoryRecord next =
+          directory.isNew(Placement.MANIFEST)
+              ? fresh
+              : find(directory)
+                  .map(before -> repeated(before, fresh, directory::isNew))
+                  .orElseGet(() -> fresh.toBuilder().setDiffDoubt(LOST).build());
       return () -> {
-        DirectoryRecord before = isNew ? null : records.get(fresh.getIdentity());
-        put(before == null ? fresh : repeated(before, fresh));
+        put(next);
         countUser(placed);
+        return next.getDiffDoubt().isEmpty()
+            ? List.of()
+            : List.of(
+                "the next snapshot from this directory must be a full one, because "
+                    + next.getDiffDoubt());
       };
     } catch (IOException e) {
-      return () ->
-          log.warn(
-              "{} has no history, so its snapshots must name their parent: {}",
-              request.getTargetPath(),
-              e.toString());
+      String warning =
+          request.getTargetPath()
+              + " has no history, so its snapshots must name their parent: "
+              + e;
+      return () -> List.of(warning);
     }
   }
 
-  /** A repeated prepare keeps the history, as it keeps the disks. */
-  private static DirectoryRecord repeated(DirectoryRecord before, DirectoryRecord fresh) {
+  /**
+   * A repeated prepare keeps the history, as it keeps the disks. Nothing shows for sure whether the
+   * VM runs on, or starts again from the set.
+   */
+  private static DirectoryRecord repeated(
+      DirectoryRecord before, DirectoryRecord fresh, Predicate<String> made) {
     DirectoryRecord.Builder record = before.toBuilder();
+    boolean resumes =
+        fresh.getPrepared().getVariant().getFilesList().stream().anyMatch(FileRole::isSaved);
+    if (before.getSequence() > 0) {
+      record.setDiffDoubt(
+          Findings.quoting(
+              "%s was prepared here again after the snapshot %s",
+              fresh.getPrepared().getId(), before.getLast().getId()));
+    }
+    if (!fresh.getMonitor().isEmpty()) {
+      record.setMonitor(fresh.getMonitor());
+    }
     if (fresh.hasUid()) {
       record.setUid(fresh.getUid());
     }
@@ -139,8 +203,16 @@ public final class DirectoryRecords {
         .getPlacedMap()
         .forEach(
             (name, file) -> {
-              if (!file.getWritable() || !before.containsPlaced(name)) {
+              if (!file.getWritable() || made.test(name) || !before.containsPlaced(name)) {
                 record.putPlaced(name, file);
+              }
+              if (resumes
+                  && file.getWritable()
+                  && made.test(name)
+                  && !name.equals(SettingsFile.NAME)) {
+                record
+                    .setLast(before.getPrepared())
+                    .clearLastDiffs(); // a VM that runs on would need no new copy
               }
             });
     return record.build();
@@ -187,7 +259,11 @@ public final class DirectoryRecords {
     if (known == null
         || (known.getInstance().equals(record.getInstance())
             && known.getSequence() < record.getSequence())) {
-      put(record);
+      // The lost record may have known of a refused diff.
+      put(
+          known == null || known.getDiffDoubt().equals(LOST)
+              ? record.toBuilder().setDiffDoubt(LOST).build()
+              : record);
     }
   }
 
@@ -247,7 +323,7 @@ public final class DirectoryRecords {
 
   boolean isGone(DirectoryRecord record) {
     try (VmFiles directory = placement.open(Path.of(record.getPath()))) {
-      return !directory.identity().equals(record.getIdentity());
+      return !directory.identity().startsWith(record.getIdentity());
     } catch (IOException e) {
       return Files.notExists(Path.of(record.getPath()));
     }

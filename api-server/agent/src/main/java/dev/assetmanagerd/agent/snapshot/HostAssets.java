@@ -9,27 +9,28 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.client.CallFailure;
 import dev.assetmanagerd.host.prepare.AssetSource;
 import dev.assetmanagerd.host.prepare.AssetSource.Found;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.set.v1.GetSetRequest;
+import dev.assetmanagerd.set.v1.GetSetResponse;
 import dev.assetmanagerd.set.v1.Manifest;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.set.v1.Variant;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.place.PlacementSource;
 import dev.assetmanagerd.storage.place.VmFiles;
+import io.grpc.Metadata;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Supplier;
 
 /**
  * Adds this host's pending snapshots to the assets of the cluster, and records where sets are
@@ -72,6 +73,7 @@ public record HostAssets(
           Optional.of(new PlacementSource.OfBytes(Manifests.FILE_NAME, json.toByteArray())),
           "",
           List.of(),
+          entry.getContent().getInfo(),
           Optional.of(this));
     }
   }
@@ -100,6 +102,11 @@ public record HostAssets(
 
   private List<Found> resolve(CallScope scope, List<String> references, Pending pending) {
     String id = pending.entry().getSet().getId();
+    if (scope.maxOfflineAge().isZero()) {
+      var unused = stored(scope, id); // this caller wants no answer without the cluster
+    } else if (cluster.cluster().nodes().outage().isPresent()) {
+      var unused = cluster.offline().reply(scope, id);
+    }
     List<String> others = new ArrayList<>(references);
     others.remove(id);
     List<Found> found =
@@ -141,48 +148,40 @@ public record HostAssets(
 
   /** A pending snapshot is the newest, unless the cluster has one that it does not come from. */
   @Override
-  public String newest(CallScope scope, String reference) {
-    List<Publication> own =
-        new ArrayList<>(journal.pendingOf(Fields.vmOf(reference).orElseThrow()));
-    Optional<Asset> stored = own.isEmpty() ? Optional.empty() : stored(reference);
-    if (stored.isPresent()) {
-      List<String> names =
-          List.of(stored.get().getId(), stored.get().getId() + "@" + stored.get().getChecksum());
-      own.removeIf(entry -> Collections.disjoint(names, journal.ancestry(entry.getContent())));
-    } else {
-      List<Publication> losers = own.stream().filter(Publication::getConflict).toList();
-      own.removeIf(
-          entry -> losers.stream().anyMatch(loser -> SnapshotJournal.comesFrom(entry, loser)));
-    }
-    // They are uploaded in this order, so the first of two siblings wins.
-    return own.stream()
-        .reduce((newest, next) -> SnapshotJournal.comesFrom(next, newest) ? next : newest)
-        .map(entry -> entry.getSet().getId())
+  public Newest newest(CallScope scope, String reference) {
+    List<Publication> own = journal.pendingOf(Fields.vmOf(reference).orElseThrow());
+    return (own.isEmpty()
+            ? Optional.<Publication>empty()
+            : new Lineage(journal).newest(own, stored(scope, reference)))
+        .map(entry -> new Newest(entry.getSet().getId(), this))
         .orElseGet(() -> cluster.newest(scope, reference));
   }
 
-  /** Empty if the cluster has none, or is away. */
-  private Optional<Asset> stored(String reference) {
+  /** Empty if the cluster has no such set, or is away and the caller allows that. */
+  private GetSetResponse stored(CallScope scope, String reference) {
+    GetSetRequest request = GetSetRequest.newBuilder().setId(reference).build();
     try {
-      return cluster.cluster().nodes().outage().isPresent()
-          ? Optional.empty()
-          : Optional.of(
+      return Cluster.await(
               cluster
-                  .cluster()
-                  .ask(
-                      SetServiceGrpc.getGetSetMethod(),
-                      GetSetRequest.newBuilder().setId(reference).build())
-                  .getAsset());
+                  .offline()
+                  .either(
+                      scope,
+                      () ->
+                          cluster
+                              .cluster()
+                              .call(SetServiceGrpc.getGetSetMethod(), request, new Metadata()),
+                      GetSetResponse::getDefaultInstance))
+          .message();
     } catch (StatusRuntimeException e) {
-      if (e.getStatus().getCode() != Status.Code.NOT_FOUND && !CallFailure.of(e).isNodeFailure()) {
+      if (e.getStatus().getCode() != Status.Code.NOT_FOUND) {
         throw e;
       }
-      return Optional.empty();
+      return GetSetResponse.getDefaultInstance();
     }
   }
 
   @Override
-  public Runnable placing(PlacedSet placed, VmFiles files) {
+  public Supplier<List<String>> placing(PlacedSet placed, VmFiles files) {
     return directories.preparing(
         placed,
         files,

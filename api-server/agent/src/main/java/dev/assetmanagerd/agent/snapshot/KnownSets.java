@@ -29,6 +29,7 @@ final class KnownSets {
             .setId(set.asset().getId())
             .addHistory(set.asset().getId())
             .addMarks(set.asset().getChecksum())
+            .setInfo(set.snapshot())
             .addAllProofs(content.manifest().getProofsList());
     known.getVariantBuilder().putAllRequires(variant.getRequiresMap());
     variant

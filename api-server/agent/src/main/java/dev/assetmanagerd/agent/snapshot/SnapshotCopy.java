@@ -78,9 +78,17 @@ final class SnapshotCopy {
    */
   void choose() throws IOException {
     for (SnapshotFile wanted : entry.getRequest().getFilesList()) {
-      add(wanted, directory.file(VmHistory.source(wanted)));
+      add(wanted, directory.file(Offer.sourceOf(wanted)));
     }
-    checkMemory();
+    new MomentCheck(history)
+        .run(
+            name -> {
+              try (LocalBlob old = journal.holdIfHere(history.parent, name).orElse(null)) {
+                return old == null
+                    ? Optional.empty()
+                    : Optional.of(SparseFiles.findData(old.path()));
+              }
+            });
     for (SetFile file : history.origin.getVariant().getFilesList()) {
       boolean readOnlyDisk = !file.getShared() && !history.isWritable(file);
       if (!history.isMentioned(file.getName()) && (Manifests.isInherited(file) || readOnlyDisk)) {
@@ -112,7 +120,7 @@ final class SnapshotCopy {
             .mapToLong(name -> file(name).getSizeBytes() - dataBytes(name))
             .sum();
     if (!UploadAttempt.isPacked(entry)) {
-      Packs.warningOfZeros(zeros).ifPresent(history.warnings::add);
+      Packs.warningOfZeros(zeros).ifPresent(history.findings::remark);
     }
   }
 
@@ -135,13 +143,6 @@ final class SnapshotCopy {
     addNew(SetFile.newBuilder().setName(name).setShared(wanted.getShared()), source);
     if (wanted.getDiff()) {
       addDiff(name, source);
-    } else if (history.mayBeDiff(wanted, source)) {
-      try (LocalBlob old = journal.holdIfHere(history.parent, name).orElse(null)) {
-        history.checkHoles(
-            wanted,
-            source,
-            old == null ? Optional.empty() : Optional.of(SparseFiles.findData(old.path())));
-      }
     }
   }
 
@@ -200,31 +201,6 @@ final class SnapshotCopy {
         Math.min(
             source.sizeBytes(),
             source.dataBytes() + SparseFiles.dataBytes(files.path(name, Form.LINK))));
-  }
-
-  /** A clone has gone on, but all its shared files are still those of its snapshot. */
-  private void checkMemory() throws IOException {
-    Optional<String> old = Optional.empty();
-    boolean hasGoneOn = false;
-    for (SnapshotFile wanted : entry.getRequest().getFilesList()) {
-      boolean unchanged =
-          history.record.hasPrepared()
-              ? history.isAsPrepared(wanted.getName(), directory.file(VmHistory.source(wanted)))
-              : !toCopy.containsKey(wanted.getName());
-      if (!unchanged && (wanted.getShared() || wanted.getDiff())) {
-        return;
-      }
-      hasGoneOn |= !unchanged;
-      if (unchanged
-          && KnownSets.file(history.origin, wanted.getName())
-              .filter(file -> file.getShared() && !Manifests.isInherited(file))
-              .isPresent()) {
-        old = Optional.of(wanted.getName());
-      }
-    }
-    if (hasGoneOn) {
-      old.ifPresent(history::checkOldMemory);
-    }
   }
 
   /** Takes the file that the VM has, which may differ from that of its set. */

@@ -165,19 +165,6 @@ public final class SnapshotJournal {
         .orElse(set);
   }
 
-  /** Names a set and those that it comes from, as {@code CreateSetRequest.ancestors} does. */
-  List<String> ancestry(KnownSet set) {
-    List<String> names = new ArrayList<>();
-    for (int i = 0; i < set.getMarksCount(); i++) {
-      String mark = set.getMarks(i);
-      String checksum = find(mark).map(entry -> entry.getDurable().getChecksum()).orElse(mark);
-      if (checksum.isEmpty() || Sha256.isDigest(checksum)) {
-        names.add(set.getHistory(i) + (checksum.isEmpty() ? "" : "@" + checksum));
-      }
-    }
-    return names;
-  }
-
   /** The pending snapshots of a VM, the oldest first. */
   List<Publication> pendingOf(String vm) {
     return pending().stream()

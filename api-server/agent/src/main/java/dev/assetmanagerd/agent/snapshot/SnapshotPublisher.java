@@ -5,6 +5,7 @@ import dev.assetmanagerd.agent.catalog.ClusterAssets;
 import dev.assetmanagerd.agent.catalog.OfflineAnswers;
 import dev.assetmanagerd.agent.cluster.Cluster;
 import dev.assetmanagerd.agent.lease.LeaseQueue;
+import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.base.Await;
@@ -21,6 +22,7 @@ import dev.assetmanagerd.manifest.HostFacts;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SetContent;
 import dev.assetmanagerd.manifest.SnapshotRequests;
+import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.Manifest;
 import dev.assetmanagerd.set.v1.PublishSnapshotRequest;
@@ -48,7 +50,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.locks.Lock;
-import java.util.function.Consumer;
 import java.util.function.ToLongFunction;
 
 /**
@@ -57,6 +58,8 @@ import java.util.function.ToLongFunction;
  */
 public final class SnapshotPublisher {
   private static final Duration KEY_LIFE = Duration.ofHours(1);
+  private static final String AFTER_REFUSAL =
+      ". If the VM goes on before a publish has succeeded, take a full snapshot next";
 
   private final ClusterAssets assets;
   private final Preparation preparation;
@@ -88,12 +91,26 @@ public final class SnapshotPublisher {
     // A repeated call has the same directory, so it waits here for the first.
     Lock turn = turns.get(request.getDirectory());
     turn.lock();
-    try {
-      Publication entry =
-          repeated(scope, key, request)
-              .orElseGet(() -> accept(scope, draft(request, received).setCallerKey(key)));
-      uploads.wake();
-      return entry.getResponse();
+    try (VmFiles directory = preparation.open(scope, request.getDirectory())) {
+      Offer offer = Offer.of(request, directory);
+      DirectoryRecord record = directories.note(offer);
+      try {
+        Publication entry =
+            repeated(scope, key, request)
+                .orElseGet(
+                    () -> accept(scope, draft(request, received).setCallerKey(key), offer, record));
+        uploads.wake();
+        return entry.getResponse();
+      } catch (StatusRuntimeException e) {
+        throw record.getSkippedDiffsCount() == 0 || !record.hasLast()
+            ? e
+            : e.getStatus()
+                .withDescription(e.getStatus().getDescription() + AFTER_REFUSAL)
+                .asRuntimeException(e.getTrailers());
+      }
+    } catch (IOException e) {
+      // The VM may have ended since the first call.
+      return repeated(scope, key, request).orElseThrow(() -> explained(e)).getResponse();
     } finally {
       turn.unlock();
     }
@@ -183,19 +200,23 @@ public final class SnapshotPublisher {
     return ids.next(Clock.systemUTC().millis());
   }
 
-  private Publication accept(CallScope scope, Publication.Builder entry) {
+  private Publication accept(
+      CallScope scope, Publication.Builder entry, Offer offer, DirectoryRecord record) {
     PublishSnapshotRequest request = entry.getRequest();
-    try (VmFiles directory = preparation.open(scope, request.getDirectory())) {
+    try {
       VmHistory history =
-          new VmHistory(
-              request, directory, directories, journal, () -> namedParent(scope, request));
+          new VmHistory(offer, record, journal::current, () -> namedParent(scope, request));
       PendingFiles files = journal.begin(entry.getToken(), entry.getSet().getId());
       try {
-        copy(new SnapshotCopy(journal, directory, history, files, entry), entry, files, history);
+        copy(
+            new SnapshotCopy(journal, offer.directory(), history, files, entry),
+            entry,
+            files,
+            history);
         entry
             .setDirectory(history.after(entry.getContent()))
             .getResponseBuilder()
-            .addAllWarnings(history.warnings);
+            .addAllWarnings(history.findings.warnings());
         return journal.accept(entry, files);
       } catch (IOException | RuntimeException e) {
         boolean full =
@@ -203,7 +224,6 @@ public final class SnapshotPublisher {
                 && DiskFailure.of(failure, files.directory(), 0) == DiskFailure.NO_SPACE;
         if (journal.find(entry.getToken()).isEmpty()) {
           files.release();
-          history.afterRefusal().ifPresent(directories::put);
         }
         if (full || e instanceof CacheFullException) {
           throw ApiErrors.resourceExhausted(
@@ -212,52 +232,60 @@ public final class SnapshotPublisher {
         }
         throw e;
       }
-    } catch (PlacementException e) {
-      throw VmDirectory.refused("directory", e);
-    } catch (AccessDeniedException e) {
-      throw ApiErrors.failedPrecondition(
-          "files: this agent may not read or copy them; for those of another user, it needs CAP_DAC_OVERRIDE: "
-              + FileText.describe(e));
-    } catch (NoSuchFileException e) {
-      throw ApiErrors.notFound("directory: " + e.getFile() + " does not exist");
     } catch (IOException e) {
-      throw ApiErrors.failedPrecondition(
-          "files: cannot copy them to the cache: " + FileText.describe(e));
+      throw explained(e);
     }
+  }
+
+  private static StatusRuntimeException explained(IOException e) {
+    if (e instanceof PlacementException refusal) {
+      return VmDirectory.refused("directory", refusal);
+    }
+    if (e instanceof NoSuchFileException missing) {
+      return ApiErrors.notFound("directory: " + missing.getFile() + " does not exist");
+    }
+    return ApiErrors.failedPrecondition(
+        (e instanceof AccessDeniedException
+                ? "files: this agent may not read or copy them; for those of another user, it needs CAP_DAC_OVERRIDE: "
+                : "files: cannot copy them to the cache: ")
+            + FileText.describe(e));
   }
 
   private void copy(
       SnapshotCopy copy, Publication.Builder entry, PendingFiles files, VmHistory history)
       throws IOException {
     copy.choose();
-    Consumer<String> conflict =
-        text -> {
-          entry.setConflict(true);
-          history.warnings.add(text + ", so it stays pending");
-        };
-    journal.pendingOf(entry.getSet().getVm().getName()).stream()
-        .filter(other -> !other.getConflict() && !SnapshotJournal.comesFrom(entry, other))
-        .findFirst()
-        .map(
-            other ->
-                "the VM has the pending snapshot "
-                    + ApiErrors.quoted(other.getSet().getId())
-                    + ", and this one does not come from it")
-        .ifPresent(conflict);
+    Lineage lineage = new Lineage(journal);
+    entry
+        .getSetBuilder()
+        .setSeenRevision(Lineage.seen(history.parent, entry.getSet().getVm().getName()))
+        .getNoteBuilder()
+        .addAllDoubts(history.findings.doubts());
+    CheckSnapshotResponse verdict;
     boolean mayNotFit = false;
     try {
       // Records and their headers make a pack of random bytes slightly larger than its data.
-      check(
+      verdict =
+          check(
               entry,
-              announced(entry, name -> copy.dataBytes(name) + copy.dataBytes(name) / 32 + 4096))
-          .ifPresent(conflict);
+              announced(entry, name -> copy.dataBytes(name) + copy.dataBytes(name) / 32 + 4096));
     } catch (StatusRuntimeException e) {
       if (!UploadAttempt.isPacked(entry)) {
         throw e;
       }
-      check(entry, announced(entry, name -> 0)).ifPresent(conflict);
+      verdict = check(entry, announced(entry, name -> 0));
       mayNotFit = true;
     }
+    Optional<String> conflict = lineage.conflict(entry, verdict);
+    conflict.ifPresent(text -> history.findings.remark(text + ", so it stays pending"));
+    if (entry.getSet().getSeenRevision() == 0 && verdict.getRevision() != 0) {
+      // A loser has seen nothing of the winner.
+      entry.getSetBuilder().setSeenRevision(conflict.isPresent() ? 1 : verdict.getRevision());
+    }
+    entry
+        .setConflict(conflict.isPresent())
+        .getContentBuilder()
+        .setInfo(Lineage.info(entry.getSet(), history.parent));
     copy.copy();
     // Close to a limit, only the packs themselves can tell. Their base must be durable for that.
     if (mayNotFit && journal.pending(history.parent.getId()).isEmpty()) {
@@ -282,10 +310,10 @@ public final class SnapshotPublisher {
   }
 
   /**
-   * Throws what the cluster would refuse, and returns its warning. A paused VM does not wait long
-   * for that.
+   * Throws what the cluster would refuse, and returns its answer, or an empty one. A paused VM does
+   * not wait long for that.
    */
-  private Optional<String> check(Publication.Builder entry, Variant variant) {
+  private CheckSnapshotResponse check(Publication.Builder entry, Variant variant) {
     CreateSetRequest request = UploadAttempt.request(journal, entry, variant);
     Manifests.check(request.getManifest());
     if (assets.cluster().nodes().outage().isEmpty()) {
@@ -299,8 +327,7 @@ public final class SnapshotPublisher {
       var unused = Await.failure(call, OfflineAnswers.WAIT);
       try {
         if (!call.cancel(false)) {
-          return Optional.of(Cluster.await(call).message().getConflict())
-              .filter(text -> !text.isEmpty());
+          return Cluster.await(call).message();
         }
       } catch (StatusRuntimeException e) {
         if (UploadQueue.isRefusal(e.getStatus())) {
@@ -315,7 +342,7 @@ public final class SnapshotPublisher {
     if (assets.catalog().find(request.getId()).isPresent()) {
       throw ApiErrors.alreadyExists("id: asset " + ApiErrors.quoted(request.getId()) + " exists");
     }
-    return Optional.empty();
+    return CheckSnapshotResponse.getDefaultInstance();
   }
 
   private KnownSet namedParent(CallScope scope, PublishSnapshotRequest request) {

@@ -29,6 +29,7 @@ import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
+import dev.assetmanagerd.set.v1.SnapshotDetails;
 import dev.assetmanagerd.set.v1.Variant;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.CacheFullException;
@@ -95,7 +96,8 @@ final class UploadAttempt implements AutoCloseable {
   static CreateSetRequest request(
       SnapshotJournal journal, PublicationOrBuilder entry, Variant variant) {
     CreateSetRequest.Builder set =
-        entry.getSet().toBuilder().addAllAncestors(journal.ancestry(entry.getParent()));
+        entry.getSet().toBuilder()
+            .addAllAncestors(new Lineage(journal).ancestry(entry.getParent()));
     set.getManifestBuilder().addVariants(variant).addAllProofs(entry.getContent().getProofsList());
     return (entry.getLeaseReleased() ? set.clearLease() : set).build();
   }
@@ -279,8 +281,10 @@ final class UploadAttempt implements AutoCloseable {
                     Sets.filter(existing.keySet(), id -> problem.contains('"' + id + '"'))));
         throw ApiErrors.unavailable(problem);
       }
-      if (e.getStatus().getCode() == Status.Code.ABORTED && !entry.getConflict()) {
-        journal.update(entry, next -> next.setConflict(true));
+      if (e.getStatus().getCode() == Status.Code.ABORTED) {
+        journal.update(
+            entry,
+            next -> next.setConflict(true).setLost(String.valueOf(e.getStatus().getDescription())));
       }
       askCluster();
       throw plan.getFilesList().stream().allMatch(this::hasMembers)
@@ -335,8 +339,12 @@ final class UploadAttempt implements AutoCloseable {
           "snapshot {} is durable, but does not stay in the cache: {}", set.getId(), e.toString());
     }
     files.room.saveIndex();
+    SnapshotDetails info = entry.getContent().getInfo();
     return entry.getContent().toBuilder()
         .clearPublication()
+        .setInfo(
+            info.toBuilder()
+                .setRevision(Math.max(info.getRevision(), stored.getInfo().getRevision())))
         .setVariant(stored.getVariant())
         .clearMembers()
         .addAllMembers(stored.getMembersList())

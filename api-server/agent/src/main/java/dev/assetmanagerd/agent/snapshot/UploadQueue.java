@@ -174,6 +174,10 @@ public final class UploadQueue implements AutoCloseable {
       if (!problem(entry).isEmpty()) {
         upload.mergeDiffs(); // it may stay for long
       }
+      Optional<String> lost = new Lineage(journal).lost(entry);
+      if (lost.isPresent()) {
+        throw Status.ABORTED.withDescription(lost.get()).asRuntimeException();
+      }
       Optional<String> outage = assets.cluster().nodes().outage();
       if (outage.isPresent()) {
         throw ApiErrors.unavailable(outage.get());

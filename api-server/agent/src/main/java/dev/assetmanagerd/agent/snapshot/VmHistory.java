@@ -1,12 +1,15 @@
 package dev.assetmanagerd.agent.snapshot;
 
-import com.google.common.base.Ascii;
+import static dev.assetmanagerd.agent.snapshot.Findings.quoting;
+import static dev.assetmanagerd.agent.snapshot.Findings.refused;
+
 import com.google.common.collect.Maps;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Diff;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
 import dev.assetmanagerd.agent.v1.KnownSet;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.manifest.FileRole;
+import dev.assetmanagerd.manifest.HostFacts;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.set.v1.PublishSnapshotRequest;
 import dev.assetmanagerd.set.v1.SetFile;
@@ -15,9 +18,7 @@ import dev.assetmanagerd.storage.file.SparseFiles.Data;
 import dev.assetmanagerd.storage.place.Diffs;
 import dev.assetmanagerd.storage.place.VmFile;
 import dev.assetmanagerd.storage.place.VmFiles;
-import io.grpc.StatusRuntimeException;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
@@ -26,14 +27,16 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
 /**
- * Compares one publish with the record of its directory. It refuses what cannot resume, and warns
- * of what may not. For one thread.
+ * Compares one publish with the record of its directory. It finds the parent, and checks that no
+ * file and no diff is missing. For one thread.
  */
 final class VmHistory {
-  final List<String> warnings = new ArrayList<>();
+  final Findings findings = new Findings();
+  final Offer offer;
   final DirectoryRecord record;
 
   /** The VM's last snapshot, or else its set. It has no id if there is neither. */
@@ -44,53 +47,64 @@ final class VmHistory {
 
   private final PublishSnapshotRequest request;
   private final VmFiles directory;
-  private final String monitor;
+
   private final Map<String, Diff> diffs = new HashMap<>();
 
   /**
+   * @param found the directory's record, which has noted the offer
+   * @param current adds what a pending set has got meanwhile
    * @param named resolves the parent that the request names
    */
   VmHistory(
-      PublishSnapshotRequest request,
-      VmFiles directory,
-      DirectoryRecords records,
-      SnapshotJournal journal,
-      Supplier<KnownSet> named)
+      Offer offer, DirectoryRecord found, UnaryOperator<KnownSet> current, Supplier<KnownSet> named)
       throws IOException {
-    this.request = request;
-    this.directory = directory;
-    DirectoryRecord found = records.find(directory).orElse(null);
-    if (found != null && isOfThisVm(found)) {
-      record = found;
-    } else {
-      DirectoryRecord.Builder fresh = DirectoryRecords.begin(directory, request.getDirectory());
-      if (found != null) {
-        fresh.setInstance(found.getInstance()).setSequence(found.getSequence());
-        if (hasDiff() && !request.getParent().equals(found.getLast().getId())) {
-          warn(
-              "the last snapshot from this directory was %s; if that was the same VM, the diff has the wrong parent",
-              found.getLast().getId());
-        }
-      }
-      if (!request.getParent().isEmpty()) {
-        fresh.setLast(named.get());
-      } else if (directory.find(Manifests.FILE_NAME).isPresent()) {
-        warn(
-            "this agent has no record of the set in the directory, so no file is inherited; name the parent");
-      }
-      record = fresh.build();
-    }
-    parent = journal.current(record.getLast());
-    origin = record.hasPrepared() ? journal.current(record.getPrepared()) : parent;
-    monitor =
-        Ascii.toLowerCase(
-            request.getMonitor().isEmpty() ? record.getMonitor() : request.getMonitor());
+    this.offer = offer;
+    this.request = offer.request();
+    this.directory = offer.directory();
+    this.record = isOfThisVm(found) ? found : begin(found, named);
+    this.parent = current.apply(record.getLast());
+    this.origin = record.hasPrepared() ? current.apply(record.getPrepared()) : parent;
     if (request.hasLease()
         && !request.hasVm()
         && request.getLease().getAcquiredBy().equals(record.getHolder())) {
-      warn(
-          "the lease has the VM's own holder %s, so ReleaseHolder ends it too", record.getHolder());
+      findings.remark(
+          quoting(
+              "the lease has the VM's own holder %s, so ReleaseHolder ends it too",
+              record.getHolder()));
     }
+  }
+
+  /** Begins the history of a directory that the caller has filled. */
+  private DirectoryRecord begin(DirectoryRecord found, Supplier<KnownSet> named)
+      throws IOException {
+    DirectoryRecord.Builder fresh =
+        DirectoryRecords.begin(directory, request.getDirectory())
+            .setInstance(found.getInstance())
+            .setSequence(found.getSequence())
+            .putAllOffered(found.getOfferedMap());
+    if (!found.hasLast() || request.getParent().equals(found.getLast().getId())) {
+      fresh.putAllSkippedDiffs(found.getSkippedDiffsMap()).setMonitor(found.getMonitor());
+    } else {
+      fresh.setDiffDoubt(
+          quoting("the last snapshot from this directory was %s", found.getLast().getId()));
+    }
+    if (!request.getParent().isEmpty()) {
+      fresh.setLast(named.get());
+    } else if (directory.find(Manifests.FILE_NAME).isPresent()
+        && !isMentioned(Manifests.FILE_NAME)) {
+      findings.doubt(
+          Manifests.FILE_NAME,
+          "the agent had no record of the set in the directory, so no file is inherited; name the parent, or set.json in omit");
+    }
+    return fresh.build();
+  }
+
+  /** The monitor that the caller has named last. */
+  String monitor() {
+    return Stream.of(request.getMonitor(), record.getMonitor())
+        .filter(text -> !text.isEmpty())
+        .findFirst()
+        .orElse(parent.getVariant().getRequiresOrDefault(HostFacts.MONITOR, ""));
   }
 
   private boolean hasDiff() {
@@ -119,10 +133,9 @@ final class VmHistory {
 
   /** Whether the directory still has this file as it was prepared. */
   boolean isAsPrepared(String name, VmFile file) throws IOException {
-    Placed placed = record.getPlacedOrDefault(name, Placed.getDefaultInstance());
     return record.hasPrepared()
-        && placed.getIdentity().equals(file.identity())
-        && placed.getModifiedNanos() == file.modifiedNanos();
+        && DirectoryRecords.isSame(
+            DirectoryRecords.describe(file), record.getPlacedMap().get(name));
   }
 
   boolean isWritable(SetFile file) {
@@ -131,23 +144,24 @@ final class VmHistory {
         : !file.getShared();
   }
 
-  static String source(SnapshotFile file) {
-    return file.getSource().isEmpty() ? file.getName() : file.getSource();
-  }
-
   /** Whether the request says what to do with a prepared file. */
   boolean isMentioned(String name) {
     return request.getOmitList().contains(name)
         || request.getFilesList().stream().anyMatch(file -> file.getName().equals(name));
   }
 
-  /** Checks the prepared and the published files that the snapshot does not have. */
+  /** Checks the files of the VM that the snapshot does not have. */
   void checkLeftOut(Collection<String> taken) throws IOException {
     Set<String> names =
         new TreeSet<>(Maps.filterValues(record.getPlacedMap(), Placed::getWritable).keySet());
+    for (String name : directory.names()) {
+      if (seemsNeeded(name)) {
+        names.add(name);
+      }
+    }
     origin.getVariant().getFilesList().forEach(file -> names.add(file.getName()));
     parent.getVariant().getFilesList().forEach(file -> names.add(file.getName()));
-    request.getFilesList().forEach(file -> names.remove(source(file)));
+    request.getFilesList().forEach(file -> names.remove(Offer.sourceOf(file)));
     names.removeIf(name -> taken.contains(name) || isMentioned(name));
     for (String name : names) {
       Optional<VmFile> file = directory.find(name);
@@ -158,56 +172,29 @@ final class VmHistory {
             "files: the VM has written to %s, and cannot resume without it; publish it, or name it in omit",
             name);
       }
-      warn("the snapshot lacks the VM's file %s; publish it, or name it in omit", name);
+      findings.doubt(
+          name,
+          quoting("the snapshot lacks the VM's file %s; publish it, or name it in omit", name));
     }
   }
 
-  /** Checks a snapshot whose only memory is the file that the VM was resumed from. */
-  void checkOldMemory(String name) {
-    String problem =
-        "%s is still the memory that the VM was resumed from; give the file that the monitor has written as its source";
-    if (isFirecracker()) {
-      throw refused("files: " + problem, name);
+  /** No set lists a volume beside plain assets, or the files of a VM's first pause. */
+  private boolean seemsNeeded(String name) throws IOException {
+    Optional<VmFile> file =
+        directory.find(name).filter(one -> one.isWritable() && one.sizeBytes() > 0);
+    if (file.isEmpty()) {
+      return false;
     }
-    if (!monitor.contains("qemu")) { // a resumed QEMU saves its memory with its state
-      warn(problem + ". With QEMU, nothing is missing: --monitor qemu ends this warning", name);
-    }
-  }
-
-  /** Whether a file with holes may be a diff that the caller has not called one. */
-  boolean mayBeDiff(SnapshotFile wanted, VmFile source) throws IOException {
-    return !wanted.getFull()
-        && !monitor.contains("qemu")
-        && source.dataBytes() < source.sizeBytes()
-        && KnownSets.file(parent, wanted.getName())
-            .filter(old -> old.getSecret() && old.getSizeBytes() == source.sizeBytes())
-            .isPresent();
-  }
-
-  /**
-   * Firecracker writes every page of a full snapshot, so holes where the parent has data are the
-   * sign of a diff. Somebody may have punched them, though.
-   *
-   * @param ofParent empty if this host does not have the parent's file
-   */
-  void checkHoles(SnapshotFile wanted, VmFile source, Optional<List<Data>> ofParent)
-      throws IOException {
-    List<Data> data = ofParent.orElse(List.of(new Data(0, source.sizeBytes())));
-    long hidden = Diffs.bytes(Diffs.without(data, source.data()));
-    boolean most = ofParent.isPresent() && hidden > Diffs.bytes(data) / 2;
-    boolean isMemory = isFirecracker() && wanted.getShared();
-    String problem =
-        "%s has holes where its parent has data, as a diff has; set diff, or full if the holes are zeros";
-    if (most && isMemory) {
-      throw refused("files: " + problem, wanted.getName());
-    }
-    if (most || (isMemory && hidden > 0)) {
-      warn(problem, wanted.getName());
-    }
-  }
-
-  private boolean isFirecracker() {
-    return monitor.contains("firecracker");
+    FileRole role = FileRole.of(name, false);
+    return file.get().isOwnDisk()
+        || (!record.hasPrepared() && name.endsWith(".ext4"))
+        || (role == FileRole.STATE
+            && !offer.memory().isEmpty()
+            && offer.with(role).isEmpty()
+            && offer.with(FileRole.UNKNOWN).isEmpty())
+        || (role == FileRole.MEMORY
+            && offer.memory().isEmpty()
+            && !offer.with(FileRole.STATE).isEmpty());
   }
 
   /**
@@ -230,26 +217,23 @@ final class VmHistory {
           name, request.getParent(), parent.getId());
     }
     if (!covers(written, record.getSkippedDiffsOrDefault(name, Diff.getDefaultInstance()))) {
-      warn(
-          "an earlier diff %s was not accepted, and this one lacks its pages; publish a full snapshot",
+      throw refused(
+          "files: the diff %s lacks pages that the monitor has saved for an earlier call, which was not accepted; publish a full snapshot",
           name);
+    }
+    if (!record.getDiffDoubt().isEmpty()
+        && !(record.hasPrepared() && request.getParent().equals(parent.getId()))) {
+      findings.doubt(
+          name,
+          quoting("the diff %s may not belong onto %s, because ", name, parent.getId())
+              + record.getDiffDoubt()
+              + "; publish a full snapshot");
     }
     return diff.build();
   }
 
   private static boolean covers(List<Data> written, Diff earlier) {
     return Diffs.without(KnownSets.ranges(earlier), written).isEmpty();
-  }
-
-  /** The record after a publish that was refused; empty if it stays the same. */
-  Optional<DirectoryRecord> afterRefusal() {
-    return diffs.isEmpty() || record.getPlacedCount() == 0
-        ? Optional.empty()
-        : Optional.of(
-            record.toBuilder()
-                .putAllSkippedDiffs(diffs)
-                .putAllSkippedDiffs(record.getSkippedDiffsMap())
-                .build());
   }
 
   /** The record after a publish that was accepted. */
@@ -259,9 +243,16 @@ final class VmHistory {
             .setPath(request.getDirectory())
             .setSequence(record.getSequence() + 1)
             .setLast(published)
-            .clearSkippedDiffs()
+            .setMonitor(monitor())
+            .clearPublished()
+            .putAllPublished(offer.stamps())
             .clearLastDiffs()
             .putAllLastDiffs(diffs);
+    for (Offer.File file : offer.files()) {
+      if (file.isNewTo(record)) {
+        next.removeSkippedDiffs(file.name()).clearDiffDoubt();
+      }
+    }
     if (!record.hasPrepared()) {
       for (String name : record.getPlacedMap().keySet()) {
         if (directory.find(name).isEmpty()) {
@@ -270,21 +261,10 @@ final class VmHistory {
       }
       for (SnapshotFile file : request.getFilesList()) {
         next.putPlaced(
-            source(file), DirectoryRecords.describe(directory.file(source(file))).build());
+            Offer.sourceOf(file),
+            DirectoryRecords.describe(directory.file(Offer.sourceOf(file))).build());
       }
     }
     return next.build();
-  }
-
-  private void warn(String text, String... names) {
-    warnings.add(quoting(text, names));
-  }
-
-  static StatusRuntimeException refused(String text, String... names) {
-    return ApiErrors.failedPrecondition(quoting(text, names));
-  }
-
-  private static String quoting(String text, String... names) {
-    return text.formatted(Stream.of(names).map(ApiErrors::quoted).toArray());
   }
 }

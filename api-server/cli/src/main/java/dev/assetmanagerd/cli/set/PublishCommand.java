@@ -68,7 +68,7 @@ final class PublishCommand extends ChangeCommand {
       names = "--full",
       paramLabel = "NAME",
       description =
-          "Holes in this file are zeros, although it looks like a diff. May be given several times.")
+          "This file is whole, although it has holes like a diff, or has shrunk. May be given several times.")
   private List<String> full = new ArrayList<>();
 
   @Option(

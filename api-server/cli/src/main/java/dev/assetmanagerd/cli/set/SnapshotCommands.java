@@ -45,7 +45,7 @@ final class SnapshotCommands {
             set.getVm(),
             set.getParent(),
             Table.age(set.getAsset().getCreatedAt()),
-            set.getState(),
+            set.getState() + (set.getNote().getDoubtsCount() > 0 ? ", doubtful" : ""),
             Table.size(set.getFullBytes()),
             Table.size(set.getStoredBytes()));
       }

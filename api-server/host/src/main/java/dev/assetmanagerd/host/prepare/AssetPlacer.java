@@ -34,6 +34,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -47,10 +48,15 @@ final class AssetPlacer {
    */
   record Call(
       CallScope scope,
+      AssetSource source,
       PrepareAssetsRequest request,
       VmDirectory directory,
       Deadline fetchDeadline,
-      Runnable confirm) {}
+      Runnable confirm) {
+    Call confirmedBy(Runnable step) {
+      return new Call(scope, source, request, directory, fetchDeadline, step);
+    }
+  }
 
   private final AssetSource cluster;
 
@@ -153,7 +159,7 @@ final class AssetPlacer {
       }
       Answers.checkAwaited();
       try {
-        placeItems(call, layout, items, awaited);
+        guest.warnings.addAll(placeItems(call, layout, items, awaited));
       } catch (StatusRuntimeException e) {
         if (leased
             && ApiErrors.isDataLoss(e)
@@ -171,9 +177,11 @@ final class AssetPlacer {
   }
 
   /**
+   * Returns warnings.
+   *
    * @param items begins with the manifest, if any, and the entries
    */
-  private void placeItems(
+  private List<String> placeItems(
       Call call, Layout layout, List<PlacementItem> items, BooleanSupplier awaited)
       throws IOException {
     List<Asset> assets = layout.assets();
@@ -183,7 +191,8 @@ final class AssetPlacer {
         .doing(
             "the files are being copied",
             () -> placement.copies().map(ready -> ready.timeLeft(contents)).orElse(Duration.ZERO));
-    List<Runnable> afterwards = new ArrayList<>();
+    List<String> warnings = new ArrayList<>();
+    List<Supplier<List<String>>> afterwards = new ArrayList<>();
     List<PlacedFile> placed =
         directory.place(
             items,
@@ -197,12 +206,13 @@ final class AssetPlacer {
                         layout.chosen.get().getKey(),
                         layout.chosen.get().getValue(),
                         items.subList(0, 1 + assets.size() + layout.emptyDisks.size()));
+                warnings.addAll(ResumeCheck.of(layout, items.subList(1, 1 + assets.size()), made));
                 afterwards.add(cluster.placing(set, made));
               }
               call.confirm().run();
             });
     counters.placed(placed);
-    afterwards.forEach(Runnable::run);
+    afterwards.forEach(step -> warnings.addAll(step.get()));
     int wanted = call.scope().prepare().ahead().orElse(options.ahead());
     for (int i = 0; i < assets.size(); i++) {
       PlacementMethod method = placed.get(layout.manifest.isPresent() ? i + 1 : i).method();
@@ -220,6 +230,7 @@ final class AssetPlacer {
               + " uid:gid, or send the header Assetmanager-Owner",
           directory.path());
     }
+    return warnings;
   }
 
   /**

@@ -10,6 +10,7 @@ import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SetContent;
 import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.set.v1.SnapshotDetails;
 import dev.assetmanagerd.set.v1.Variant;
 import dev.assetmanagerd.signature.SignaturePolicy;
 import dev.assetmanagerd.storage.blob.Sha256;
@@ -39,6 +40,7 @@ public interface AssetSource {
    *     set, its manifest
    * @param refusal why the signature policy of the nodes refuses it; empty if it does not
    * @param members of a set. Offline, those of other variants may be missing
+   * @param snapshot empty for other assets
    * @param pending of a snapshot that only this host has
    */
   record Found(
@@ -47,18 +49,18 @@ public interface AssetSource {
       Optional<PlacementSource> metadata,
       String refusal,
       List<Found> members,
+      SnapshotDetails snapshot,
       Optional<Unstored> pending) {
-    public Found(
-        Asset asset,
-        List<ByteString> signatures,
-        Optional<PlacementSource> metadata,
-        String refusal,
-        List<Found> members) {
-      this(asset, signatures, metadata, refusal, members, Optional.empty());
-    }
 
     public Found(Asset asset, List<ByteString> signatures) {
-      this(asset, signatures, Optional.empty(), "", List.of());
+      this(
+          asset,
+          signatures,
+          Optional.empty(),
+          "",
+          List.of(),
+          SnapshotDetails.getDefaultInstance(),
+          Optional.empty());
     }
 
     /** Only for a set. */
@@ -153,16 +155,21 @@ public interface AssetSource {
   }
 
   /**
-   * Sees the files of a set before they get their names. The result runs once they have them,
-   * before the caller gets its answer.
+   * Sees the files of a set before they get their names. The result runs once they have them, and
+   * returns warnings for the caller.
    */
-  default Runnable placing(PlacedSet placed, VmFiles files) {
-    return () -> {};
+  default Supplier<List<String>> placing(PlacedSet placed, VmFiles files) {
+    return List::of;
   }
 
-  /** Returns the id of the snapshot that vm:NAME stands for. */
-  default String newest(CallScope scope, String reference) {
-    return resolve(scope, List.of(reference)).get(0).asset().getId();
+  /**
+   * A snapshot, and the source that resolves its id. A pending one may have the id of a stored one.
+   */
+  record Newest(String id, AssetSource source) {}
+
+  /** Returns the snapshot that vm:NAME stands for. */
+  default Newest newest(CallScope scope, String reference) {
+    return new Newest(resolve(scope, List.of(reference)).get(0).asset().getId(), this);
   }
 
   /** Whether a file may lie beside the asset's blob in this host's store. */

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.host.prepare;
 
+import com.google.common.collect.Maps;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
 import dev.assetmanagerd.call.Answers;
@@ -10,6 +11,7 @@ import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.host.prepare.AssetPlacer.Call;
 import dev.assetmanagerd.host.prepare.AssetSource.Found;
+import dev.assetmanagerd.host.prepare.AssetSource.Newest;
 import dev.assetmanagerd.manifest.HostFacts;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
@@ -18,6 +20,7 @@ import dev.assetmanagerd.storage.place.VmFiles;
 import dev.assetmanagerd.telemetry.Meters;
 import io.grpc.Context;
 import io.grpc.Deadline;
+import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
@@ -144,29 +147,62 @@ public final class Preparation {
     List<String> references = PrepareRequests.ids(request);
     VmDirectory directory = new VmDirectory(placement, options, scope, request.getTargetPath());
     PrepareRequests.checkNamed(scope.prepare(), references);
-    Map<String, String> newest = new HashMap<>();
+    Map<String, Newest> newest = newest(scope, references);
+    while (true) {
+      try {
+        return prepared(scope, request, directory, newest);
+      } catch (StatusRuntimeException e) {
+        // A new pause may have replaced the snapshot meanwhile.
+        boolean mayBeGone =
+            ApiErrors.isDataLoss(e) || e.getStatus().getCode() == Status.Code.NOT_FOUND;
+        Map<String, Newest> now = mayBeGone ? newest(scope, references) : newest;
+        if (now.equals(newest)) {
+          throw e;
+        }
+        newest = now;
+      }
+    }
+  }
+
+  /** The snapshot that each vm:NAME stands for. */
+  private Map<String, Newest> newest(CallScope scope, List<String> references) {
+    Map<String, Newest> newest = new HashMap<>();
     references.stream()
         .filter(one -> Fields.vmOf(one).isPresent())
         .forEach(vm -> newest.put(vm, cluster.newest(scope, vm)));
+    return newest;
+  }
+
+  private PrepareAssetsResponse prepared(
+      CallScope scope,
+      PrepareAssetsRequest request,
+      VmDirectory directory,
+      Map<String, Newest> newest)
+      throws IOException {
+    Map<String, String> ids = Maps.transformValues(newest, Newest::id);
+    AssetSource source = newest.values().stream().map(Newest::source).findAny().orElse(cluster);
     PrepareAssetsRequest byId =
         newest.isEmpty()
             ? request
             : request.toBuilder()
                 .clearAssetIds()
                 .addAllAssetIds(
-                    references.stream().map(one -> newest.getOrDefault(one, one)).toList())
+                    request.getAssetIdsList().stream()
+                        .map(one -> ids.getOrDefault(one, one))
+                        .toList())
                 .build();
-    Call call = new Call(scope, byId, directory, fetchDeadline(), () -> {});
+    Call call = new Call(scope, source, byId, directory, fetchDeadline(), () -> {});
     Optional<PrepareAssetsResponse> quick =
         scope.wantsLeases() ? Optional.empty() : withoutLeases(call);
-    PrepareAssetsResponse response = quick.isPresent() ? quick.get() : underLeases(call, byId);
-    return newest.isEmpty() ? response : response.toBuilder().putAllChannelAssets(newest).build();
+    PrepareAssetsResponse response =
+        quick.isPresent() ? quick.get() : underLeases(call, /* keepEarly= */ !newest.isEmpty());
+    return newest.isEmpty() ? response : response.toBuilder().putAllChannelAssets(ids).build();
   }
 
   /** Returns empty if nothing was placed, and the call needs leases. */
   private Optional<PrepareAssetsResponse> withoutLeases(Call call) throws IOException {
     AssetSource.Reading reading =
-        cluster.beginToResolve(call.scope(), call.request().getAssetIdsList());
+        call.source().beginToResolve(call.scope(), call.request().getAssetIdsList());
     AtomicBoolean confirmed = new AtomicBoolean();
     Runnable confirm =
         () -> {
@@ -179,9 +215,7 @@ public final class Preparation {
       Optional<Layout> guessed =
           reading.guess().map(guess -> layout(call, guess)).filter(placer::isHarmless);
       if (guessed.isPresent()) {
-        return withoutLeases(
-            new Call(call.scope(), call.request(), call.directory(), call.fetchDeadline(), confirm),
-            guessed.get());
+        return withoutLeases(call.confirmedBy(confirm), guessed.get());
       }
     } catch (IOException | RuntimeException e) {
       if (confirmed.get()) {
@@ -215,23 +249,34 @@ public final class Preparation {
     }
   }
 
-  private PrepareAssetsResponse underLeases(Call call, PrepareAssetsRequest request)
-      throws IOException {
+  /**
+   * @param keepEarly takes the caller's leases before the files appear, so that the directory can
+   *     still get another snapshot
+   */
+  private PrepareAssetsResponse underLeases(Call call, boolean keepEarly) throws IOException {
+    PrepareAssetsRequest request = call.request();
     String holder = request.getPreparedFor();
     String purpose = holder.isBlank() ? request.getTargetPath() : holder;
     try (AssetSource.Leases leases =
-        cluster.lease(call.scope(), request.getAssetIdsList(), holder, purpose)) {
+        call.source().lease(call.scope(), request.getAssetIdsList(), holder, purpose)) {
       failPoints.hit(FailPoint.PREPARE_AFTER_LEASES);
       PrepareAssetsResponse response;
       try {
-        response = placer.place(call, layout(call, leases.assets()), true, Answers::isAwaited);
+        response =
+            placer.place(
+                keepEarly ? call.confirmedBy(leases::keep) : call,
+                layout(call, leases.assets()),
+                true,
+                Answers::isAwaited);
       } catch (IOException | RuntimeException e) {
         if (ApiErrors.isDataLoss(e)) {
           leases.checkHeld();
         }
         throw e;
       }
-      leases.keep();
+      if (!keepEarly) {
+        leases.keep();
+      }
       return response;
     }
   }

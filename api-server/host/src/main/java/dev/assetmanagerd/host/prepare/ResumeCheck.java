@@ -1,0 +1,77 @@
+package dev.assetmanagerd.host.prepare;
+
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.host.prepare.AssetSource.Found;
+import dev.assetmanagerd.manifest.FileRole;
+import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.manifest.SettingsFile;
+import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.storage.place.PlacementItem;
+import dev.assetmanagerd.storage.place.PlacementMode;
+import dev.assetmanagerd.storage.place.PlacementSource;
+import dev.assetmanagerd.storage.place.VmFiles;
+import dev.assetmanagerd.text.FileText;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+
+/** Tells the caller of a prepare what may keep a snapshot from resuming. */
+final class ResumeCheck {
+  private ResumeCheck() {}
+
+  /**
+   * Returns warnings, and throws if the directory would have memory beside a newer disk. The bytes
+   * decide, because a power cut may have left nothing else.
+   *
+   * @param items of the layout's entries
+   */
+  static List<String> of(Layout layout, List<PlacementItem> items, VmFiles directory) {
+    Found set = layout.chosen.orElseThrow().getKey();
+    String id = ApiErrors.quoted(set.asset().getId());
+    List<SetFile> own =
+        layout.chosen.orElseThrow().getValue().getFilesList().stream()
+            .filter(
+                file ->
+                    file.getSecret()
+                        && !Manifests.isInherited(file)
+                        && !file.getName().equals(SettingsFile.NAME))
+            .toList();
+    List<String> warnings = new ArrayList<>();
+    set.snapshot()
+        .getNote()
+        .getDoubtsList()
+        .forEach(doubt -> warnings.add("snapshot " + id + " is doubtful: " + doubt.getReason()));
+    if (own.stream()
+        .allMatch(file -> FileRole.of(file.getName(), file.getShared()) == FileRole.DISK)) {
+      return warnings;
+    }
+    for (PlacementItem item : items) {
+      if (item.mode() == PlacementMode.COPY
+          && item.secret()
+          && !directory.isNew(item.fileName())
+          && hasChanged(directory, item)) {
+        String problem =
+            "%s has changed since snapshot %s was prepared here, so it does not fit that snapshot's memory; resume in a new directory, or boot from the disks that are here"
+                .formatted(ApiErrors.quoted(item.fileName()), id);
+        if (own.stream().anyMatch(FileRole::isSaved)) {
+          throw ApiErrors.failedPrecondition("target_path: " + problem);
+        }
+        warnings.add(problem);
+      }
+    }
+    return warnings;
+  }
+
+  private static boolean hasChanged(VmFiles directory, PlacementItem item) {
+    try {
+      return item.source() instanceof PlacementSource.OfFile source
+          && !directory.file(item.fileName()).hasBytesOf(source.path());
+    } catch (IOException e) {
+      throw ApiErrors.failedPrecondition(
+          "target_path: cannot compare "
+              + ApiErrors.quoted(item.fileName())
+              + " with its snapshot; use a new directory: "
+              + FileText.describe(e));
+    }
+  }
+}
