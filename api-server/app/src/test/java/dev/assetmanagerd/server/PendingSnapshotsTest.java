@@ -78,9 +78,11 @@ class PendingSnapshotsTest extends SnapshotFixture {
     Path files = agent.directory.resolve("cache/pending/" + token);
     assertThat(flushed)
         .containsSubsequence(
-            DurableFiles.list(files, "*").get(0),
+            DurableFiles.list(files, "*.plain").get(0),
             files,
             files.getParent(),
+            files.resolve("disposable"), // becomes the copy of the entry
+            files,
             agent.directory.resolve("snapshots/" + token + ".tmp"),
             agent.directory.resolve("snapshots"));
   }
@@ -148,6 +150,65 @@ class PendingSnapshotsTest extends SnapshotFixture {
       ok(outcome(agent.start(), "reserved"));
     } finally {
       stuck.countDown();
+    }
+  }
+
+  @Test
+  void damagedSnapshotReplacesNothingAndDoesNotHoldUpTheNextOne() throws Exception {
+    String named = "'vm': {'name': 'bits'}, " + MEMORY;
+    TestAgent agent = agent("bits");
+    memory(agent, bytes(10, 8 * PAGE));
+    store(agent, "bits-1", named);
+    cutOff(agent);
+    memory(agent, bytes(11, 8 * PAGE));
+    ok(publish(agent, "bits-2", named));
+    Path files = DurableFiles.list(agent.directory.resolve("cache/pending"), "*").get(0);
+    write(DurableFiles.list(files, "*.plain").get(0), PAGE, new byte[8]);
+    network.heal();
+    assertThat(outcome(agent, "bits-2").body()).contains("data_loss", "memory");
+    assertThat(agent.prepare("vm:bits").body()).contains("data_loss", "bits-2");
+    assertThat(resume(agent, "bits-1")).isEqualTo(bytes(10, 8 * PAGE));
+
+    memory(agent, bytes(12, 8 * PAGE));
+    store(agent, "bits-3", named);
+    assertThat(resume(agent, "vm:bits")).isEqualTo(bytes(12, 8 * PAGE));
+    assertThat(pending(agent)).contains("bits-2", "is lost");
+
+    agent.close();
+    Files.delete(files.resolve("entry"));
+    DurableFiles.deleteRecursively(agent.directory.resolve("snapshots"));
+    assertThat(pending(agent.start())).contains("no entry describes");
+    assertThat(agent.metric("assetmanager_agent_snapshots_pending")).isEqualTo(1);
+    agent.api.run("set", "discard", String.valueOf(files.getFileName()));
+    assertThat(files).doesNotExist();
+  }
+
+  @Test
+  void acceptedSnapshotsLeaveAFullDiskAfterARestart() throws Exception {
+    TestAgent agent = agent("tight");
+    agent.close();
+    try (ScratchFileSystem disk = ScratchFileSystem.tmpfsAt(agent.directory, "size=12m");
+        agent) {
+      agent.start();
+      memory(agent, bytes(13, 100));
+      store(agent, "tight-0", MEMORY);
+      cutOff(agent);
+      String packed = "'packed': true, " + MEMORY;
+      memory(agent, bytes(13, 3 * MIB / 2));
+      for (int i = 1; i <= 2; i++) {
+        ok(publish(agent, "tight-" + i, packed));
+      }
+      memory(agent, bytes(14, 7 * MIB / 4)); // its copy would fit, but not its pack
+      assertThat(publish(agent, "tight-3", packed).body())
+          .contains("resource_exhausted", "no room to finish");
+      agent.close();
+      Files.write(
+          disk.directory().resolve("filler"),
+          new byte[(int) disk.directory().toFile().getUsableSpace()]);
+      network.heal();
+      agent.start();
+      ok(outcome(agent, "tight-1"));
+      ok(outcome(agent, "tight-2"));
     }
   }
 

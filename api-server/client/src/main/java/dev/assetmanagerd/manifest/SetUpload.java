@@ -3,6 +3,7 @@ package dev.assetmanagerd.manifest;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.packing.BaseBlocks;
@@ -49,8 +50,13 @@ public final class SetUpload {
    * A file whose bytes are sent.
    *
    * @param baseId a similar asset; may be empty
+   * @param check runs when the file has been read, and may throw before the node gets its digest
    */
-  public record NewFile(Path path, String baseId) {}
+  public record NewFile(Path path, String baseId, DurableFiles.Step check) {
+    public NewFile(Path path, String baseId) {
+      this(path, baseId, any -> {});
+    }
+  }
 
   private final MethodDescriptor<UploadSetRequest, CreateSetResponse> method;
   private final CreateSetRequest request;
@@ -153,6 +159,7 @@ public final class SetUpload {
         }
       }
     }
+    file.check().run(file.path());
     if (size != Files.size(file.path()) || !before.equals(Files.getLastModifiedTime(file.path()))) {
       throw ApiErrors.failedPrecondition(
           "the file "

@@ -5,8 +5,10 @@ import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.storage.file.ByteSink;
 import dev.assetmanagerd.storage.file.EarlyFlush;
 import dev.assetmanagerd.storage.file.SparseFiles;
+import dev.assetmanagerd.storage.file.SparseReader;
 import dev.assetmanagerd.storage.place.DiffCopy;
 import dev.assetmanagerd.storage.place.Diffs;
 import dev.assetmanagerd.storage.stream.SparseDigest;
@@ -26,6 +28,8 @@ import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.Optional;
 import java.util.concurrent.FutureTask;
+import java.util.zip.CRC32C;
+import java.util.zip.CheckedOutputStream;
 
 /**
  * Packs a file, and expands it again. A pack has the pages in which a file differs from at most one
@@ -74,6 +78,11 @@ public final class Packs {
 
   private Packs() {}
 
+  /** Returns the largest size of a pack. Its records make random bytes slightly larger. */
+  public static long maxBytes(long dataBytes) {
+    return dataBytes + dataBytes / 32 + 4096;
+  }
+
   /** For a caller that stores so many zeros without packs. */
   public static Optional<String> warningOfZeros(long bytes) {
     return Optional.of(
@@ -87,6 +96,17 @@ public final class Packs {
    * differs from the base in more than half of its data, the pack gets no base.
    */
   public static SetFile write(Source source, Optional<Base> base, Path target) throws IOException {
+    return write(source, base, target, ByteSink.NONE);
+  }
+
+  /**
+   * Writes a pack over the blocks that the target has, and reads it back.
+   *
+   * @param written gets the bytes of the pack
+   */
+  public static SetFile write(Source source, Optional<Base> base, Path target, ByteSink written)
+      throws IOException {
+    CRC32C crc = new CRC32C();
     long size = source.file().sizeBytes();
     FutureTask<Measured> measuring =
         new FutureTask<>(
@@ -98,11 +118,11 @@ public final class Packs {
     Threads.start("pack-digest", measuring);
     try (FileChannel out = FileChannel.open(target, StandardOpenOption.WRITE)) {
       long limit = base.isEmpty() ? Long.MAX_VALUE : source.dataBytes() / 2;
-      long changed = writeRecords(source, size, base, out, limit);
+      long changed = writeRecords(source, size, base, out, crc, limit);
       Measured whole = Await.result(measuring, Await.FOREVER, Await::asIo);
       Optional<Base> used = base.filter(any -> changed <= Math.min(limit, whole.dataBytes() / 2));
       if (!used.equals(base)) {
-        var unused = writeRecords(source, size, used, out, Long.MAX_VALUE);
+        var unused = writeRecords(source, size, used, out, crc, Long.MAX_VALUE);
       }
       ByteBuffer header =
           ByteBuffer.allocate(HEADER_BYTES)
@@ -115,7 +135,13 @@ public final class Packs {
               header
                   .put((byte) (one.packed() ? 2 : 1))
                   .put(HexFormat.of().parseHex(one.checksum())));
-      SparseFiles.writeAll(out, header.clear(), 0);
+      SparseFiles.writeAll(out.truncate(out.position()), header.clear(), 0);
+      written.write(header.clear());
+      CRC32C found = new CRC32C();
+      SparseReader.copy(target, HEADER_BYTES, Long.MAX_VALUE, written.andThen(found::update));
+      if (found.getValue() != crc.getValue()) {
+        throw new IOException(target + " does not have the bytes that were written to it");
+      }
     } finally {
       measuring.cancel(true);
     }
@@ -124,12 +150,14 @@ public final class Packs {
 
   /** Returns the bytes of the stored pages. Gives up once they exceed the limit. */
   private static long writeRecords(
-      Source source, long size, Optional<Base> base, FileChannel target, long limit)
+      Source source, long size, Optional<Base> base, FileChannel target, CRC32C crc, long limit)
       throws IOException {
+    crc.reset();
     DataOutputStream out =
         new DataOutputStream(
             new BufferedOutputStream(
-                Channels.newOutputStream(target.truncate(0).position(HEADER_BYTES))));
+                new CheckedOutputStream(
+                    Channels.newOutputStream(target.position(HEADER_BYTES)), crc)));
     PackRecords records = new PackRecords();
     ByteArrayOutputStream record = new ByteArrayOutputStream();
     byte[] before = new byte[Segments.BYTES];

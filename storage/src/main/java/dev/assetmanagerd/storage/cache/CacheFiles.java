@@ -5,6 +5,7 @@ import static dev.assetmanagerd.storage.file.FileModes.lstat;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.file.DiskFailure;
 import dev.assetmanagerd.storage.file.FileModes;
 import dev.assetmanagerd.storage.file.LockFile;
 import dev.assetmanagerd.storage.file.SparseFiles;
@@ -121,10 +122,16 @@ final class CacheFiles implements AutoCloseable {
     }
   }
 
+  /** A full disk passes, because only a running process can upload and evict what fills it. */
   private void probe() throws IOException {
-    Path probe = newPartial();
+    Path probe = partial.resolve("probe");
     try {
       Files.writeString(probe, "probe");
+    } catch (IOException e) {
+      if (DiskFailure.of(e, root, 0) != DiskFailure.NO_SPACE) {
+        throw e;
+      }
+      log.warn("The disk of the cache {} is full", root);
     } finally {
       Files.deleteIfExists(probe);
     }

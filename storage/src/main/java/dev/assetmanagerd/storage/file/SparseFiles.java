@@ -256,13 +256,24 @@ public final class SparseFiles {
     return data;
   }
 
-  /** Returns the whole file if the file system does not know its holes. */
+  /** Returns the whole file if its holes cannot be found. Use it only to skip zeros. */
   public static List<Data> findData(Path file) throws IOException {
-    List<Data> whole = List.of(new Data(0, Files.size(file)));
+    try {
+      return findExactData(file);
+    } catch (IOException e) {
+      return List.of(new Data(0, Files.size(file)));
+    }
+  }
+
+  /**
+   * Throws if the holes cannot be found. Use it where a hole may mean something else than zeros.
+   */
+  public static List<Data> findExactData(Path file) throws IOException {
     LibC libC = LibC.INSTANCE;
     if (libC == null) {
-      return whole;
+      throw new IOException("cannot find the holes of " + file + " without the C library");
     }
+
     int fd = -1;
     List<Data> found = new ArrayList<>();
     try {
@@ -274,7 +285,12 @@ public final class SparseFiles {
         found.add(new Data(start, end));
       }
     } catch (LastErrorException e) {
-      return e.getErrorCode() == LibC.ENXIO ? found : whole;
+      if (fd < 0) {
+        FileChannel.open(file).close(); // throws the JDK's exception for a missing file or right
+      } else if (e.getErrorCode() == LibC.ENXIO) {
+        return found;
+      }
+      throw new IOException("cannot find the holes of " + file + ": " + e.getMessage(), e);
     } finally {
       if (fd >= 0) {
         libC.close(fd);

@@ -112,13 +112,8 @@ public final class Diffs {
     return left;
   }
 
-  /**
-   * Copies ranges into holes of the target, except blocks of zeros.
-   *
-   * @param whole whether the holes stay. Otherwise an early flush would fragment the file
-   */
-  static void copy(Path source, List<Data> ranges, Path target, long sizeBytes, boolean whole)
-      throws IOException {
+  /** Copies ranges into holes of the target, except blocks of zeros. */
+  static void copy(Path source, List<Data> ranges, Path target, long sizeBytes) throws IOException {
     try (SparseReader in = SparseReader.open(source, 0);
         RandomAccessFile out = new RandomAccessFile(target.toFile(), "rw");
         EarlyFlush flush = new EarlyFlush(target)) {
@@ -135,9 +130,7 @@ public final class Diffs {
             throw new EOFException(source + " is shorter than " + range.end() + " bytes");
           }
           SparseFiles.write(out.getChannel(), buffer.flip(), at);
-          if (whole) {
-            flush.wrote(at, count);
-          }
+          flush.wrote(at, count);
           at += count;
         }
       }

@@ -1,9 +1,13 @@
 package dev.assetmanagerd.storage.place;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.storage.file.BlockSink;
 import dev.assetmanagerd.storage.file.LibC;
 import dev.assetmanagerd.storage.file.PageCache;
 import dev.assetmanagerd.storage.file.Reflink;
+import dev.assetmanagerd.storage.file.SparseCrc;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.file.SparseFiles.Data;
 import dev.assetmanagerd.storage.file.SparseReader;
@@ -22,6 +26,8 @@ import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
@@ -58,7 +64,10 @@ public final class VmFile {
   /** The parts that are no holes. */
   public List<Data> data() throws IOException {
     if (data == null) {
-      data = SparseFiles.findData(held.path());
+      data =
+          LibC.INSTANCE == null
+              ? SparseFiles.findData(held.path())
+              : SparseFiles.findExactData(held.path());
     }
     return data;
   }
@@ -122,7 +131,7 @@ public final class VmFile {
       file.force(false);
     }
     PageCache.drop(held.path());
-    data = SparseFiles.findData(held.path());
+    data = SparseFiles.findExactData(held.path());
   }
 
   /**
@@ -154,17 +163,36 @@ public final class VmFile {
     return Reflink.ofPlatform().tryClone(held.path(), target);
   }
 
-  /** Creates a copy without zeros that only this process's user can read. */
-  public void copyTo(Path target) throws IOException {
+  /** Reads the file, and returns its {@link SparseCrc}. */
+  public int crc() throws IOException {
+    return SparseCrc.of(held.path());
+  }
+
+  /** Creates a copy without zeros that only this process's user can read, and returns its CRC. */
+  @CanIgnoreReturnValue
+  public int copyTo(Path target) throws IOException {
     Files.createFile(target, PosixFilePermissions.asFileAttribute(SecretBlobs.OWNER_WRITES));
     try {
-      Diffs.copy(held.path(), data(), target, sizeBytes(), true);
+      Diffs.copy(held.path(), data(), target, sizeBytes());
     } catch (EOFException e) {
       throw changed();
     }
-    // Writes through a mapping may leave the times as they are.
-    if (!SparseFiles.haveSameBytes(held.path(), target)) {
-      throw changed();
+    return requireSameCrc(() -> SparseCrc.of(target));
+  }
+
+  /** Compares a copy, because writes through a mapping may leave the times as they are. */
+  private int requireSameCrc(Callable<Integer> ofCopy) throws IOException {
+    // The VM is paused meanwhile, so its core can take half of the work.
+    FutureTask<Integer> copied = new FutureTask<>(ofCopy);
+    Threads.start("snapshot-compare", copied);
+    try {
+      int crc = crc();
+      if (crc != Await.result(copied, Await.FOREVER, Await::asIo)) {
+        throw changed();
+      }
+      return crc;
+    } finally {
+      copied.cancel(true);
     }
   }
 
@@ -177,19 +205,16 @@ public final class VmFile {
         .toList();
   }
 
-  /** Creates a {@link DiffCopy} of the parts that are no holes. */
-  public void copyDiffTo(Path target) throws IOException {
-    if (!new DiffCopy(target, data(), sizeBytes()).createFrom(held.path())) {
-      throw changed();
-    }
+  /** Creates a {@link DiffCopy} of some ranges, and returns the CRC of the copy. */
+  public int copyRangesTo(Path target, List<Data> ranges) throws IOException {
+    return new DiffCopy(target, ranges, sizeBytes())
+        .createFrom(held.path())
+        .orElseThrow(this::changed);
   }
 
-  /** Creates a {@link DiffCopy} of the {@link #changesSince} a parent. */
-  public void copyChangesTo(Path target, Path parent, List<Data> changes) throws IOException {
-    if (!new DiffCopy(target, changes, sizeBytes()).createFrom(held.path())
-        || !changesSince(parent).equals(changes)) {
-      throw changed();
-    }
+  /** Checks that a diff over a parent gives this file, and returns the CRC of this file. */
+  public int requireSameAs(DiffCopy diff, Path parent) throws IOException {
+    return requireSameCrc(() -> diff.crcOver(parent));
   }
 
   /** Call it when all files of the VM are copied. */

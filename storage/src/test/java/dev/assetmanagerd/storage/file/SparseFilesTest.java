@@ -1,6 +1,7 @@
 package dev.assetmanagerd.storage.file;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -33,6 +34,13 @@ class SparseFilesTest {
     assertThat(SparseFiles.copy(file, copy)).isEqualTo(bytes.length);
     assertThat(copy).hasBinaryContent(bytes);
     assertThat(SparseFiles.dataBytes(copy)).isLessThanOrEqualTo(SparseFiles.dataBytes(file));
+  }
+
+  @Test
+  void failedSearchForHolesDoesNotMeanThatThereAreNone() {
+    // This file refuses SEEK_DATA.
+    assertThatThrownBy(() -> SparseFiles.findExactData(Path.of("/proc/self/status")))
+        .hasMessageContaining("cannot find the holes");
   }
 
   @Test

@@ -1,21 +1,31 @@
 package dev.assetmanagerd.agent.snapshot;
 
 import com.google.common.base.Ascii;
+import com.google.common.collect.ImmutableSet;
+import com.google.common.io.MoreFiles;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.agent.catalog.CheckedFiles;
 import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.Publication.Checksum;
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.storage.cache.CacheRoom;
 import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.storage.file.DiskFailure;
+import dev.assetmanagerd.storage.file.Preallocation;
+import dev.assetmanagerd.storage.file.SparseCrc;
 import dev.assetmanagerd.storage.file.SparseFiles;
+import dev.assetmanagerd.storage.file.SparseReader;
 import dev.assetmanagerd.storage.place.DiffCopy;
+import dev.assetmanagerd.storage.stream.Digests;
+import dev.assetmanagerd.storage.stream.SparseDigest;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -36,21 +46,29 @@ final class PendingFiles {
     /** The parent's file: an inherited one, or what a diff is merged onto. */
     LINK,
     MERGING,
+    /** Keeps space on the disk until the merge begins. A sparse file cannot use it in place. */
+    RESERVE,
+    /** Keeps the space that the pack is written into. */
+    PACKING,
     PACK
   }
 
-  /** Gets the bytes of a link from elsewhere. */
-  interface Original {
-    LocalBlob hold() throws IOException;
-  }
+  /** Marks a directory whose snapshot is not accepted yet, or has ended. A start deletes it. */
+  private static final String DISPOSABLE = "disposable";
+
+  private static final ImmutableSet<String> COUNTED = ImmutableSet.of("plain", "diff", "pack");
 
   final CacheRoom room;
   private final Path directory;
   private final AtomicInteger holders = new AtomicInteger(1);
 
-  PendingFiles(Path directory, CacheRoom room) {
+  /** By the names of the files in the directory. */
+  private final Map<String, Checksum> checksums;
+
+  PendingFiles(Path directory, CacheRoom room, Map<String, Checksum> checksums) {
     this.directory = directory;
     this.room = room;
+    this.checksums = new ConcurrentHashMap<>(checksums);
   }
 
   Path directory() {
@@ -58,32 +76,64 @@ final class PendingFiles {
   }
 
   Path path(String name, Form form) {
-    return directory.resolve(
-        Manifests.checksum(ByteString.copyFromUtf8(name)) + "." + Ascii.toLowerCase(form.name()));
+    return directory.resolve(fileName(name, form));
+  }
+
+  private static String fileName(String name, Form form) {
+    return Manifests.checksum(ByteString.copyFromUtf8(name)) + "." + Ascii.toLowerCase(form.name());
   }
 
   static long modifiedNanos(Path file) throws IOException {
     return Files.getLastModifiedTime(file).to(TimeUnit.NANOSECONDS);
   }
 
-  /** Returns the plain bytes of a file; empty if the snapshot has ended. Merges a diff first. */
-  Optional<LocalBlob> hold(Publication entry, String name, Original original) throws IOException {
-    if (!retain()) {
-      return Optional.empty();
-    }
+  Map<String, Checksum> checksums() {
+    return Map.copyOf(checksums);
+  }
+
+  Optional<Checksum> checksum(String name, Form form) {
+    return Optional.ofNullable(checksums.get(fileName(name, form)));
+  }
+
+  /** Notes what a file must contain. The journal saves that with the next change of the entry. */
+  void expect(String name, Form form, Checksum checksum) {
+    checksums.put(fileName(name, form), checksum);
+  }
+
+  void expect(String name, Form form, int crc) {
+    expect(name, form, Checksum.newBuilder().setSparseCrc(crc).build());
+  }
+
+  /** Reads a file. Without a checksum, the file only has to exist. */
+  boolean isIntact(String name, Form form) throws IOException {
+    return matches(path(name, form), checksum(name, form).orElse(Checksum.getDefaultInstance()));
+  }
+
+  static boolean matches(Path file, Checksum expected) throws IOException {
     try {
-      if (entry.containsDiffs(name)) {
-        merge(entry, name, original);
-      } else if (entry.containsLinkedNanos(name)) {
-        return Optional.of(linked(entry, name, original));
+      return switch (expected.getKindCase()) {
+        case SPARSE_CRC -> SparseCrc.of(file) == expected.getSparseCrc();
+        case SPARSE_DIGEST -> SparseDigest.of(file).equals(expected.getSparseDigest());
+        case SHA256 -> {
+          Digests digests = Digests.sha256();
+          SparseReader.copy(file, 0, Long.MAX_VALUE, digests);
+          yield digests.finish().sha256().equals(expected.getSha256());
+        }
+        case KIND_NOT_SET -> Files.exists(file);
+      };
+    } catch (IOException e) {
+      if (e instanceof NoSuchFileException || DiskFailure.of(e) == DiskFailure.IO_ERROR) {
+        return false;
       }
-      return Optional.of(held(path(name, Form.PLAIN).toRealPath()));
-    } catch (NoSuchFileException e) {
-      throw ApiErrors.dataLoss(
-          "somebody has deleted the file " + ApiErrors.quoted(name) + " from " + directory);
-    } finally {
-      release();
+      throw e;
     }
+  }
+
+  /** Takes space on the disk for a file that is written later. Returns false if there is none. */
+  boolean tryReserve(String name, Form form, long bytes) throws IOException {
+    Path file = path(name, form);
+    room.freeDisk(bytes - file.toFile().length());
+    return Preallocation.tryAllocate(file, bytes);
   }
 
   DiffCopy diff(Publication entry, String name) {
@@ -93,48 +143,26 @@ final class PendingFiles {
         KnownSets.file(entry.getContent(), name).orElseThrow().getSizeBytes());
   }
 
-  /** Whether nobody has written to the file that the snapshot has a link to. */
-  boolean isIntact(Publication entry, String name) throws IOException {
-    return modifiedNanos(path(name, Form.LINK)) == entry.getLinkedNanosOrThrow(name);
-  }
-
-  private LocalBlob linked(Publication entry, String name, Original original) throws IOException {
-    return isIntact(entry, name) ? held(path(name, Form.LINK)) : original.hold();
-  }
-
-  private synchronized void merge(Publication entry, String name, Original original)
-      throws IOException {
-    if (Files.exists(path(name, Form.PLAIN))) {
-      return;
+  /** Flushes what was taken from the VM and its parent. */
+  void flush() throws IOException {
+    for (Path file : DurableFiles.list(directory, "*.{plain,diff,link}")) {
+      DurableFiles.syncFile(file);
     }
-    Path merging = path(name, Form.MERGING);
-    Files.deleteIfExists(merging);
-    try (LocalBlob base = linked(entry, name, original)) {
-      long before = modifiedNanos(base.path());
-      room.freeDisk(SparseFiles.dataBytes(base.path()));
-      diff(entry, name).merge(base.path(), merging);
-      if (before != modifiedNanos(base.path())) {
-        throw new IOException("somebody has written to the parent's " + name);
-      }
-      DurableFiles.syncFile(merging);
-      DurableFiles.move(merging, path(name, Form.PLAIN));
-    } finally {
-      DurableFiles.discard(merging);
-    }
-
-    recount();
+    DurableFiles.syncDirectory(directory);
+    DurableFiles.syncDirectory(DurableFiles.directoryOf(directory));
   }
 
-  /** Gives the room the size of the files. Links count no more than those in jails do. */
+  /** Gives the room the size of the files. Links and reserved space do not count. */
   synchronized void recount() throws IOException {
     long bytes = 0;
     for (Path file : CheckedFiles.list(directory)) {
-      bytes += file.toString().endsWith(".link") ? 0 : SparseFiles.dataBytes(file);
+      bytes += COUNTED.contains(MoreFiles.getFileExtension(file)) ? SparseFiles.dataBytes(file) : 0;
     }
     room.resize(bytes);
   }
 
-  private LocalBlob held(Path file) {
+  /** Keeps the files until the result is closed. The caller must have retained them. */
+  LocalBlob held(Path file) {
     holders.incrementAndGet();
     AtomicBoolean closed = new AtomicBoolean();
     return new LocalBlob() {
@@ -152,6 +180,20 @@ final class PendingFiles {
     };
   }
 
+  static Path disposableMark(Path directory) {
+    return directory.resolve(DISPOSABLE);
+  }
+
+  /** Deletes the mark last, so that the next start knows what a crash has left. */
+  static void delete(Path directory) throws IOException {
+    for (Path file : CheckedFiles.list(directory)) {
+      if (!file.endsWith(DISPOSABLE)) {
+        DurableFiles.deleteRecursively(file);
+      }
+    }
+    DurableFiles.deleteRecursively(directory);
+  }
+
   /** Keeps the files until {@link #release}. Returns false if they are gone. */
   boolean retain() {
     return holders.getAndUpdate(count -> count == 0 ? 0 : count + 1) > 0;
@@ -161,7 +203,7 @@ final class PendingFiles {
   void release() {
     if (holders.decrementAndGet() == 0) {
       try (room) {
-        DurableFiles.deleteRecursively(directory);
+        delete(directory);
       } catch (IOException e) {
         log.warn("cannot delete {}: {}", directory, e.toString());
       }

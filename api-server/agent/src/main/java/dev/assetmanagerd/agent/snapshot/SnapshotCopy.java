@@ -17,6 +17,7 @@ import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.SnapshotFile;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.file.SparseFiles;
+import dev.assetmanagerd.storage.place.DiffCopy;
 import dev.assetmanagerd.storage.place.Diffs;
 import dev.assetmanagerd.storage.place.VmFile;
 import dev.assetmanagerd.storage.place.VmFiles;
@@ -259,9 +260,10 @@ final class SnapshotCopy {
       }
     }
     entry.putLinkedNanos(name, PendingFiles.modifiedNanos(link));
+    journal.checksum(set, name).ifPresent(checksum -> files.expect(name, Form.LINK, checksum));
   }
 
-  /** Copies the new files, and keeps room for merging the diffs. */
+  /** Copies the new files, and keeps room for their merges and packs. */
   void copy() throws IOException {
     for (var file : toCopy.entrySet()) {
       Answers.checkAwaited();
@@ -275,12 +277,36 @@ final class SnapshotCopy {
     if (merged > 0) {
       files.room.grow(merged, ROOM_TIMEOUT);
     }
+    for (var file : toCopy.entrySet()) {
+      reserve(file.getKey(), file.getValue());
+    }
+  }
+
+  /**
+   * Without this space, pending snapshots could fill the disk so that none of them can leave it.
+   */
+  private void reserve(String name, VmFile source) throws IOException {
+    boolean diff = entry.containsDiffs(name);
+    long bytes = diff ? dataBytes(name) : SparseFiles.dataBytes(files.path(name, Form.PLAIN));
+    boolean reserved = !diff || files.tryReserve(name, Form.RESERVE, bytes);
+    if (reserved && UploadAttempt.isPacked(entry)) {
+      // A reflink also has the zeros that the monitor has written.
+      boolean tight = !diff && Packs.maxBytes(bytes) > files.directory().toFile().getUsableSpace();
+      reserved =
+          files.tryReserve(
+              name, Form.PACKING, Packs.maxBytes(tight ? source.nonZeroBytes() : bytes));
+    }
+    if (!reserved) {
+      throw JournalFiles.noRoom(files.directory());
+    }
   }
 
   /** Monitors write the zeros of unused memory. Those must not displace anything that VMs need. */
   private void copy(String name, VmFile source) throws IOException {
-    Path target = files.path(name, entry.containsDiffs(name) ? Form.DIFF : Form.PLAIN);
+    Form form = entry.containsDiffs(name) ? Form.DIFF : Form.PLAIN;
+    Path target = files.path(name, form);
     if (source.cloneTo(target) && files.room.tryGrow(source.dataBytes())) {
+      files.expect(name, form, source.crc()); // the page cache has the source, but not the clone
       return;
     }
     Files.deleteIfExists(target);
@@ -290,11 +316,10 @@ final class SnapshotCopy {
     files.room.grow(
         files.room.isFree(source.dataBytes()) ? source.dataBytes() : source.nonZeroBytes(),
         ROOM_TIMEOUT);
-    if (entry.containsDiffs(name)) {
-      source.copyDiffTo(target);
-    } else {
-      source.copyTo(target);
-    }
+    files.expect(
+        name,
+        form,
+        form == Form.DIFF ? source.copyRangesTo(target, source.data()) : source.copyTo(target));
   }
 
   /** Comparing is quicker than writing and flushing. Returns false if the parent does not help. */
@@ -319,7 +344,9 @@ final class SnapshotCopy {
         return false;
       }
       files.room.freeDisk(changed);
-      source.copyChangesTo(files.path(name, Form.DIFF), old.path(), changes);
+      DiffCopy diff = new DiffCopy(files.path(name, Form.DIFF), changes, source.sizeBytes());
+      files.expect(name, Form.DIFF, source.copyRangesTo(diff.path(), changes));
+      files.expect(name, Form.PLAIN, source.requireSameAs(diff, old.path()));
       Files.createLink(files.path(name, Form.LINK), old.path());
       entry.putLinkedNanos(name, modified).putDiffs(name, KnownSets.diff(changes).build());
       dataBytes.put(name, Math.min(source.sizeBytes(), before + changed));

@@ -1,30 +1,23 @@
 package dev.assetmanagerd.agent.snapshot;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
-import dev.assetmanagerd.agent.catalog.CheckedFiles;
 import dev.assetmanagerd.agent.settings.AgentSettings;
+import dev.assetmanagerd.agent.snapshot.PendingFiles.Form;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.Publication.Checksum;
 import dev.assetmanagerd.agent.v1.PublicationOrBuilder;
-import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
-import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.set.v1.SetFile;
-import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.BlobCache;
-import dev.assetmanagerd.storage.cache.CacheRoom;
 import dev.assetmanagerd.storage.cache.LocalBlob;
+import io.grpc.StatusRuntimeException;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
@@ -34,8 +27,6 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * The snapshots that this agent has accepted, with a file for each. An entry is pending until it is
@@ -43,27 +34,20 @@ import org.slf4j.LoggerFactory;
  * key. Thread-safe; only changes wait for the disk.
  */
 public final class SnapshotJournal {
-  private static final Logger log = LoggerFactory.getLogger(SnapshotJournal.class);
   private static final int MAX_PENDING = 256;
   private static final int MAX_ENDED = 2048;
 
-  // Uploads must not wait long for room in the cache, because only they may be able to free it.
-  private static final Duration ROOM_TIMEOUT = Duration.ofSeconds(1);
-  private static final Duration BASE_TIMEOUT = Duration.ofMinutes(1);
-
-  private final Path root;
-  private final Path filesRoot;
+  private final JournalFiles disk;
+  private final UnknownFiles unknown;
   private final BlobCache cache;
-  private final SetFiles stored;
+  private final DurableSets durableSets;
   private final DirectoryRecords directories;
   private final FailPoints failPoints;
-  private final Duration fetchTimeout;
 
   // By token.
   private final Map<String, Publication> entries = new ConcurrentHashMap<>();
   private final Map<String, PendingFiles> files = new ConcurrentHashMap<>();
 
-  private final List<String> damaged = new ArrayList<>();
   private long lastNumber;
 
   public SnapshotJournal(
@@ -73,56 +57,49 @@ public final class SnapshotJournal {
       DirectoryRecords directories,
       FailPoints failPoints)
       throws IOException {
-    this.root = settings.directory().resolve("snapshots");
-    this.filesRoot = settings.cache().directory().resolve("pending");
-    this.fetchTimeout = settings.prepare().fetchTimeout();
-    this.cache = cache;
-    this.stored = stored;
-    this.directories = directories;
-    this.failPoints = failPoints;
-    for (Path file : CheckedFiles.list(root)) {
-      load(file);
-    }
-    pending().forEach(entry -> directories.recover(entry.getDirectory()));
-    for (Path directory : CheckedFiles.list(filesRoot)) {
-      String token = String.valueOf(directory.getFileName());
-      if (!files.containsKey(token) && !damaged.contains(token)) {
-        DurableFiles.deleteRecursively(directory);
-      }
-    }
+    this(
+        new JournalFiles(settings.directory(), settings.cache().directory()),
+        new DurableSets(cache, stored, settings.prepare().fetchTimeout()),
+        directories,
+        failPoints);
   }
 
-  private void load(Path file) throws IOException {
-    String token = String.valueOf(file.getFileName());
-    if (token.endsWith(".tmp")) {
-      DurableFiles.discard(file);
-      return;
+  SnapshotJournal(
+      JournalFiles disk,
+      DurableSets durableSets,
+      DirectoryRecords directories,
+      FailPoints failPoints)
+      throws IOException {
+    this.disk = disk;
+    this.durableSets = durableSets;
+    this.cache = durableSets.cache();
+    this.unknown = new UnknownFiles(cache);
+    this.directories = directories;
+    this.failPoints = failPoints;
+    for (Publication entry : disk.recover(unknown)) {
+      entries.put(entry.getToken(), entry);
+      lastNumber = Math.max(lastNumber, entry.getNumber());
+      if (isPending(entry)) {
+        PendingFiles own =
+            new PendingFiles(
+                disk.directoryOf(entry.getToken()), cache.room(), entry.getChecksumsMap());
+        own.recount();
+        files.put(entry.getToken(), own);
+      }
     }
-    Publication entry;
-    try {
-      entry = Publication.parseFrom(CheckedFiles.read(file));
-    } catch (IOException e) {
-      log.error(
-          "{}; the files of its snapshot stay in {}", e.getMessage(), filesRoot.resolve(token));
-      damaged.add(token);
-      return;
-    }
-    entries.put(token, entry);
-    lastNumber = Math.max(lastNumber, entry.getNumber());
-    if (isPending(entry)) {
-      PendingFiles own = new PendingFiles(filesRoot.resolve(token), cache.room());
-      own.recount();
-      files.put(token, own);
-    }
+    pending().forEach(entry -> directories.recover(entry.getDirectory()));
   }
 
   static boolean isPending(Publication entry) {
     return entry.getEndCase() == Publication.EndCase.END_NOT_SET;
   }
 
-  /** The entries that could not be read at the start. */
-  List<Path> damaged() {
-    return damaged.stream().map(root::resolve).toList();
+  UnknownFiles unknown() {
+    return unknown;
+  }
+
+  DurableSets durableSets() {
+    return durableSets;
   }
 
   /** The oldest first. */
@@ -176,68 +153,73 @@ public final class SnapshotJournal {
     return later.getContent().getMarksList().contains(earlier.getToken());
   }
 
-  /** Returns the plain bytes of a set's file if they need neither a fetch nor an expansion. */
+  /** What the plain bytes of a set's file must match, if that is known. */
+  Optional<Checksum> checksum(KnownSet set, String name) {
+    return pendingFile(set, name)
+        .flatMap(file -> file.files().checksum(name, file.isInherited() ? Form.LINK : Form.PLAIN))
+        .or(
+            () ->
+                KnownSets.file(current(set), name)
+                    .flatMap(file -> durableSets.checksum(current(set), file)));
+  }
+
+  private Optional<PendingFile> pendingFile(KnownSet set, String name) {
+    return find(set.getPublication())
+        .filter(SnapshotJournal::isPending)
+        .flatMap(entry -> files(entry).map(own -> new PendingFile(this, entry, own, name)));
+  }
+
+  /**
+   * Returns the plain bytes of a set's file if this host has them. A paused VM waits, so nothing is
+   * hashed for a link or a cached file: the caller notes its {@link #checksum} for later.
+   */
   Optional<LocalBlob> holdIfHere(KnownSet set, String name) throws IOException {
-    Publication entry = entries.get(set.getPublication());
-    PendingFiles own = files.get(set.getPublication());
-    Optional<LocalBlob> pending =
-        entry == null || own == null || !isPending(entry)
-            ? Optional.empty()
-            : hold(entry, own, name);
-    return pending.isPresent()
-        ? pending
-        : stored.cached(KnownSets.file(current(set), name).orElseThrow());
+    PendingFile file = pendingFile(set, name).orElse(null);
+    if (file == null || !file.files().retain()) {
+      return durableSets.stored().cached(KnownSets.file(current(set), name).orElseThrow());
+    }
+    try {
+      return Optional.of(
+          file.isInherited() && file.isLinkUntouched()
+              ? file.files().held(file.path(Form.LINK))
+              : file.hold());
+    } catch (StatusRuntimeException e) {
+      return Optional.empty(); // a damaged parent must not stop a full snapshot
+    } finally {
+      file.files().release();
+    }
   }
 
   /** Returns the plain bytes of a set's file, from wherever they are. */
   LocalBlob hold(KnownSet set, String name) throws IOException {
-    Optional<LocalBlob> here = holdIfHere(set, name);
-    return here.isPresent() ? here.get() : holdStored(current(set), name);
+    Optional<LocalBlob> here = holdPending(set, name);
+    if (here.isEmpty()) {
+      here = holdIfHere(set, name);
+    }
+    return here.isPresent() ? here.get() : durableSets.hold(current(set), name);
   }
 
+  /** Returns the checked bytes of a pending snapshot's file; empty if its files are gone. */
   Optional<LocalBlob> hold(Publication entry, PendingFiles own, String name) throws IOException {
-    return own.hold(
-        entry,
-        name,
-        () ->
-            entry.containsDiffs(name)
-                ? hold(entry.getParent(), name)
-                : holdStored(entry.getContent(), name));
-  }
-
-  private LocalBlob holdStored(KnownSet set, String name) throws IOException {
-    return stored.hold(
-        KnownSets.file(set, name).orElseThrow(),
-        checksum -> KnownSets.member(set, checksum),
-        fetchTimeout);
-  }
-
-  /**
-   * Returns the raw bytes of a member that a pack builds on. A plain one is read once more: if the
-   * VM has got a damaged copy of it, the pack would not fit the right bytes.
-   */
-  LocalBlob holdBase(KnownSet set, Pack base, long dataBytes) throws IOException {
-    Asset member = KnownSets.member(set, base.getBaseChecksum());
-    if (!base.getBasePacked()) {
-      var unused = cache.verify(new Sha256(base.getBaseChecksum()));
+    if (!own.retain()) {
+      return Optional.empty();
     }
-    if (!stored.files().needsNoFetch(member)) {
-      try (CacheRoom room = cache.room()) {
-        room.grow(Math.min(dataBytes, member.getSizeBytes()), ROOM_TIMEOUT);
-      }
+    try {
+      return Optional.of(new PendingFile(this, entry, own, name).hold());
+    } finally {
+      own.release();
     }
-    return stored.files().hold(member, BASE_TIMEOUT);
   }
 
-  /** Brings the plain bytes of a durable set's file into the cache. */
-  void expand(KnownSet accepted, String name) throws IOException {
-    KnownSet set = current(accepted);
-    stored
-        .hold(
-            KnownSets.file(set, name).orElseThrow(),
-            checksum -> KnownSets.member(set, checksum),
-            ROOM_TIMEOUT)
-        .close();
+  /** Like {@link #hold(KnownSet, String)}, but does not trust the cache. */
+  LocalBlob holdVerified(KnownSet set, String name) throws IOException {
+    Optional<LocalBlob> pending = holdPending(set, name);
+    return pending.isPresent() ? pending.get() : durableSets.holdVerified(current(set), name);
+  }
+
+  private Optional<LocalBlob> holdPending(KnownSet set, String name) throws IOException {
+    PendingFile file = pendingFile(set, name).orElse(null);
+    return file == null ? Optional.empty() : hold(file.entry(), file.files(), name);
   }
 
   /** The names in the cache that the next diffs of this host's VMs may be merged onto. */
@@ -246,7 +228,7 @@ public final class SnapshotJournal {
     for (DirectoryRecord record : directories.all()) {
       for (SetFile file : current(record.getLast()).getVariant().getFilesList()) {
         if (file.getSecret()) {
-          names.add(file.hasPack() ? SetFiles.nameOf(file).hex() : file.getChecksum());
+          names.add(DurableSets.cacheName(file));
         }
       }
     }
@@ -258,8 +240,7 @@ public final class SnapshotJournal {
    */
   PendingFiles begin(String token, String id) throws IOException {
     requireRoomFor(id);
-    CheckedFiles.createDirectory(filesRoot);
-    return new PendingFiles(Files.createDirectory(filesRoot.resolve(token)), cache.room());
+    return new PendingFiles(disk.begin(token), cache.room(), Map.of());
   }
 
   private void requireRoomFor(String id) {
@@ -274,20 +255,15 @@ public final class SnapshotJournal {
 
   /** When this returns, the snapshot survives a power cut. */
   Publication accept(Publication.Builder draft, PendingFiles own) throws IOException {
-    DurableFiles.syncTree(own.directory());
-    DurableFiles.syncDirectory(filesRoot);
+    own.flush();
     failPoints.hit(FailPoint.PUBLISH_AFTER_COPY);
     Answers.checkAwaited();
     Publication entry;
     synchronized (this) {
       requireRoomFor(draft.getSet().getId());
-      entry = draft.setNumber(++lastNumber).build();
-      try {
-        save(entry);
-      } catch (IOException e) {
-        DurableFiles.deleteAfter(e, root.resolve(entry.getToken()));
-        throw e;
-      }
+      entry = draft.setNumber(++lastNumber).putAllChecksums(own.checksums()).build();
+      disk.add(entry);
+      entries.put(entry.getToken(), entry);
       files.put(entry.getToken(), own);
     }
     failPoints.hit(FailPoint.PUBLISH_AFTER_JOURNAL);
@@ -302,8 +278,11 @@ public final class SnapshotJournal {
     Optional<Publication.Builder> now =
         find(entry.getToken()).filter(SnapshotJournal::isPending).map(Publication::toBuilder);
     if (now.isPresent()) {
+      files(entry).ifPresent(own -> now.get().putAllChecksums(own.checksums()));
       change.accept(now.get());
-      save(now.get().build());
+      Publication changed = now.get().build();
+      disk.replace(changed);
+      entries.put(changed.getToken(), changed);
     }
     return now.isPresent();
   }
@@ -312,7 +291,10 @@ public final class SnapshotJournal {
   void end(Publication entry, Consumer<Publication.Builder> end) throws IOException {
     directories.flush(entry.getDirectory());
     update(
-        entry, end.andThen(ended -> ended.clearParent().clearDiffs().clearDirectory().clearPlan()));
+        entry,
+        end.andThen(
+            ended ->
+                ended.clearParent().clearDiffs().clearDirectory().clearPlan().clearChecksums()));
     failPoints.hit(FailPoint.PUBLISH_AFTER_END);
     Optional.ofNullable(files.remove(entry.getToken())).ifPresent(PendingFiles::release);
   }
@@ -332,16 +314,10 @@ public final class SnapshotJournal {
       long age = needed.contains(entry.getToken()) ? 0 : lastNumber - entry.getNumber();
       if (age > MAX_ENDED) {
         entries.remove(entry.getToken());
-        DurableFiles.discard(root.resolve(entry.getToken()));
+        disk.forget(entry.getToken());
       } else if (age > MAX_PENDING && entry.hasContent()) {
         entries.put(entry.getToken(), entry.toBuilder().clearContent().build());
       }
     }
-  }
-
-  private void save(Publication entry) throws IOException {
-    CheckedFiles.createDirectory(root);
-    DurableFiles.write(root.resolve(entry.getToken()), CheckedFiles.encode(entry));
-    entries.put(entry.getToken(), entry);
   }
 }

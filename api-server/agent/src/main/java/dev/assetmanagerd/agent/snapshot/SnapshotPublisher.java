@@ -330,7 +330,7 @@ public final class SnapshotPublisher {
           return Cluster.await(call).message();
         }
       } catch (StatusRuntimeException e) {
-        if (UploadQueue.isRefusal(e.getStatus())) {
+        if (UploadQueue.isRefusal(e)) {
           throw e;
         }
         if (e.getStatus().getCode() == Status.Code.UNIMPLEMENTED && UploadAttempt.isPacked(entry)) {

@@ -45,11 +45,14 @@ public record Snapshots(
           .setHeldBytes(journal.files(entry).map(files -> files.room.bytes()).orElse(0L))
           .setProblem(uploads.problem(entry));
     }
-    return response.build();
+    return response.addAllSnapshots(journal.unknown().list()).build();
   }
 
   /** Blocks. */
   public DiscardSnapshotResponse discard(DiscardSnapshotRequest request) throws IOException {
+    if (journal.pending(request.getId()).isEmpty() && journal.unknown().discard(request.getId())) {
+      return DiscardSnapshotResponse.getDefaultInstance();
+    }
     String id = Fields.id("id", request.getId());
     Publication entry =
         journal
@@ -118,9 +121,11 @@ public record Snapshots(
           "the cluster refuses the pending snapshots "
               + Ascii.truncate(String.join(", ", uploads.refused()), 256, "…"));
     }
-    journal.damaged().stream()
+    journal.pending().stream()
+        .filter(Publication::getDamaged)
         .limit(1)
-        .forEach(file -> warnings.add("the entry of a snapshot is damaged: " + file));
+        .forEach(entry -> warnings.add("a pending snapshot is damaged: " + entry.getSet().getId()));
+    warnings.addAll(journal.unknown().warnings());
     return warnings;
   }
 }

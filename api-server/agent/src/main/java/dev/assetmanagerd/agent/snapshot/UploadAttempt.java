@@ -2,7 +2,6 @@ package dev.assetmanagerd.agent.snapshot;
 
 import com.google.common.collect.Iterables;
 import com.google.common.collect.Lists;
-import com.google.common.collect.Sets;
 import dev.assetmanagerd.agent.catalog.ClusterAssets;
 import dev.assetmanagerd.agent.cluster.Cluster;
 import dev.assetmanagerd.agent.lease.LeaseQueue;
@@ -14,7 +13,6 @@ import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.agent.v1.PublicationOrBuilder;
 import dev.assetmanagerd.agent.v1.ResolveAssetsResponse;
 import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.client.CallFailure;
@@ -23,8 +21,6 @@ import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.host.prepare.AssetSource.Found;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SetUpload;
-import dev.assetmanagerd.packing.BadPackException;
-import dev.assetmanagerd.packing.Packs;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.set.v1.SetFile;
@@ -32,7 +28,6 @@ import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.set.v1.SnapshotDetails;
 import dev.assetmanagerd.set.v1.Variant;
 import dev.assetmanagerd.storage.blob.Sha256;
-import dev.assetmanagerd.storage.cache.CacheFullException;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.file.ByteSink;
 import dev.assetmanagerd.storage.index.ByteCounts;
@@ -46,9 +41,9 @@ import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.MetadataUtils;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -69,7 +64,7 @@ final class UploadAttempt implements AutoCloseable {
   private final Publication entry;
   private final PendingFiles files;
   private final KnownSet parent;
-  private final Map<String, LocalBlob> held = new HashMap<>();
+  private final List<LocalBlob> held = new ArrayList<>();
 
   /** What the cluster has under the ids that the snapshot or its parent name. */
   private final Map<String, Asset> existing = new HashMap<>();
@@ -103,19 +98,25 @@ final class UploadAttempt implements AutoCloseable {
   }
 
   /** After this, the snapshot does not depend on its parent's files. Needs no cluster. */
-  void mergeDiffs() throws IOException {
+  void mergeDiffs() {
     for (String name : entry.getDiffsMap().keySet()) {
-      var unused = plain(name);
+      try {
+        file(name).hold().close();
+      } catch (IOException | StatusRuntimeException e) {
+        // The upload may do without the merge, and otherwise reports the failure.
+        log.debug("cannot merge {} of snapshot {} yet", name, entry.getSet().getId(), e);
+      }
     }
   }
 
+  private PendingFile file(String name) {
+    return new PendingFile(journal, entry, files, name);
+  }
+
   private Path plain(String name) throws IOException {
-    LocalBlob file = held.get(name);
-    if (file == null) {
-      file = journal.hold(entry, files, name).orElseThrow();
-      held.put(name, file);
-    }
-    return file.path();
+    LocalBlob plain = file(name).hold();
+    held.add(plain);
+    return plain.path();
   }
 
   /** Finds a node that answers, and learns which members still exist. Call it before planning. */
@@ -145,10 +146,17 @@ final class UploadAttempt implements AutoCloseable {
   }
 
   /**
-   * Returns the earlier plan if the cluster still has all that it builds on. An earlier attempt may
-   * have succeeded unnoticed, and only the same request finds its set.
+   * Returns the earlier plan if its packs are intact, and the cluster still has all that it builds
+   * on. An earlier attempt may have succeeded unnoticed, and only the same request finds its set.
    */
-  Optional<Variant> validPlan() {
+  Optional<Variant> validPlan() throws IOException {
+    for (SetFile file : entry.getPlan().getFilesList()) {
+      if (Manifests.isNew(file)
+          && file.hasPack()
+          && !new PendingPack(file(file.getName())).isIntact()) {
+        return Optional.empty();
+      }
+    }
     return Optional.of(entry.getPlan())
         .filter(plan -> entry.hasPlan() && plan.getFilesList().stream().allMatch(this::hasMembers));
   }
@@ -178,58 +186,26 @@ final class UploadAttempt implements AutoCloseable {
         plan.addFiles(isPacked(entry) ? own.setPack(pack(file.getName())) : own);
       }
     }
-    DurableFiles.syncTree(files.directory());
+
     files.recount();
     return plan.build();
   }
 
-  /** A diff is packed without merging it. */
   private Pack pack(String name) throws IOException {
-    if (entry.containsDiffs(name)
-        && Files.exists(files.path(name, Form.LINK))
-        && files.isIntact(entry, name)) {
-      Pack pack =
-          pack(
-              name,
-              new Packs.Source(files.diff(entry, name), Optional.of(files.path(name, Form.LINK))));
-      if (files.isIntact(entry, name)) {
-        return pack;
-      }
-    }
-    return pack(name, Packs.Source.of(plain(name)));
+    return new PendingPack(file(name))
+        .write(
+            KnownSets.file(parent, name)
+                .map(Manifests::nextBase)
+                .filter(
+                    base ->
+                        !base.getBaseId().isEmpty()
+                            && hasMembers(SetFile.newBuilder().setPack(base).build())));
   }
 
-  private Pack pack(String name, Packs.Source source) throws IOException {
-    Path target = files.path(name, Form.PACK);
-    Files.deleteIfExists(target);
-    Files.createFile(target);
-    files.room.freeDisk(source.dataBytes());
-    Pack base =
-        KnownSets.file(parent, name).map(Manifests::nextBase).orElse(Pack.getDefaultInstance());
-    if (!base.getBaseId().isEmpty() && hasMembers(SetFile.newBuilder().setPack(base).build())) {
-      try (LocalBlob bytes = journal.holdBase(parent, base, source.dataBytes())) {
-        long before = PendingFiles.modifiedNanos(bytes.path());
-        Pack pack =
-            Packs.write(
-                    source,
-                    Optional.of(
-                        new Packs.Base(bytes.path(), base.getBaseChecksum(), base.getBasePacked())),
-                    target)
-                .getPack();
-        if (before == PendingFiles.modifiedNanos(bytes.path())) {
-          return pack.getBaseChecksum().isEmpty()
-              ? pack
-              : pack.toBuilder().setBaseId(base.getBaseId()).build();
-        }
-      } catch (BadPackException | CacheFullException | StatusRuntimeException e) {
-        log.warn(
-            "{} of snapshot {} is packed without its base: {}",
-            name,
-            entry.getSet().getId(),
-            e.getMessage());
-      }
+  private void recheckPack(String name) throws IOException {
+    if (!files.isIntact(name, Form.PACK)) {
+      throw new IOException("the pack of " + name + " is damaged, and is written again");
     }
-    return Packs.write(source, Optional.empty(), target).getPack();
   }
 
   /** Blocks until the set is durable. */
@@ -240,13 +216,14 @@ final class UploadAttempt implements AutoCloseable {
       sent.put(
           name,
           file.hasPack()
-              ? new SetUpload.NewFile(files.path(name, Form.PACK), "")
+              ? new SetUpload.NewFile(files.path(name, Form.PACK), "", pack -> recheckPack(name))
               : new SetUpload.NewFile(
                   plain(name),
                   KnownSets.file(parent, name)
                       .filter(old -> !old.hasPack())
                       .map(SetFile::getAssetId)
-                      .orElse("")));
+                      .orElse(""),
+                  file(name)::recheck));
     }
     CreateSetRequest request = request(journal, entry, plan);
     Metadata headers =
@@ -273,13 +250,9 @@ final class UploadAttempt implements AutoCloseable {
         throw e;
       }
       if (ErrorReason.of(e) == ErrorReason.BASE_UNREADABLE) {
-        String problem = String.valueOf(e.getStatus().getDescription());
-        journal.update(
-            entry,
-            next ->
-                next.addAllLostIds(
-                    Sets.filter(existing.keySet(), id -> problem.contains('"' + id + '"'))));
-        throw ApiErrors.unavailable(problem);
+        Optional<String> lost = ErrorReason.subjectOf(e).filter(existing::containsKey);
+        journal.update(entry, next -> lost.ifPresent(next::addLostIds));
+        throw ApiErrors.unavailable(String.valueOf(e.getStatus().getDescription()));
       }
       if (e.getStatus().getCode() == Status.Code.ABORTED) {
         journal.update(
@@ -354,18 +327,22 @@ final class UploadAttempt implements AutoCloseable {
   private void adopt(SetFile file) throws IOException {
     String digest = sparseDigests.get(file.getName());
     Path plain = files.path(file.getName(), Form.PLAIN);
-    if (digest == null || !(file.hasPack() || Files.exists(plain))) {
-      return; // VMs have links to an inherited file, so its mode must stay
+    if (digest == null) {
+      return;
     }
-    files
-        .room
-        .adopt(
-            file.hasPack() ? files.path(file.getName(), Form.PACK) : plain,
-            new Sha256(file.getChecksum()),
-            digest,
-            true)
-        .close();
-    if (file.hasPack() && Files.exists(plain)) {
+    // An inherited file has no plain copy here. VMs have links to it, so its mode must stay.
+    boolean hasPlain = file(file.getName()).hasPlain();
+    if (file.hasPack() ? files.isIntact(file.getName(), Form.PACK) : hasPlain) {
+      files
+          .room
+          .adopt(
+              file.hasPack() ? files.path(file.getName(), Form.PACK) : plain,
+              new Sha256(file.getChecksum()),
+              digest,
+              true)
+          .close();
+    }
+    if (file.hasPack() && hasPlain) {
       files
           .room
           .adopt(plain, SetFiles.nameOf(file), file.getPack().getSparseDigest(), true)
@@ -375,6 +352,6 @@ final class UploadAttempt implements AutoCloseable {
 
   @Override
   public void close() {
-    held.values().forEach(LocalBlob::close);
+    held.forEach(LocalBlob::close);
   }
 }

@@ -10,9 +10,11 @@ import dev.assetmanagerd.base.Backoff;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Deadlines;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
+import dev.assetmanagerd.set.v1.PendingSnapshot;
 import dev.assetmanagerd.set.v1.Variant;
 import dev.assetmanagerd.telemetry.Meters;
 import io.grpc.Context;
@@ -29,6 +31,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -58,9 +61,12 @@ public final class UploadQueue implements AutoCloseable {
     String problem = "";
     boolean refused;
     boolean discarding;
+    boolean damaged;
+    boolean merged;
 
     Job(Publication accepted) {
       this.accepted = accepted;
+      this.damaged = accepted.getDamaged();
     }
 
     /** A VM's snapshots become durable in their order. Others wait only to get a base. */
@@ -69,6 +75,7 @@ public final class UploadQueue implements AutoCloseable {
       CreateSetRequest other = earlier.accepted.getSet();
       boolean sameVm = own.hasVm() && own.getVm().getName().equals(other.getVm().getName());
       return earlier.accepted.getNumber() < accepted.getNumber()
+          && !earlier.damaged
           && (sameVm
               ? !earlier.refused || SnapshotJournal.comesFrom(accepted, earlier.accepted)
               : !earlier.refused
@@ -103,14 +110,15 @@ public final class UploadQueue implements AutoCloseable {
     meters.gauge(
         "assetmanager_agent_snapshots_pending",
         "Snapshots that are not durable yet",
-        () -> journal.pending().size());
+        () -> journal.pending().size() + journal.unknown().list().size());
     meters.gauge(
         "assetmanager_agent_snapshots_pending_age_seconds",
         "Age of the oldest snapshot that is not durable yet",
         () ->
-            journal.pending().stream()
-                .mapToLong(
-                    entry -> Clock.systemUTC().instant().getEpochSecond() - entry.getAcceptedAt())
+            Stream.concat(
+                    journal.pending().stream().map(Publication::getAcceptedAt),
+                    journal.unknown().list().stream().map(PendingSnapshot::getAcceptedAt))
+                .mapToLong(accepted -> Clock.systemUTC().instant().getEpochSecond() - accepted)
                 .max()
                 .orElse(0));
   }
@@ -171,7 +179,8 @@ public final class UploadQueue implements AutoCloseable {
     Publication entry = journal.find(job.accepted.getToken()).orElseThrow();
     try (UploadAttempt upload =
         new UploadAttempt(assets, journal, entry, journal.files(entry).orElseThrow())) {
-      if (!problem(entry).isEmpty()) {
+      if (!job.merged && !problem(entry).isEmpty()) {
+        job.merged = true;
         upload.mergeDiffs(); // it may stay for long
       }
       Optional<String> lost = new Lineage(journal).lost(entry);
@@ -198,6 +207,11 @@ public final class UploadQueue implements AutoCloseable {
       KnownSet stored = upload.keep(set);
       journal.end(entry, ended -> releaseLease(ended.setDurable(set).setContent(stored)));
       return set;
+    } catch (StatusRuntimeException e) {
+      if (e.getStatus().getCode() == Status.Code.DATA_LOSS && !entry.getDamaged()) {
+        journal.update(entry, next -> next.setDamaged(true));
+      }
+      throw e;
     }
   }
 
@@ -205,7 +219,7 @@ public final class UploadQueue implements AutoCloseable {
   private void expandDiffs(Publication entry) {
     for (String name : entry.getDiffsMap().keySet()) {
       try {
-        journal.expand(entry.getContent(), name);
+        journal.durableSets().expand(journal.current(entry.getContent()), name);
       } catch (IOException | RuntimeException e) {
         log.warn(
             "snapshot {} is durable, but its file {} does not stay in the cache: {}",
@@ -237,7 +251,7 @@ public final class UploadQueue implements AutoCloseable {
             : Status.UNAVAILABLE.withDescription(failure.toString());
     String problem = String.valueOf(status.getDescription());
     String id = job.accepted.getSet().getId();
-    boolean refused = isRefusal(status);
+    boolean refused = failure instanceof StatusRuntimeException refusal && isRefusal(refusal);
     boolean away = assets.cluster().nodes().outage().isPresent();
     if (!away && !problem.equals(job.problem) && !job.discarding && !threads.isShutdown()) {
       log.warn("snapshot {} stays pending: {}", id, problem);
@@ -247,6 +261,7 @@ public final class UploadQueue implements AutoCloseable {
     }
     job.problem = problem;
     job.refused = refused;
+    job.damaged |= status.getCode() == Status.Code.DATA_LOSS;
     job.running = null;
     job.due =
         Deadlines.after((refused ? AFTER_REFUSALS : RETRIES).pause(away ? 1 : job.failures++));
@@ -264,9 +279,9 @@ public final class UploadQueue implements AutoCloseable {
   }
 
   /** Whether somebody has to act. A busy node or a full store may be over in a moment. */
-  static boolean isRefusal(Status status) {
-    return switch (status.getCode()) {
-      case RESOURCE_EXHAUSTED -> String.valueOf(status.getDescription()).contains("the quota of ");
+  static boolean isRefusal(StatusRuntimeException error) {
+    return switch (error.getStatus().getCode()) {
+      case RESOURCE_EXHAUSTED -> ErrorReason.of(error) == ErrorReason.QUOTA_EXCEEDED;
       case INVALID_ARGUMENT,
           ALREADY_EXISTS,
           PERMISSION_DENIED,
@@ -315,7 +330,7 @@ public final class UploadQueue implements AutoCloseable {
   /** The ids of the snapshots that the cluster refuses. */
   synchronized List<String> refused() {
     return jobs.values().stream()
-        .filter(job -> job.refused)
+        .filter(job -> job.refused && !job.damaged)
         .map(job -> job.accepted.getSet().getId())
         .toList();
   }

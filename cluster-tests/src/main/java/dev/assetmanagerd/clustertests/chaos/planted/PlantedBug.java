@@ -34,8 +34,8 @@ public enum PlantedBug {
       PauseRun.ID,
       ImmutableSet.of(PauseRun.DURABLE),
       new Edit(
-          "api-server/agent/src/main/java/dev/assetmanagerd/agent/snapshot/SnapshotJournal.java",
-          "!files.containsKey(token) && !damaged.contains(token)",
+          "api-server/agent/src/main/java/dev/assetmanagerd/agent/snapshot/JournalFiles.java",
+          "entry == null ? isDisposable(directory) : !SnapshotJournal.isPending(entry)",
           "true")),
 
   /** Each diff is merged onto the snapshot that the VM was resumed from. */

@@ -1,0 +1,125 @@
+package dev.assetmanagerd.agent.snapshot;
+
+import dev.assetmanagerd.agent.snapshot.PendingFiles.Form;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.packing.BadPackException;
+import dev.assetmanagerd.packing.Packs;
+import dev.assetmanagerd.set.v1.Pack;
+import dev.assetmanagerd.storage.cache.CacheFullException;
+import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.storage.file.SparseCrc;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The pack of one file of a pending snapshot. All that goes into it is checked after it was read,
+ * so that no damage falls between the check and the use. For one thread.
+ */
+record PendingPack(PendingFile file) {
+  private static final Logger log = LoggerFactory.getLogger(PendingPack.class);
+
+  /** Whether the pack is still as it was written. */
+  boolean isIntact() throws IOException {
+    return file.files().checksum(file.name(), Form.PACK).isPresent()
+        && file.files().isIntact(file.name(), Form.PACK);
+  }
+
+  /**
+   * Writes the pack, in place of an earlier one.
+   *
+   * @param base names a member of the parent that the pack may build on
+   */
+  Pack write(Optional<Pack> base) throws IOException {
+    // A diff is packed without merging it.
+    if (file.isDiff() && file.isLinkUntouched()) {
+      try {
+        Pack pack = write(new Packs.Source(file.diff(), Optional.of(file.path(Form.LINK))), base);
+        if (file.isRightOverLink()) {
+          return pack;
+        }
+      } catch (IOException e) {
+        if (file.isRightOverLink()) {
+          throw e;
+        }
+      }
+    }
+    try (LocalBlob plain = file.hold()) {
+      Pack pack = write(Packs.Source.of(plain.path()), base);
+      file.recheck(plain.path());
+      return pack;
+    }
+  }
+
+  private Pack write(Packs.Source source, Optional<Pack> base) throws IOException {
+    try {
+      // The cache sets a damaged base aside, so the second round fetches it.
+      for (int round = 0; base.isPresent() && round < 2; round++) {
+        Optional<Pack> pack = writeOnBase(source, base.get());
+        if (pack.isPresent()) {
+          return pack.get();
+        }
+      }
+    } catch (BadPackException | CacheFullException | StatusRuntimeException e) {
+      log.warn(
+          "{} of snapshot {} is packed without its base: {}",
+          file.name(),
+          file.entry().getSet().getId(),
+          e.getMessage());
+    }
+    return writeFile(source, Optional.empty());
+  }
+
+  /** Returns nothing if this host's copy of the base was damaged. */
+  private Optional<Pack> writeOnBase(Packs.Source source, Pack base) throws IOException {
+    DurableSets sets = file.journal().durableSets();
+    Asset member =
+        KnownSets.member(file.journal().current(file.entry().getParent()), base.getBaseChecksum());
+    try (LocalBlob bytes = sets.holdBase(member, source.dataBytes())) {
+      long before = PendingFiles.modifiedNanos(bytes.path());
+      Pack pack =
+          writeFile(
+              source,
+              Optional.of(
+                  new Packs.Base(bytes.path(), base.getBaseChecksum(), base.getBasePacked())));
+      if (pack.getBaseChecksum().isEmpty()) {
+        return Optional.of(pack);
+      }
+      return sets.verify(member) && before == PendingFiles.modifiedNanos(bytes.path())
+          ? Optional.of(pack.toBuilder().setBaseId(base.getBaseId()).build())
+          : Optional.empty();
+    } catch (IOException e) {
+      if (sets.verify(member)) {
+        throw e;
+      }
+      return Optional.empty();
+    }
+  }
+
+  private Pack writeFile(Packs.Source source, Optional<Packs.Base> base) throws IOException {
+    Path packing = file.path(Form.PACKING);
+    Files.deleteIfExists(file.path(Form.PACK)); // the cache may have a link to it
+    // Most packs are far smaller than their limit, so a try without the space is worth it.
+    boolean reserved =
+        packing.toFile().length() > 0
+            || file.files()
+                .tryReserve(file.name(), Form.PACKING, Packs.maxBytes(source.dataBytes()));
+    try {
+      SparseCrc crc = new SparseCrc();
+      Pack pack = Packs.write(source, base, packing, crc).getPack();
+      file.files().expect(file.name(), Form.PACK, crc.finish());
+      DurableFiles.syncFile(packing);
+      DurableFiles.move(packing, file.path(Form.PACK));
+      return pack;
+    } finally {
+      if (!reserved) {
+        DurableFiles.discard(packing);
+      }
+    }
+  }
+}

@@ -1,0 +1,129 @@
+package dev.assetmanagerd.agent.snapshot;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.assetmanagerd.agent.snapshot.PendingFiles.Form;
+import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.packing.Packs;
+import dev.assetmanagerd.set.v1.Pack;
+import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.storage.cache.LocalBlob;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** A resume and a pack get the bytes that were accepted, or DATA_LOSS. */
+class PendingFileTest extends JournalFixture {
+  private void assertLost(int moment) {
+    String message = "DATA_LOSS: file \"memory\" of snapshot \"s" + moment + "\"";
+    assertThatThrownBy(() -> file(moment).hold()).hasMessageStartingWith(message);
+    assertThatThrownBy(() -> new PendingPack(file(moment)).write(Optional.empty()))
+        .hasMessageStartingWith(message);
+  }
+
+  /** Packs on the durable set, and expands with the store's copy of the base. */
+  private void assertPacks(int moment) throws IOException {
+    Pack pack =
+        new PendingPack(file(moment))
+            .write(Optional.of(Manifests.nextBase(durable().getVariant().getFiles(0))));
+    assertThat(pack.getBaseId()).isEqualTo("base");
+    Path expanded = Files.createTempFile(temp, "expanded", "");
+    Packs.expand(
+        SetFile.newBuilder().setSizeBytes(8L * PAGE).setPack(pack).build(),
+        file(moment).path(Form.PACK),
+        Optional.of(temp.resolve("store/base")),
+        expanded);
+    assertThat(expanded).hasBinaryContent(memory(moment));
+  }
+
+  @ParameterizedTest
+  @EnumSource(Harm.class)
+  void damagedCopyOrDiffIsLost(Harm harm) throws IOException {
+    Publication full = acceptFull(1);
+    acceptDiff(2, durable());
+    harm.to(file(1).path(Form.PLAIN));
+    harm.to(file(2).path(Form.DIFF));
+    restart();
+    assertLost(1);
+    assertLost(2);
+    assertThat(journal.holdIfHere(full.getContent(), MEMORY)).isEmpty();
+  }
+
+  @ParameterizedTest
+  @EnumSource(Harm.class)
+  void damagedParentIsFetchedAgain(Harm harm) throws IOException {
+    acceptDiff(1, durable());
+    harm.to(file(1).path(Form.LINK));
+    assertPacks(1);
+    assertResumes(1);
+  }
+
+  @ParameterizedTest
+  @EnumSource(Harm.class)
+  void damagedInheritedFileIsFetchedAgain(Harm harm) throws IOException {
+    acceptLinked(draft(0).setContent(durable()), journal.begin("s0", "s0"), durable());
+    harm.to(file(0).path(Form.LINK));
+    assertResumes(0);
+  }
+
+  @ParameterizedTest
+  @EnumSource(Harm.class)
+  void damagedBaseIsFetchedAgain(Harm harm) throws IOException {
+    var unused = journal.accept(draft(1).setParent(durable()), copy(1, Form.PLAIN));
+    try (LocalBlob base = journal.hold(durable(), MEMORY)) {
+      harm.to(base.path());
+    }
+    assertPacks(1);
+  }
+
+  @Test
+  void diffIsLostIfNobodyHasItsParent() throws IOException {
+    acceptDiff(2, acceptFull(1).getContent());
+    acceptDiff(3, durable());
+    Harm.FLIP.to(file(1).path(Form.PLAIN));
+    Harm.FLIP.to(file(3).path(Form.LINK));
+    Harm.DELETE.to(temp.resolve("store/base"));
+    assertLost(2);
+    assertLost(3);
+  }
+
+  @ParameterizedTest
+  @EnumSource(Harm.class)
+  void damagedMergeAndPackAreWrittenAgain(Harm harm) throws IOException {
+    acceptDiff(1, durable());
+    assertPacks(1);
+    assertResumes(1);
+    restart();
+    assertThat(new PendingPack(file(1)).isIntact()).isTrue();
+    harm.to(file(1).path(Form.PLAIN));
+    harm.to(file(1).path(Form.PACK));
+    assertThat(new PendingPack(file(1)).isIntact()).isFalse();
+    assertPacks(1);
+    assertResumes(1);
+  }
+
+  @Test
+  void mergedFileOutlivesItsDiff() throws IOException {
+    acceptDiff(1, durable());
+    assertResumes(1);
+    Harm.CUT.to(file(1).path(Form.DIFF));
+    restart();
+    assertPacks(1);
+  }
+
+  @Test
+  void entriesWithoutChecksumsStillFindCutFilesAndDamagedParents() throws IOException {
+    restartWithOldEntry(acceptFull(1));
+    restartWithOldEntry(acceptDiff(2, durable()));
+    Harm.CUT.to(file(1).path(Form.PLAIN));
+    Harm.FLIP.to(file(2).path(Form.LINK));
+    assertLost(1);
+    assertPacks(2);
+  }
+}

@@ -1,0 +1,54 @@
+package dev.assetmanagerd.storage.file;
+
+import com.sun.jna.LastErrorException;
+import com.sun.jna.Native;
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+
+/** Takes space on a disk without writing it, so that nobody else can fill that space. */
+public final class Preallocation {
+  private static final int ENOSPC = 28;
+  private static final int EDQUOT = 122;
+
+  static {
+    if (LibC.INSTANCE != null) {
+      Native.register(Preallocation.class, "c");
+    }
+  }
+
+  private Preallocation() {}
+
+  private static native int fallocate(int fd, int mode, long offset, long length)
+      throws LastErrorException;
+
+  /**
+   * Gives a file so many bytes, and creates it if necessary. If the file system cannot do that,
+   * this only checks that the bytes are free now.
+   *
+   * @return false if the disk lacks the space; the file may have a part of it then
+   */
+  public static boolean tryAllocate(Path file, long bytes) throws IOException {
+    FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE).close();
+    long missing = bytes - Files.size(file);
+    // A call that fails would fill the disk for a moment.
+    boolean free = missing <= file.toFile().getUsableSpace();
+    LibC libC = LibC.INSTANCE;
+    if (libC == null || !free || missing <= 0) {
+      return free;
+    }
+    int fd = -1;
+    try {
+      fd = libC.open(file.toString(), LibC.O_WRONLY | LibC.O_CLOEXEC);
+      return fallocate(fd, 0, 0, bytes) == 0;
+    } catch (LastErrorException e) {
+      return e.getErrorCode() != ENOSPC && e.getErrorCode() != EDQUOT;
+    } finally {
+      if (fd >= 0) {
+        libC.close(fd);
+      }
+    }
+  }
+}
