@@ -9,6 +9,7 @@ import dev.assetmanagerd.agent.catalog.OfflineAnswers;
 import dev.assetmanagerd.agent.catalog.OfflineCatalog;
 import dev.assetmanagerd.agent.catalog.RecentAnswers;
 import dev.assetmanagerd.agent.catalog.StateFile;
+import dev.assetmanagerd.agent.catalog.StoreHealer;
 import dev.assetmanagerd.agent.cluster.Cluster;
 import dev.assetmanagerd.agent.cluster.Nodes;
 import dev.assetmanagerd.agent.cluster.UnaryForwarding;
@@ -159,7 +160,14 @@ public final class HostAgent {
             "assetmanager_agent_recent_answers",
             "Reads that this agent has answered by itself within READ_MAX_AGE",
             recent::count);
-    ClusterAssets assets = new ClusterAssets(cluster, catalog, offline, recent);
+    StoreHealer healer = new StoreHealer(cluster, catalog, cache);
+    files.onSuspect(healer::suspect);
+    Threads.repeat(
+        with.threads(Threads.timer("agent-heal")),
+        SWEEP_INTERVAL,
+        SWEEP_INTERVAL,
+        healer::healKnown);
+    ClusterAssets assets = new ClusterAssets(cluster, catalog, offline, recent, healer);
     DirectoryRecords directories =
         new DirectoryRecords(settings.directory().resolve("directories"), with.placement());
     SnapshotJournal journal =

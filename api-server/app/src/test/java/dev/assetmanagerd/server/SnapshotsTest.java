@@ -218,6 +218,7 @@ class SnapshotsTest extends SnapshotFixture {
     TestAgent agent = agent("lost");
     memory(agent, bytes(22, 100));
     store(agent, "lost", MEMORY);
+    Files.delete(cached(agent, bytes(22, 100)).orElseThrow()); // or the agent would heal it
     Files.delete(blob(member("lost")));
     node.run("gc", "sweep");
 

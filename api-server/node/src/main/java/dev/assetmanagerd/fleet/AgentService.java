@@ -7,6 +7,8 @@ import dev.assetmanagerd.agent.v1.DescribeAssetsRequest;
 import dev.assetmanagerd.agent.v1.DescribeAssetsResponse;
 import dev.assetmanagerd.agent.v1.FindPeersRequest;
 import dev.assetmanagerd.agent.v1.FindPeersResponse;
+import dev.assetmanagerd.agent.v1.HealBlobRequest;
+import dev.assetmanagerd.agent.v1.HealBlobResponse;
 import dev.assetmanagerd.agent.v1.KnownAsset;
 import dev.assetmanagerd.agent.v1.PingRequest;
 import dev.assetmanagerd.agent.v1.PingResponse;
@@ -14,6 +16,8 @@ import dev.assetmanagerd.agent.v1.ReportRequest;
 import dev.assetmanagerd.agent.v1.ReportResponse;
 import dev.assetmanagerd.agent.v1.ResolveAssetsRequest;
 import dev.assetmanagerd.agent.v1.ResolveAssetsResponse;
+import dev.assetmanagerd.agent.v1.SuspectBlobRequest;
+import dev.assetmanagerd.agent.v1.SuspectBlobResponse;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.asset.RecordedDigests;
 import dev.assetmanagerd.base.Threads;
@@ -25,6 +29,7 @@ import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.client.Endpoint;
 import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.garbage.scrub.SuspectBlobs;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.host.prepare.AssetSource;
 import dev.assetmanagerd.host.prepare.PrepareRequests;
@@ -68,6 +73,8 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
   private final AgentDirectory directory;
   private final RaftNode raft;
   private final SignatureCheck signatures;
+  private final SuspectBlobs suspects;
+  private final BlobHeals heals;
   private final Executor threads;
   private final Executor answering;
 
@@ -76,7 +83,11 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
       AssetSource assets,
       AgentDirectory directory,
       RaftNode raft,
-      SignatureCheck signatures) {
+      SignatureCheck signatures,
+      SuspectBlobs suspects,
+      BlobHeals heals) {
+    this.suspects = suspects;
+    this.heals = heals;
     this.signatures = signatures;
     this.registry = node.registry();
     this.assets = assets;
@@ -280,6 +291,25 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
           .ifPresent(asset -> found.add(RegistryAssets.found(view, asset)));
     }
     return response.addAllChannels(request.getWithChannels() ? view.channels().all() : List.of());
+  }
+
+  @Override
+  public void suspectBlob(
+      SuspectBlobRequest request, StreamObserver<SuspectBlobResponse> response) {
+    Answers.answerBlocking(
+        response,
+        () -> {
+          String id = Fields.id("asset_id", request.getAssetId());
+          registry
+              .readLinearizableAndWait(registry.deadline(), view -> view.asset(id))
+              .ifPresent(suspects::add);
+          return SuspectBlobResponse.getDefaultInstance();
+        });
+  }
+
+  @Override
+  public StreamObserver<HealBlobRequest> healBlob(StreamObserver<HealBlobResponse> response) {
+    return heals.start(response);
   }
 
   @Override

@@ -38,8 +38,10 @@ import dev.assetmanagerd.console.v1.GetOverviewResponse;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.fleet.AgentDirectory;
 import dev.assetmanagerd.fleet.AgentService;
+import dev.assetmanagerd.fleet.BlobHeals;
 import dev.assetmanagerd.fleet.NodeBlobs;
 import dev.assetmanagerd.fleet.PrefetchFeature;
+import dev.assetmanagerd.garbage.scrub.SuspectBlobs;
 import dev.assetmanagerd.host.files.LocalCopies;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.host.prefetch.Prefetcher;
@@ -154,9 +156,13 @@ record NodeFeatures(
     ForAssets forAssets = startForAssets(node, inputs, member.links());
     Prefetcher prefetcher = forAssets.prefetch().prefetcher();
     AgentDirectory agents = forAssets.prefetch().agents();
+    var suspects = new SuspectBlobs(node, assets, blobs);
+    forAssets.assets().files().onSuspect(suspects::add);
+    var heals = new BlobHeals(node.registry(), assets, forAssets.assets().transfers().intake());
     node.serve(
         AgentServiceGrpc.bindService(
-            new AgentService(node, forAssets.assets().source(), agents, raft, signatures)));
+            new AgentService(
+                node, forAssets.assets().source(), agents, raft, signatures, suspects, heals)));
     node.servePlain(
         BlobServiceGrpc.bindService(
             new NodeBlobs(

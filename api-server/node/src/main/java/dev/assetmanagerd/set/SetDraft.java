@@ -17,6 +17,7 @@ import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.client.ErrorReason;
+import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.lease.LeaseLimits;
 import dev.assetmanagerd.log.v1.AssetRegistered;
@@ -64,6 +65,7 @@ final class SetDraft implements AutoCloseable {
       RegistryAccess registry,
       Uploads uploads,
       BlobPublisher publisher,
+      AssetFiles files,
       AssetSettings settings,
       LeaseLimits leases,
       SignatureCheck signatures,
@@ -147,6 +149,7 @@ final class SetDraft implements AutoCloseable {
       for (Asset member : members.keySet()) {
         if (member.getBackend() == wanted.getBackend()
             && !node.publisher().isThere(member.getLocation(), member.getSizeBytes())) {
+          node.files().suspect(member);
           throw ErrorReason.BASE_UNREADABLE.addTo(
               ApiErrors.failedPrecondition(
                   "manifest: the store has lost the bytes of the member \"" + member.getId() + '"'),

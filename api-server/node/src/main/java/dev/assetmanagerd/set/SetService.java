@@ -68,6 +68,7 @@ public record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Execu
             registry,
             intake.uploads(),
             intake.publisher(),
+            intake.chunks().files(),
             assets,
             leases,
             signatures,

@@ -12,6 +12,7 @@ import dev.assetmanagerd.storage.cache.CacheFullException;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.file.SparseChannel;
 import dev.assetmanagerd.storage.file.SparseReader;
+import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ReadableByteChannel;
@@ -77,7 +78,9 @@ final class AssetStreams {
       }
       return ofFile(files.holdVerified(asset, timeout, false), offset);
     } catch (NoSuchFileException e) {
-      throw AssetErrors.missing(asset);
+      throw files.reported(asset, AssetErrors.missing(asset));
+    } catch (StatusRuntimeException e) {
+      throw files.reported(asset, e);
     }
   }
 
@@ -90,6 +93,7 @@ final class AssetStreams {
 
   /** Checks this host's file of an asset whose download had wrong bytes, so that no VM gets it. */
   void recheck(Asset asset, Duration timeout) throws IOException {
+    files.suspect(asset);
     if (files.isHere(asset)) {
       try (LocalBlob file = files.hold(asset, timeout)) {
         if (!files.recheck(asset, file, timeout)) {

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.agent.catalog;
 
+import com.google.common.base.Suppliers;
 import com.google.common.collect.Lists;
 import dev.assetmanagerd.agent.cluster.Cluster;
 import dev.assetmanagerd.agent.cluster.Nodes;
@@ -40,7 +41,11 @@ import java.util.function.Supplier;
  * one while its bytes are fetched, the call fails as if the deletion had come first.
  */
 public record ClusterAssets(
-    Cluster cluster, OfflineCatalog catalog, OfflineAnswers offline, RecentAnswers recent)
+    Cluster cluster,
+    OfflineCatalog catalog,
+    OfflineAnswers offline,
+    RecentAnswers recent,
+    StoreHealer healer)
     implements AssetSource {
   /** The request headers of the current call. */
   public static final Context.Key<Metadata> HEADERS = Context.key("assetmanagerd-agent-headers");
@@ -62,10 +67,12 @@ public record ClusterAssets(
                     scope, () -> question(request), () -> online(request, /* atLeader= */ true)));
     Optional<ResolveAssetsResponse> guess =
         reply.isDone() ? Optional.empty() : offline.guess(references);
+    Supplier<ResolveAssetsResponse> answer =
+        Suppliers.memoize(() -> awaitHealing(scope, request, reply));
     return new Reading(
         guess.map(ClusterAssets::found),
-        () -> found(await(scope, reply)),
-        () -> isSame(guess.orElseThrow(), await(scope, reply)));
+        () -> found(answer.get()),
+        () -> isSame(guess.orElseThrow(), answer.get()));
   }
 
   private static boolean isSame(ResolveAssetsResponse guess, ResolveAssetsResponse answer) {
@@ -94,7 +101,9 @@ public record ClusterAssets(
   }
 
   private List<Found> resolve(CallScope scope, ResolveAssetsRequest request) {
-    return found(await(scope, ask(scope, request, () -> online(request, /* atLeader= */ false))));
+    return found(
+        awaitHealing(
+            scope, request, ask(scope, request, () -> online(request, /* atLeader= */ false))));
   }
 
   private CompletableFuture<Nodes.Reply<ResolveAssetsResponse>> ask(
@@ -104,6 +113,27 @@ public record ClusterAssets(
     return scope.wantsLeases()
         ? online.get()
         : offline.either(scope, online, () -> offline.resolve(request.getAssetIdsList()));
+  }
+
+  /** The cluster refuses a set that has lost a member, but this host may have the bytes. */
+  private ResolveAssetsResponse awaitHealing(
+      CallScope scope,
+      ResolveAssetsRequest request,
+      CompletableFuture<Nodes.Reply<ResolveAssetsResponse>> call) {
+    try {
+      return await(scope, call);
+    } catch (StatusRuntimeException e) {
+      if (e.getStatus().getCode() != Status.Code.FAILED_PRECONDITION
+          || cluster.nodes().outage().isPresent()) {
+        throw e;
+      }
+      // A prepare has at most one set.
+      if (request.getAssetIdsList().stream()
+          .noneMatch(reference -> healer.healSet(scope, reference))) {
+        throw e;
+      }
+      return await(scope, online(request, /* atLeader= */ false));
+    }
   }
 
   private static ResolveAssetsResponse await(

@@ -1,11 +1,13 @@
 package dev.assetmanagerd.agent.snapshot;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.agent.cluster.Cluster;
 import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
 import dev.assetmanagerd.agent.v1.DescribeAssetsRequest;
 import dev.assetmanagerd.agent.v1.KnownAsset;
 import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
@@ -40,7 +42,18 @@ public record SnapshotWaits(Cluster cluster, SnapshotJournal journal, UploadQueu
                 .orElseGet(() -> stored(id)),
             cluster.timer(),
             "id")
-        .thenApply(set -> CreateSetResponse.newBuilder().setAsset(set).build());
+        .thenApply(set -> CreateSetResponse.newBuilder().setAsset(whole(set)).build());
+  }
+
+  @CanIgnoreReturnValue
+  private static Asset whole(Asset set) {
+    if (set.getStatus() == AssetStatus.ASSET_STATUS_ERROR) {
+      throw ApiErrors.dataLoss(
+          "id: the store has lost a file of snapshot "
+              + ApiErrors.quoted(set.getId())
+              + "; it is durable again when a host that has the bytes has restored them");
+    }
+    return set;
   }
 
   /**
@@ -84,6 +97,11 @@ public record SnapshotWaits(Cluster cluster, SnapshotJournal journal, UploadQueu
                     "id: snapshot "
                         + ApiErrors.quoted(set.getId())
                         + " was durable, but has been deleted, or lost in a restore");
+              }
+              if (same.isEmpty()) {
+                found.stream()
+                    .filter(one -> one.getChecksum().equals(last.getChecksum()))
+                    .forEach(SnapshotWaits::whole);
               }
               return same.orElse(set);
             });

@@ -31,6 +31,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
@@ -58,6 +59,8 @@ public final class AssetFiles {
 
   /** The checksums of the blobs that calls are waiting for. */
   private final Multiset<String> awaited = ConcurrentHashMultiset.create();
+
+  private volatile Consumer<Asset> suspects = asset -> {};
 
   /**
    * @param configured the backend that assets in the configured store are recorded with
@@ -136,9 +139,31 @@ public final class AssetFiles {
       Asset asset, Duration timeout, UnaryOperator<List<BlobSource>> sources, boolean signed)
       throws IOException {
     Optional<LocalBlobs> cache = cacheFor(asset);
-    return cache.isPresent()
-        ? fromCache(cache.get(), asset, timeout, sources.apply(sourcesOf(asset)), signed)
-        : fromStore(reader(asset), asset);
+    try {
+      return cache.isPresent()
+          ? fromCache(cache.get(), asset, timeout, sources.apply(sourcesOf(asset)), signed)
+          : fromStore(reader(asset), asset);
+    } catch (StatusRuntimeException e) {
+      throw reported(asset, e);
+    }
+  }
+
+  /** The listener learns of assets whose stored bytes seem wrong or missing. It must not block. */
+  public void onSuspect(Consumer<Asset> listener) {
+    suspects = listener;
+  }
+
+  /** Tells the listener of an asset. */
+  public void suspect(Asset asset) {
+    suspects.accept(asset);
+  }
+
+  /** Returns the failure of reading an asset, and tells the listener if that is a loss of data. */
+  public RuntimeException reported(Asset asset, RuntimeException failure) {
+    if (ApiErrors.isDataLoss(failure)) {
+      suspect(asset);
+    }
+    return failure;
   }
 
   private List<BlobSource> sourcesOf(Asset asset) {
@@ -211,7 +236,7 @@ public final class AssetFiles {
                   trustedDigest(asset, signed),
                   timeout);
       if (!right) {
-        throw AssetErrors.wrong(asset);
+        throw reported(asset, AssetErrors.wrong(asset));
       }
       return file;
     } finally {
@@ -234,7 +259,11 @@ public final class AssetFiles {
       return cache.get().verify(digest);
     }
     verified.forget(digest);
-    return verified.isRight(file.path(), digest, "", timeout);
+    boolean right = verified.isRight(file.path(), digest, "", timeout);
+    if (!right) {
+      suspect(asset);
+    }
+    return right;
   }
 
   /** Whether a file of a local store with this checksum has failed a check, and is not repaired. */

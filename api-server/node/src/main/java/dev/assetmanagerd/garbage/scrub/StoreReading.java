@@ -11,7 +11,6 @@ import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.bounded.StoreHangsException;
 import dev.assetmanagerd.storage.file.SparseChannel;
 import dev.assetmanagerd.storage.scrub.ScrubCounters;
-import dev.assetmanagerd.storage.scrub.ScrubRate;
 import dev.assetmanagerd.storage.stream.Digests;
 import java.io.IOException;
 import java.nio.channels.ReadableByteChannel;
@@ -19,6 +18,7 @@ import java.nio.file.NoSuchFileException;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -36,11 +36,11 @@ final class StoreReading {
 
   private final BlobReader reader;
   private final RecordedDigests recorded;
-  private final ScrubRate rate;
+  private final LongConsumer rate;
   private final ScrubCounters counters;
 
   StoreReading(
-      BlobReader reader, RecordedDigests recorded, ScrubRate rate, ScrubCounters counters) {
+      BlobReader reader, RecordedDigests recorded, LongConsumer rate, ScrubCounters counters) {
     this.recorded = recorded;
     this.reader = reader;
     this.rate = rate;
