@@ -8,6 +8,7 @@ import dev.assetmanagerd.clustertests.ChildProcess;
 import dev.assetmanagerd.clustertests.Node;
 import dev.assetmanagerd.clustertests.ProductProgram;
 import dev.assetmanagerd.clustertests.TestCluster;
+import dev.assetmanagerd.clustertests.network.Shell;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.s3server.FreePorts;
 import java.io.IOException;
@@ -111,13 +112,33 @@ public final class AgentProcess implements AutoCloseable {
     end(ProcessHandle::destroyForcibly, -9);
   }
 
+  /** A change to the agent's files. */
+  interface Change {
+    void make() throws IOException;
+  }
+
+  /** Freezes the agent, makes the changes, and kills it. Only its next start sees them. */
+  void killAfter(List<Change> changes) throws IOException {
+    Shell.run(List.of("sh", "-c", "kill -STOP " + awaitProcess().pid()));
+    try {
+      for (Change change : changes) {
+        change.make();
+      }
+    } finally {
+      kill();
+    }
+  }
+
+  /** Orders an action at a fail point, until the returned file is deleted. */
+  static Path order(String action, FailPoint point, Path failPoints) throws IOException {
+    return Files.move(
+        Files.writeString(Path.of(failPoints + ".order"), action), failPoints.resolve(point.id()));
+  }
+
   /** Waits until the agent has ended at a fail point, which it has the given directory for. */
   void haltAt(FailPoint point, Path failPoints) throws IOException {
     ProcessHandle agent = awaitProcess();
-    Path order =
-        Files.move(
-            Files.writeString(failPoints.resolveSibling("order"), "halt"),
-            failPoints.resolve(point.id()));
+    Path order = order("halt", point, failPoints);
     await("the agent reaches " + point.id())
         .atMost(WAIT_MAX)
         .pollInterval(POLL)

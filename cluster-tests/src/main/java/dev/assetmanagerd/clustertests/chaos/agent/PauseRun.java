@@ -2,6 +2,7 @@ package dev.assetmanagerd.clustertests.chaos.agent;
 
 import static org.awaitility.Awaitility.await;
 
+import com.google.common.base.Throwables;
 import com.google.common.io.Closer;
 import com.google.common.util.concurrent.Uninterruptibles;
 import com.google.protobuf.ByteString;
@@ -14,6 +15,7 @@ import dev.assetmanagerd.clustertests.FailAction;
 import dev.assetmanagerd.clustertests.Node;
 import dev.assetmanagerd.clustertests.ProductProgram;
 import dev.assetmanagerd.clustertests.TestCluster;
+import dev.assetmanagerd.clustertests.chaos.check.CheckNames;
 import dev.assetmanagerd.clustertests.chaos.check.Verdict;
 import dev.assetmanagerd.clustertests.chaos.check.Verdict.Finding;
 import dev.assetmanagerd.clustertests.client.RandomContent;
@@ -34,23 +36,32 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.SplittableRandom;
+import java.util.Random;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.random.RandomGenerator;
+import java.util.function.Consumer;
 import org.awaitility.core.ConditionTimeoutException;
 
 /**
  * Pauses and resumes VMs on two hosts with small caches, while agents and nodes die at every step,
- * and the store and a quota run full. Needs root.
+ * and the store and a quota run full. Half of the callers are careless, and the files of a third
+ * host get damaged. Needs root.
  */
 public final class PauseRun {
   public static final String ID = "pauses";
   public static final String DURABLE = "each accepted snapshot becomes durable";
   public static final String EXACT = "each snapshot has the bytes of its pause";
+  static final String KEPT = "no good snapshot is lost to a bad one";
+  static final String CAREFUL = "a careful call gets no refusal and no warning";
+  static final String BY_NAME = "a mistake gets the error of its kind";
+  static final Map<String, String> LABELS = Map.of("team", "vms");
+  private static final int DISK_BYTES = 256 << 10;
+  private static final int DAMAGED_HOST = 2;
   private static final int VMS_AT_ONCE = 6;
   private static final Duration PATIENCE = Duration.ofMinutes(4);
   private static final Duration FULL_FOR = Duration.ofSeconds(4);
@@ -61,22 +72,24 @@ public final class PauseRun {
 
   private final Path directory;
   private final TestCluster nodes;
-  private final SplittableRandom random;
+  private final Random random;
   private final List<AgentProcess> agents = new ArrayList<>();
   private final List<ManagedChannel> hosts = new ArrayList<>();
   private final List<Verdict> broken = new CopyOnWriteArrayList<>();
-  private final AtomicInteger pauses = new AtomicInteger();
+  private final PauseCounts counts = new PauseCounts();
+  private final List<Mistake> mistakes = Arrays.asList(Mistake.values());
+  private final AtomicInteger mistakesMade = new AtomicInteger();
   private volatile boolean over;
   private int faults;
 
   private PauseRun(Path directory, TestCluster nodes, long seed) {
     this.directory = directory;
     this.nodes = nodes;
-    this.random = new SplittableRandom(seed);
+    this.random = new Random(seed);
   }
 
   /**
-   * Runs until it has made so many pauses, and each fault once.
+   * Runs until it has made so many pauses, and each fault, mistake and damage once.
    *
    * @param planted classes that replace those of the agents
    */
@@ -100,12 +113,16 @@ public final class PauseRun {
       PauseRun run = new PauseRun(directory, nodes, seed);
       run.startAgent(0, planted, all);
       run.startAgent(1, planted, all);
+      run.startAgent(DAMAGED_HOST, planted, all);
       run.play(pauses);
       return new AgentRuns.Result(
           run.broken,
-          "%d pauses, %d faults%s"
+          "%d pauses, %d faults%s%s"
               .formatted(
-                  run.pauses.get(), run.faults, run.broken.isEmpty() ? "" : ", see " + directory));
+                  run.counts.pauses(),
+                  run.faults,
+                  run.broken.isEmpty() ? "" : ", see " + directory,
+                  run.counts.table()));
     }
   }
 
@@ -123,7 +140,7 @@ public final class PauseRun {
         new AgentProcess(
             nodes,
             directory.resolve("a" + number),
-            Map.of("MAX_CACHE_SIZE", "12MiB"),
+            Map.of("MAX_CACHE_SIZE", number == DAMAGED_HOST ? "256MiB" : "12MiB"),
             program,
             true);
     all.register(agent::close);
@@ -140,33 +157,39 @@ public final class PauseRun {
     ByteString template = createTemplate();
     setQuota(100 << 20);
     agents.forEach(AgentProcess::awaitListening);
-    List<Thread> vms =
-        random
-            .splits(VMS_AT_ONCE)
-            .map(own -> Threads.start("vm", () -> runVms(template, own)))
-            .toList();
+    List<PauseHost> calls = hosts.stream().map(host -> new PauseHost(host, counts)).toList();
+    var ground =
+        new PauseGround(calls.subList(0, DAMAGED_HOST), nodes.jailerDirectory(), template, counts);
+    Collections.shuffle(mistakes, random);
+    List<Thread> vms = new ArrayList<>();
+    for (int i = 0; i < VMS_AT_ONCE / 2; i++) {
+      vms.add(start(own -> runCarefulVms(ground, own)));
+      vms.add(start(own -> runCarelessVms(ground, own)));
+    }
+    vms.add(start(own -> damage(ground, calls.get(DAMAGED_HOST), own, wanted)));
     try {
       List<Step> all = faults();
-      for (; broken.isEmpty() && (faults < all.size() || pauses.get() < wanted); faults++) {
-        int enough = pauses.get() + VMS_AT_ONCE;
+      for (; broken.isEmpty() && (faults < all.size() || counts.pauses() < wanted); faults++) {
+        int enough = counts.pauses() + VMS_AT_ONCE;
         await("VMs pause")
             .atMost(PATIENCE)
-            .until(() -> pauses.get() >= enough || !broken.isEmpty());
+            .until(() -> counts.pauses() >= enough || !broken.isEmpty());
         all.get(faults % all.size()).run();
       }
     } catch (ConditionTimeoutException e) {
-      note("VMs go on", e);
+      note("VMs go on", e.toString());
     } finally {
       over = true;
       vms.forEach(Uninterruptibles::joinUninterruptibly);
     }
     if (broken.isEmpty()) {
       checkThatNothingIsLeft();
+      counts.missing().forEach(kind -> note(CheckNames.ENOUGH, "the run lacks this case: " + kind));
     }
   }
 
   private ByteString createTemplate() throws Exception {
-    ByteString bytes = ByteString.readFrom(new RandomContent(1, PausedVm.DISK_BYTES).open());
+    ByteString bytes = ByteString.readFrom(new RandomContent(1, DISK_BYTES).open());
     var metadata =
         UploadAssetMetadata.newBuilder()
             .setName("image")
@@ -174,35 +197,93 @@ public final class PauseRun {
             .build();
     String id =
         Uploads.overGrpc(nodes.leader().channel(), metadata, bytes.newInput(), PATIENCE).getId();
-    var set = CreateSetRequest.newBuilder().setId(PausedVm.TEMPLATE);
+    var set = CreateSetRequest.newBuilder().setId(PauseGround.TEMPLATE);
     set.getManifestBuilder()
         .addVariantsBuilder()
-        .addFiles(SetFile.newBuilder().setName("vmlinux").setAssetId(id).setShared(true))
-        .addFiles(SetFile.newBuilder().setName("disk").setAssetId(id));
+        .addFiles(SetFile.newBuilder().setName(Guest.KERNEL).setAssetId(id).setShared(true))
+        .addFiles(SetFile.newBuilder().setName(Guest.DISK).setAssetId(id));
     var unused = SetServiceGrpc.newBlockingStub(nodes.leader().channel()).createSet(set.build());
     return bytes;
   }
 
-  private void runVms(ByteString template, RandomGenerator own) {
+  private Thread start(Consumer<Random> work) {
+    Random own = new Random(random.nextLong());
+    return Threads.start("vm", () -> work.accept(own));
+  }
+
+  private void runCarefulVms(PauseGround ground, Random own) {
     while (!over) {
-      try {
-        PausedVm vm = new PausedVm(hosts, nodes.jailerDirectory(), template, own.nextLong());
-        for (int left = own.nextInt(2, 16); left > 0 && !over; left--) {
-          vm.pause();
-          pauses.incrementAndGet();
-          Uninterruptibles.sleepUninterruptibly(Duration.ofMillis(own.nextInt(200)));
-        }
-        vm.end();
-      } catch (AssertionError e) {
-        note(EXACT, e);
-      } catch (IOException | RuntimeException e) {
-        note(DURABLE, e);
-      }
+      noteFailure(
+          List.of("a careful caller"),
+          () -> {
+            PausedVm vm = new PausedVm(ground, own);
+            for (int left = own.nextInt(2, 16); left > 0 && !over; left--) {
+              vm.pause();
+              Uninterruptibles.sleepUninterruptibly(Duration.ofMillis(own.nextInt(200)));
+            }
+            vm.end();
+          });
     }
   }
 
-  private void note(String check, Throwable failure) {
-    broken.add(Verdict.of(check, List.of(new Finding(failure.toString(), List.of())), Map.of()));
+  /** The callers take the mistakes in turns, so that a short run has them all. */
+  private void runCarelessVms(PauseGround ground, Random own) {
+    while (needsMistakes()) {
+      List<String> story = new ArrayList<>();
+      noteFailure(
+          story,
+          () -> {
+            CheckedVm vm = new CheckedVm(ground, ground.anyHost(own), true, own);
+            story.add(vm.toString());
+            vm.pause(false);
+            CarelessCaller caller = new CarelessCaller(ground, vm, own);
+            for (int left = own.nextInt(2, 8); left > 0 && needsMistakes(); left--) {
+              Mistake mistake = mistakes.get(mistakesMade.getAndIncrement() % mistakes.size());
+              story.add(mistake.name());
+              caller.make(mistake);
+            }
+            vm.end();
+          });
+    }
+  }
+
+  private boolean needsMistakes() {
+    return (!over || mistakesMade.get() < mistakes.size()) && broken.size() < mistakes.size();
+  }
+
+  private void damage(PauseGround ground, PauseHost host, Random own, int wanted) {
+    var damaged =
+        new DamagedHost(
+            ground,
+            host,
+            agents.get(DAMAGED_HOST),
+            directory.resolve("a" + DAMAGED_HOST),
+            failPoints(DAMAGED_HOST),
+            own);
+    noteFailure(
+        List.of("the damaged host"),
+        () -> {
+          do {
+            damaged.round();
+          } while (!over && counts.pauses() < wanted);
+        });
+  }
+
+  /** The step may add to the story, which tells what has led to a failure. */
+  private void noteFailure(List<String> story, Step step) {
+    try {
+      step.run();
+    } catch (BrokenPromise e) {
+      note(e.check, story + ": " + e.getMessage());
+    } catch (StatusRuntimeException e) {
+      note(CAREFUL, story + ": " + e);
+    } catch (Exception e) {
+      note("the run itself", story + ": " + Throwables.getStackTraceAsString(e));
+    }
+  }
+
+  private void note(String check, String failure) {
+    broken.add(Verdict.of(check, List.of(new Finding(failure, List.of())), Map.of()));
   }
 
   private List<Step> faults() {
@@ -211,7 +292,7 @@ public final class PauseRun {
       if (point.id().startsWith("publish.") || point == FailPoint.PREPARE_AFTER_PLACE) {
         all.add(
             () -> {
-              int agent = random.nextInt(agents.size());
+              int agent = random.nextInt(DAMAGED_HOST);
               agents.get(agent).haltAt(point, failPoints(agent));
             });
       }
@@ -245,7 +326,7 @@ public final class PauseRun {
   private void killEverything() {
     nodes.nodes().forEach(nodes::kill);
     Uninterruptibles.sleepUninterruptibly(FULL_FOR); // VMs pause without the cluster
-    agents.forEach(AgentProcess::kill);
+    agents.subList(0, DAMAGED_HOST).forEach(AgentProcess::kill);
     restartNodes();
   }
 
@@ -269,7 +350,7 @@ public final class PauseRun {
 
   private void setQuota(long bytes) {
     var request = SetQuotaRequest.newBuilder().setMaxBytes(bytes);
-    PausedVm.LABELS.forEach(
+    LABELS.forEach(
         (key, value) -> request.getSubjectBuilder().getLabelBuilder().setKey(key).setValue(value));
     await("the quota is set")
         .atMost(PATIENCE)
