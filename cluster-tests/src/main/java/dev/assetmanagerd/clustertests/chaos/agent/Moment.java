@@ -18,13 +18,13 @@ record Moment(Map<String, ByteString> files) {
     for (String name : files.keySet()) {
       Path file = directory.resolve(name);
       if (Files.notExists(file)) {
-        throw new BrokenPromise(PauseRun.EXACT, snapshot + " lacks " + file);
+        throw new BrokenPromise(PauseRun.EXACT, snapshot + " lacks " + name + ", see " + directory);
       }
       int at = Arrays.mismatch(Files.readAllBytes(file), file(name).toByteArray());
       if (at >= 0) {
         throw new BrokenPromise(
             PauseRun.EXACT,
-            "%s of %s differs from its pause at byte %d".formatted(file, snapshot, at));
+            "%s of %s differs from its pause at byte %d, see %s".formatted(name, snapshot, at, directory));
       }
     }
   }

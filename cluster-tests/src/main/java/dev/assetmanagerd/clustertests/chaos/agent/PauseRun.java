@@ -274,15 +274,16 @@ public final class PauseRun {
     try {
       step.run();
     } catch (BrokenPromise e) {
-      note(e.check, story + ": " + e.getMessage());
+      note(e.check, story + "\n" + e.getMessage());
     } catch (StatusRuntimeException e) {
-      note(CAREFUL, story + ": " + e);
+      note(CAREFUL, story + "\n" + e);
     } catch (Exception e) {
-      note("the run itself", story + ": " + Throwables.getStackTraceAsString(e));
+      note("the run itself", story + "\n" + Throwables.getStackTraceAsString(e));
     }
   }
 
   private void note(String check, String failure) {
+    System.out.println(check + ": " + failure); // the recap cuts long lines
     broken.add(Verdict.of(check, List.of(new Finding(failure, List.of())), Map.of()));
   }
 
