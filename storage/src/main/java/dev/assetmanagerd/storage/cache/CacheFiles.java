@@ -36,6 +36,7 @@ import org.slf4j.LoggerFactory;
  * <pre>
  *   ab/abcd…            verified blobs, mode 0444, or 0400 if they are secret
  *   blocks/             their block indexes, see {@link IndexFiles}
+ *   ended/              how snapshots have ended whose entries an agent had restored from pending/
  *   partial/            files that are being fetched or deleted; the next start deletes them
  *   pending/            an agent's snapshots that are not uploaded yet, see {@link CacheRoom}
  *   quarantine/         damaged files, for people to look at

@@ -32,6 +32,11 @@ final class JournalFiles {
   private final Path root;
   private final Path filesRoot;
 
+  /**
+   * Has the ends of restored entries, because the AGENT_DIR that has them as pending may return.
+   */
+  private final Path endedRoot;
+
   /** Keeps space for changes of entries, and is deleted when a change fails. */
   private final Path reserve;
 
@@ -39,6 +44,7 @@ final class JournalFiles {
     this.root = agentDirectory.resolve("snapshots");
     this.reserve = agentDirectory.resolve("snapshots.reserve");
     this.filesRoot = cacheDirectory.resolve("pending");
+    this.endedRoot = cacheDirectory.resolve("ended");
   }
 
   Path directoryOf(String token) {
@@ -60,7 +66,8 @@ final class JournalFiles {
         DurableFiles.discard(file);
       } else {
         read(file, token)
-            .ifPresentOrElse(entry -> entries.put(token, entry), () -> damaged.add(file));
+            .ifPresentOrElse(
+                entry -> entries.put(token, withItsEnd(entry)), () -> damaged.add(file));
       }
     }
     List<Publication> copies = new ArrayList<>();
@@ -84,6 +91,17 @@ final class JournalFiles {
     return List.copyOf(entries.values());
   }
 
+  private Publication withItsEnd(Publication entry) {
+    String token = entry.getToken();
+    Optional<Publication> ended =
+        SnapshotJournal.isPending(entry)
+            ? read(endedRoot.resolve(token), token)
+                .map(end -> end.toBuilder().setNumber(entry.getNumber()).build())
+            : Optional.empty();
+    ended.ifPresent(end -> tryWrite(root.resolve(token), end));
+    return ended.orElse(entry);
+  }
+
   private static boolean isDisposable(Path directory) {
     String[] names = directory.toFile().list();
     return names != null
@@ -99,7 +117,11 @@ final class JournalFiles {
     copies.sort(Comparator.comparingLong(Publication::getNumber));
     for (Publication copy : copies) {
       renumber |= numbers.contains(copy.getNumber());
-      Publication entry = renumber ? copy.toBuilder().setNumber(numbers.last() + 1).build() : copy;
+      Publication entry =
+          copy.toBuilder()
+              .setNumber(renumber ? numbers.last() + 1 : copy.getNumber())
+              .setRestored(true)
+              .build();
       Path directory = directoryOf(entry.getToken());
       log.warn(
           "the entry of the pending snapshot {} is restored from {}",
@@ -171,6 +193,9 @@ final class JournalFiles {
     }
     Path directory = directoryOf(entry.getToken());
     if (!SnapshotJournal.isPending(entry)) {
+      if (entry.getRestored()) {
+        tryWrite(endedRoot.resolve(entry.getToken()), entry);
+      }
       markDisposable(directory);
     } else if (Files.exists(directory)) {
       tryWrite(directory.resolve(COPY), entry);
@@ -179,6 +204,7 @@ final class JournalFiles {
 
   void forget(String token) {
     DurableFiles.discard(root.resolve(token));
+    DurableFiles.discard(endedRoot.resolve(token));
   }
 
   /** A prepare may keep the files for a while, and their entry must not come back from there. */

@@ -26,12 +26,12 @@ class SnapshotJournalTest extends JournalFixture {
   @EnumSource(Harm.class)
   void eitherCopyOfAnEntryRestoresTheOther(Harm harm) throws IOException {
     journal.update(acceptFull(1), next -> next.setLeaseReleased(true));
-    List<Publication> before = journal.pending();
+    Publication restored = file(1).entry().toBuilder().setRestored(true).build();
     for (String copy :
         List.of("agent/snapshots/s1", "cache/pending/s1/entry", "agent/snapshots/s1")) {
       harm.to(temp.resolve(copy));
       restart();
-      assertThat(journal.pending()).isEqualTo(before);
+      assertThat(journal.pending()).containsExactly(restored);
       assertThat(journal.unknown().warnings()).isEmpty();
     }
     assertResumes(1);
@@ -63,6 +63,18 @@ class SnapshotJournalTest extends JournalFixture {
     restartWithEmptyAgentDir();
     assertThat(journal.pending()).isEmpty();
     assertThat(temp.resolve("cache/pending")).isEmptyDirectory();
+  }
+
+  @Test
+  void endedSnapshotDoesNotComeBackWithTheFormerAgentDir() throws IOException {
+    Publication entry = acceptFull(1);
+    Files.move(temp.resolve("agent"), temp.resolve("away"));
+    restart();
+    journal.end(entry, ended -> ended.setDurable(Asset.getDefaultInstance()));
+    DurableFiles.deleteRecursively(temp.resolve("agent"));
+    Files.move(temp.resolve("away"), temp.resolve("agent"));
+    restart();
+    assertThat(journal.latest("s1").orElseThrow().hasDurable()).isTrue();
   }
 
   @Test
