@@ -2,11 +2,13 @@ package dev.assetmanagerd.fleet;
 
 import dev.assetmanagerd.agent.v1.BlobServiceGrpc;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.asset.AssetIndexes;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.host.blob.CachedBlobStreams;
+import dev.assetmanagerd.host.files.AssetErrors;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.node.v1.ReadCachedBlobChunk;
 import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
@@ -35,6 +37,7 @@ public record NodeBlobs(
     AssetFiles files,
     AssetIndexes indexes,
     CachedBlobStreams streams,
+    SlowFetches slow,
     Predicate<Sha256> expected)
     implements BlobServiceGrpc.AsyncService {
   /** The fetch goes on after this. The agent asks again, and reads the ranges as they arrive. */
@@ -58,6 +61,10 @@ public record NodeBlobs(
     try {
       return Optional.of(opened(asset, files.hold(asset, WAIT), request.getOffset()));
     } catch (InterruptedIOException e) {
+      if (asset.getStatus() == AssetStatus.ASSET_STATUS_ERROR) {
+        throw AssetErrors.wrong(asset); // or the agent would ask until its time is over
+      }
+      slow.watch(asset);
       return Optional.empty();
     } catch (IOException e) {
       throw ApiErrors.of(e);

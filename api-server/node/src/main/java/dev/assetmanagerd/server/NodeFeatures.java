@@ -41,6 +41,7 @@ import dev.assetmanagerd.fleet.AgentService;
 import dev.assetmanagerd.fleet.BlobHeals;
 import dev.assetmanagerd.fleet.NodeBlobs;
 import dev.assetmanagerd.fleet.PrefetchFeature;
+import dev.assetmanagerd.fleet.SlowFetches;
 import dev.assetmanagerd.garbage.scrub.SuspectBlobs;
 import dev.assetmanagerd.host.files.LocalCopies;
 import dev.assetmanagerd.host.files.SignatureCheck;
@@ -170,6 +171,7 @@ record NodeFeatures(
                 forAssets.assets().files(),
                 forAssets.assets().indexes(),
                 cache.streamsForAgents(prefetcher),
+                new SlowFetches(node, forAssets.assets().files(), assets.fetchTimeout()),
                 prefetcher::expects)));
     cache.scrub(node, config, assets, blobs, copies);
     startBackups(node, config, raft, blobs);
