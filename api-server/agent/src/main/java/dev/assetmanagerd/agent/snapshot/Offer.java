@@ -115,6 +115,12 @@ record Offer(PublishSnapshotRequest request, VmFiles directory, List<Offer.File>
           || memory().contains(file)
           || record.containsLastDiffs(file.name())) {
         addPages(next, file.name(), pagesOf(file));
+        long size = file.source().sizeBytes();
+        long whole =
+            KnownSets.file(record.getLast(), file.name()).map(SetFile::getSizeBytes).orElse(0L);
+        if (size < whole) { // any page behind the cut may have been dirty
+          addPages(next, file.name(), List.of(new Data(size, whole)));
+        }
       }
     }
     for (SetFile old : record.getLast().getVariant().getFilesList()) {

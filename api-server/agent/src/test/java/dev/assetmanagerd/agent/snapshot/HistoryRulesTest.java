@@ -69,6 +69,16 @@ class HistoryRulesTest {
   }
 
   @Test
+  void diffCannotFollowASaveWhosePagesWereCutOff() throws IOException {
+    save(1);
+    write("saved", "");
+    offerOnly(diff());
+
+    save(2);
+    assertThatThrownBy(() -> doubts(diff())).hasMessageContaining("publish a full snapshot");
+  }
+
+  @Test
   void onlyAFullSnapshotFollowsARefusedFullOne() throws IOException {
     saveAll();
     offerOnly(request());
