@@ -193,14 +193,14 @@ final class CarelessCaller {
     return answer;
   }
 
-  /** Ends the guest, and resumes it in its used directory if the agent has no objection. */
+  /** Ends the guest, and resumes it in its used directory if it can, also after a warning. */
   private Answer prepareInPlace() throws IOException {
     Path used = vm.guest().directory();
     vm.guest().deleteSavedMemory();
     Answer answer =
         vm.prepare(vm.host(), vm.good().id(), vm.good(), used)
             .allow(PauseRun.BY_NAME, Code.FAILED_PRECONDITION);
-    if (answer.isClean()) {
+    if (answer.isAccepted() && vm.good().moment().differenceTo(used).isEmpty()) {
       vm.goOnWith(vm.host(), Guest.resume(used, vm.good().moment(), random));
       vm.excuseDiffs();
     } else {

@@ -6,6 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.Map;
+import java.util.Optional;
 
 /** The bytes that a guest had at one save, by the names of its files. */
 record Moment(Map<String, ByteString> files) {
@@ -15,17 +16,24 @@ record Moment(Map<String, ByteString> files) {
 
   /** Fails unless the directory has exactly these bytes. */
   void assertIsIn(Path directory, String snapshot) throws IOException {
+    Optional<String> difference = differenceTo(directory);
+    if (difference.isPresent()) {
+      throw new BrokenPromise(
+          PauseRun.EXACT, "%s: %s, see %s".formatted(snapshot, difference.get(), directory));
+    }
+  }
+
+  Optional<String> differenceTo(Path directory) throws IOException {
     for (String name : files.keySet()) {
       Path file = directory.resolve(name);
       if (Files.notExists(file)) {
-        throw new BrokenPromise(PauseRun.EXACT, snapshot + " lacks " + name + ", see " + directory);
+        return Optional.of(name + " is missing");
       }
       int at = Arrays.mismatch(Files.readAllBytes(file), file(name).toByteArray());
       if (at >= 0) {
-        throw new BrokenPromise(
-            PauseRun.EXACT,
-            "%s of %s differs from its pause at byte %d, see %s".formatted(name, snapshot, at, directory));
+        return Optional.of(name + " differs from its pause at byte " + at);
       }
     }
+    return Optional.empty();
   }
 }

@@ -3,6 +3,7 @@ package dev.assetmanagerd.clustertests.chaos.agent;
 import static org.awaitility.Awaitility.await;
 
 import com.google.common.base.Throwables;
+import com.google.common.collect.Lists;
 import com.google.common.io.Closer;
 import com.google.common.util.concurrent.Uninterruptibles;
 import com.google.protobuf.ByteString;
@@ -62,6 +63,7 @@ public final class PauseRun {
   static final Map<String, String> LABELS = Map.of("team", "vms");
   private static final int DISK_BYTES = 256 << 10;
   private static final int DAMAGED_HOST = 2;
+  private static final int PAUSES_BETWEEN_DAMAGE = 50;
   private static final int VMS_AT_ONCE = 6;
   private static final Duration PATIENCE = Duration.ofMinutes(4);
   private static final Duration FULL_FOR = Duration.ofSeconds(4);
@@ -265,6 +267,8 @@ public final class PauseRun {
         () -> {
           do {
             damaged.round();
+            int next = counts.pauses() + PAUSES_BETWEEN_DAMAGE;
+            await().forever().until(() -> over || counts.pauses() >= next);
           } while (!over && counts.pauses() < wanted);
         });
   }
@@ -289,15 +293,11 @@ public final class PauseRun {
 
   private List<Step> faults() {
     List<Step> all = new ArrayList<>();
-    for (FailPoint point : FailPoint.values()) {
-      if (point.id().startsWith("publish.") || point == FailPoint.PREPARE_AFTER_PLACE) {
-        all.add(
-            () -> {
-              int agent = random.nextInt(DAMAGED_HOST);
-              agents.get(agent).haltAt(point, failPoints(agent));
-            });
-      }
-    }
+    List<FailPoint> ofAgents = new ArrayList<>(List.of(FailPoint.values()));
+    ofAgents.removeIf(
+        point -> !point.id().startsWith("publish.") && point != FailPoint.PREPARE_AFTER_PLACE);
+    Collections.shuffle(ofAgents, random);
+    Lists.partition(ofAgents, DAMAGED_HOST).forEach(points -> all.add(() -> haltAgentsAt(points)));
     for (FailPoint point :
         List.of(
             FailPoint.UPLOAD_AFTER_RESERVE,
@@ -307,6 +307,17 @@ public final class PauseRun {
     }
     all.addAll(List.<Step>of(this::killEverything, this::fillTheStore, this::fillTheQuota));
     return all;
+  }
+
+  /** Each agent gets one point. They start again side by side, which shortens the run. */
+  private void haltAgentsAt(List<FailPoint> points) {
+    List<Thread> halts = new ArrayList<>();
+    for (FailPoint point : points) {
+      int agent = halts.size();
+      Step halt = () -> agents.get(agent).haltAt(point, failPoints(agent));
+      halts.add(Threads.start("halt", () -> noteFailure(List.of(point.id()), halt)));
+    }
+    halts.forEach(Uninterruptibles::joinUninterruptibly);
   }
 
   private void haltANodeAt(FailPoint point) {
