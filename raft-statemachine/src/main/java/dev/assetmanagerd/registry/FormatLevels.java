@@ -79,6 +79,9 @@ public final class FormatLevels {
       kind = Math.max(kind, Feature.SNAPSHOTS.level());
     }
     if (set.getSeenRevision() != 0
+        || set.getClaim() != 0
+        || set.getSaveNumber() != 0
+        || set.hasHead()
         || set.getSnapshot().hasNote()
         || !set.getSnapshot().getPublication().isEmpty()) {
       kind = Math.max(kind, Feature.VMS.level());

@@ -12,6 +12,7 @@ import dev.assetmanagerd.agent.cluster.StreamForwarding;
 import dev.assetmanagerd.agent.cluster.UnaryForwarding;
 import dev.assetmanagerd.agent.lease.HostLeases;
 import dev.assetmanagerd.agent.snapshot.Snapshots;
+import dev.assetmanagerd.agent.vm.HostVms;
 import dev.assetmanagerd.api.v1.AcquireAssetRequest;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
@@ -42,6 +43,9 @@ import dev.assetmanagerd.set.v1.DiscardSnapshotRequest;
 import dev.assetmanagerd.set.v1.ListPendingSnapshotsRequest;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.vm.v1.AwaitVmRequest;
+import dev.assetmanagerd.vm.v1.PrepareVmRequest;
+import dev.assetmanagerd.vm.v1.VmServiceGrpc;
 import io.grpc.Context;
 import io.grpc.Contexts;
 import io.grpc.ForwardingServerCall.SimpleForwardingServerCall;
@@ -57,6 +61,7 @@ import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -71,7 +76,14 @@ final class AgentApi {
   private static final Set<Role> NOT_CLIENTS = Set.of(Role.NODE, Role.HOST);
 
   private static final Set<String> OF_EVERY_VM =
-      Set.of("QueryAssets", "PrepareAssets", "AcquireAsset", "ReleaseAsset");
+      Set.of(
+          "QueryAssets",
+          "PrepareAssets",
+          "AcquireAsset",
+          "ReleaseAsset",
+          "PrepareVm",
+          "SaveVm",
+          "ReleaseVm");
 
   private final ClusterAssets assets;
   private final Cluster cluster;
@@ -81,6 +93,7 @@ final class AgentApi {
   private final Preparation preparation;
   private final AssetFiles files;
   private final Snapshots snapshots;
+  private final HostVms vms;
   private final Duration fetchTimeout;
   private final Executor waiting;
 
@@ -93,6 +106,7 @@ final class AgentApi {
       HostLeases leases,
       Preparation preparation,
       Snapshots snapshots,
+      HostVms vms,
       AssetFiles files,
       Duration fetchTimeout,
       Executor waiting) {
@@ -102,6 +116,7 @@ final class AgentApi {
     this.preparation = preparation;
     this.files = files;
     this.snapshots = snapshots;
+    this.vms = vms;
     this.newest = newest;
     this.leases = leases;
     this.fetchTimeout = fetchTimeout;
@@ -110,34 +125,45 @@ final class AgentApi {
 
   /** Each call must pass a {@link CallInterceptor} first. */
   List<ServerServiceDefinition> services() {
+    Map<?, ServerCallHandler<?, ?>> own =
+        Map.of(
+            SetServiceGrpc.getPublishSnapshotMethod(), blocking("directory", vms::publish),
+            SetServiceGrpc.getDiscardSnapshotMethod(),
+                blocking(
+                    "id",
+                    (DiscardSnapshotRequest request, Metadata headers) ->
+                        snapshots.discard(request)),
+            SetServiceGrpc.getDeleteVmMethod(), blocking("name", snapshots::deleteVm),
+            VmServiceGrpc.getCreateVmMethod(), inTime(vms::create),
+            VmServiceGrpc.getPrepareVmMethod(),
+                inTime((PrepareVmRequest request, Metadata headers) -> vms.prepare(request)),
+            VmServiceGrpc.getSaveVmMethod(), blocking("name", vms::save),
+            VmServiceGrpc.getAwaitVmMethod(),
+                inTime((AwaitVmRequest request, Metadata headers) -> vms.await(request)),
+            VmServiceGrpc.getReleaseVmMethod(), blocking("name", vms::release),
+            VmServiceGrpc.getDeleteVmMethod(), blocking("name", vms::delete));
     List<ServerServiceDefinition> services = new ArrayList<>();
     for (ServiceDescriptor service : ApiServices.all()) {
       // An agent that passed on these would lend its own rights to its callers.
       if (service.getMethods().stream()
           .noneMatch(method -> NOT_CLIENTS.containsAll(MethodRule.of(method).roles()))) {
         ServerServiceDefinition.Builder definition = ServerServiceDefinition.builder(service);
-        service.getMethods().forEach(method -> add(definition, method));
+        service.getMethods().forEach(method -> add(definition, method, own));
         services.add(definition.build());
       }
     }
     return services;
   }
 
-  private <Q, S> void add(ServerServiceDefinition.Builder service, MethodDescriptor<Q, S> method) {
+  private <Q, S> void add(
+      ServerServiceDefinition.Builder service,
+      MethodDescriptor<Q, S> method,
+      Map<?, ServerCallHandler<?, ?>> own) {
     ServerCallHandler<Q, S> handler;
     if ("PrepareAssets".equals(method.getBareMethodName())) {
       handler = cast(prepareHandler());
-    } else if (method.equals(SetServiceGrpc.getPublishSnapshotMethod())) {
-      handler = cast(blocking("directory", snapshots.publisher()::publish));
-    } else if (method.equals(SetServiceGrpc.getDiscardSnapshotMethod())) {
-      handler =
-          cast(
-              blocking(
-                  "id",
-                  (DiscardSnapshotRequest request, Metadata headers) ->
-                      snapshots.discard(request)));
-    } else if (method.equals(SetServiceGrpc.getDeleteVmMethod())) {
-      handler = cast(blocking("name", snapshots::deleteVm));
+    } else if (own.containsKey(method)) {
+      handler = cast(own.get(method));
     } else if (method.getType() != MethodDescriptor.MethodType.UNARY) {
       handler = (call, headers) -> new StreamForwarding<>(call, headers, cluster).start();
     } else {
@@ -192,6 +218,21 @@ final class AgentApi {
                 (request, response) ->
                     Answers.answerOn(
                         waiting, field, response, () -> method.answer(request, headers)))
+            .startCall(call, headers);
+  }
+
+  /** For calls that may wait for bytes longer than their caller does. */
+  private <Q, S> ServerCallHandler<Q, S> inTime(Blocking<Q, S> method) {
+    return (call, headers) ->
+        ServerCalls.<Q, S>asyncUnaryCall(
+                (request, response) ->
+                    Answers.answerInTime(
+                        waiting,
+                        cluster.timer(),
+                        "name",
+                        false,
+                        response,
+                        () -> method.answer(request, headers)))
             .startCall(call, headers);
   }
 

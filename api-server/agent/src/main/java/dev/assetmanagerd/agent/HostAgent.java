@@ -27,6 +27,7 @@ import dev.assetmanagerd.agent.snapshot.Snapshots;
 import dev.assetmanagerd.agent.snapshot.UploadQueue;
 import dev.assetmanagerd.agent.v1.BlobServiceGrpc;
 import dev.assetmanagerd.agent.v1.ReportResponse;
+import dev.assetmanagerd.agent.vm.HostVms;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.host.blob.CachedBlobStreams;
@@ -60,6 +61,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
@@ -70,6 +72,7 @@ public final class HostAgent {
   private static final Logger log = LoggerFactory.getLogger(HostAgent.class);
   private static final Duration SWEEP_INTERVAL = Duration.ofSeconds(3);
   private static final int FETCH_THREADS = 64;
+  private static final int REPORT_THREADS = 4;
   private static final int WAITING_THREADS = 256;
 
   /** The methods whose headers may be sent early. */
@@ -84,6 +87,7 @@ public final class HostAgent {
   private final Reporter reporter;
   private final AgentApi api;
   private final Snapshots snapshots;
+  private final HostVms vms;
   private final AssetFiles files;
   private final OfflineCatalog catalog;
   private final LeaseQueue leaseQueue;
@@ -215,9 +219,10 @@ public final class HostAgent {
     fetchers.setRejectedExecutionHandler(new ThreadPoolExecutor.CallerRunsPolicy());
     UploadQueue uploads =
         with.closed(new UploadQueue(assets, journal, leaseQueue, with.failPoints(), with.meters()));
+    HostAssets hostAssets = new HostAssets(assets, journal, uploads, directories);
     Preparation preparation =
         new Preparation(
-            new HostAssets(assets, journal, uploads, directories),
+            hostAssets,
             files,
             fetchers,
             with.placement(),
@@ -240,6 +245,15 @@ public final class HostAgent {
                 assets, preparation, journal, directories, uploads, with.signatures()),
             journal,
             uploads);
+    this.vms =
+        new HostVms(
+            settings,
+            preparation,
+            hostAssets,
+            snapshots,
+            with.placement(),
+            with.threads(
+                Executors.newScheduledThreadPool(REPORT_THREADS, Threads.named("agent-vm-%d"))));
     this.api =
         new AgentApi(
             assets,
@@ -247,6 +261,7 @@ public final class HostAgent {
             leases,
             preparation,
             snapshots,
+            vms,
             files,
             settings.prepare().fetchTimeout(),
             waiting);
@@ -338,6 +353,7 @@ public final class HostAgent {
     images.start();
     leaseQueue.start();
     snapshots.uploads().start();
+    vms.start();
   }
 
   /** The services for callers on this host. Each call must pass a {@link CallInterceptor} first. */

@@ -27,19 +27,26 @@ public record Ext4Header(UUID uuid, String label) {
   private static final int LABEL_AT = 1144;
   private static final int LABEL_BYTES = 16;
 
+  /** How much of a file it needs. */
+  public static final int BYTES = LABEL_AT + LABEL_BYTES;
+
   /** Empty if the file has no such file system. */
   public static Optional<Ext4Header> of(Path file) throws IOException {
     try (InputStream in = Files.newInputStream(file)) {
-      ByteBuffer head = ByteBuffer.wrap(in.readNBytes(LABEL_AT + LABEL_BYTES));
-      if (head.limit() < LABEL_AT + LABEL_BYTES || head.getShort(MAGIC_AT) != MAGIC) {
-        return Optional.empty();
-      }
-      byte[] label = new byte[LABEL_BYTES];
-      head.get(LABEL_AT, label);
-      return Optional.of(
-          new Ext4Header(
-              new UUID(head.getLong(UUID_AT), head.getLong(UUID_AT + 8)),
-              new String(label, UTF_8).replace("\0", "")));
+      return of(in.readNBytes(BYTES));
     }
+  }
+
+  public static Optional<Ext4Header> of(byte[] start) {
+    ByteBuffer head = ByteBuffer.wrap(start);
+    if (head.limit() < BYTES || head.getShort(MAGIC_AT) != MAGIC) {
+      return Optional.empty();
+    }
+    byte[] label = new byte[LABEL_BYTES];
+    head.get(LABEL_AT, label);
+    return Optional.of(
+        new Ext4Header(
+            new UUID(head.getLong(UUID_AT), head.getLong(UUID_AT + 8)),
+            new String(label, UTF_8).replace("\0", "")));
   }
 }

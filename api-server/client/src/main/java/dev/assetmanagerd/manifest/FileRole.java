@@ -1,6 +1,9 @@
 package dev.assetmanagerd.manifest;
 
 import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.set.v1.SnapshotNote;
+import dev.assetmanagerd.set.v1.Variant;
+import java.util.List;
 import java.util.regex.Pattern;
 
 /** What a file is to its VM, as far as its name tells. Sets do not record that. */
@@ -44,6 +47,21 @@ public enum FileRole {
     return file.getSecret()
         && !Manifests.isInherited(file)
         && of(file.getName(), file.getShared()).isOfMonitor();
+  }
+
+  /** The names of the files that a VM resumes from; none if it boots. */
+  public static List<String> monitorFiles(Variant variant, SnapshotNote note) {
+    return note.hasUses()
+        ? note.getUses().getMonitorList()
+        : variant.getFilesList().stream()
+            .filter(
+                file ->
+                    isSaved(file)
+                        || (file.getShared()
+                            && !Manifests.isInherited(file)
+                            && of(file.getName(), true) == UNKNOWN))
+            .map(SetFile::getName)
+            .toList();
   }
 
   public boolean isOfMonitor() {

@@ -15,6 +15,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
@@ -23,8 +24,12 @@ import java.util.stream.Stream;
 /** What a host and its caller offer, by the keys that variants require. */
 public record HostFacts(Map<String, String> values) {
   public static final String MONITOR = "monitor";
+
+  /** The requirements that come with memory. */
+  public static final Set<String> OF_MEMORY = Set.of("cpu_vendor", "cpu_model", MONITOR);
+
   private static final String ARCH = "arch";
-  private static final String LABEL = "label.";
+  public static final String LABEL = "label.";
   private static final Pattern KEY =
       Pattern.compile("arch|cpu_vendor|cpu_model|monitor|label\\..+");
   private static final Supplier<Map<String, String>> MACHINE =
@@ -77,7 +82,7 @@ public record HostFacts(Map<String, String> values) {
     };
   }
 
-  static void checkRequirement(String key, String value) {
+  public static void checkRequirement(String key, String value) {
     if (!KEY.matcher(Fields.text("requires", key, Fields.MAX_NAME_CHARS)).matches()) {
       throw ApiErrors.invalid(
           "requires", key, "must be arch, cpu_vendor, cpu_model, monitor or label.KEY");

@@ -115,11 +115,18 @@ public final class Manifests {
       }
       checkSize(field, name, file.getSizeBytes(), MIN_EMPTY_BYTES);
     } else if (file.getExtendToBytes() != 0) {
-      if (file.getShared() || file.getSecret()) {
-        throw ApiErrors.invalid(
-            field, name, "cannot be extended, because it is shared or belongs to a snapshot");
+      if (file.getShared()) {
+        throw ApiErrors.invalid(field, name, "cannot be extended, because it is shared");
       }
       checkSize(field, name, file.getExtendToBytes(), Math.max(SECTOR_BYTES, file.getSizeBytes()));
+    }
+  }
+
+  /** A guest that resumes has the size of its disks in its memory. */
+  public static void checkNotResized(String field, SetFile file) {
+    if (file.getSecret() && file.getExtendToBytes() != 0) {
+      throw ApiErrors.invalid(
+          field, file.getName(), "cannot be extended, because it belongs to a snapshot");
     }
   }
 

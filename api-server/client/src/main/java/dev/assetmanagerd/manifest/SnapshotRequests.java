@@ -11,7 +11,11 @@ import dev.assetmanagerd.set.v1.Vm;
  */
 public final class SnapshotRequests {
   public static final int MAX_ANCESTORS = 300;
-  private static final int MAX_KEEP = 1000;
+  public static final int MAX_KEEP = 1000;
+
+  /** Of one VM, with its checkpoints. */
+  public static final int MAX_SAVES = 2000;
+
   private static final int MAX_NOTE_BYTES = 64 << 10;
 
   private SnapshotRequests() {}
@@ -29,6 +33,7 @@ public final class SnapshotRequests {
     if (request.getNote().getSerializedSize() > MAX_NOTE_BYTES) {
       throw ApiErrors.invalid("note", "may have at most " + MAX_NOTE_BYTES + " bytes");
     }
+    Fields.text("checkpoint", request.getNote().getCheckpoint(), Fields.MAX_NAME_CHARS);
     if (request.hasVm()) {
       Vm vm = request.getVm();
       Fields.id("vm.name", vm.getName());

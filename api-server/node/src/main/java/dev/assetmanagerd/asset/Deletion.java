@@ -100,7 +100,10 @@ public final class Deletion {
                   + " is a member of set "
                   + refusal.getSetId()
                   + "; delete the set first");
-      case WHY_TOO_YOUNG, WHY_KEPT_FOR_VM, WHY_UNSPECIFIED, UNRECOGNIZED ->
+      case WHY_KEPT_FOR_VM ->
+          response(
+              false, "asset " + id + " is the head of a VM; use \"vm restore\" or \"vm delete\"");
+      case WHY_TOO_YOUNG, WHY_UNSPECIFIED, UNRECOGNIZED ->
           throw new IllegalStateException("not an answer to this command: " + marked);
     };
   }

@@ -31,11 +31,15 @@ import dev.assetmanagerd.prepare.RegistryContent;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.raft.ReplicatedRegistry;
 import dev.assetmanagerd.set.SetService;
+import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.place.Placement;
 import dev.assetmanagerd.storage.place.ReadyCopies;
 import dev.assetmanagerd.transfer.TransferModule;
 import dev.assetmanagerd.transfer.TransferSettings;
+import dev.assetmanagerd.vm.VmService;
+import dev.assetmanagerd.vm.v1.OwnerServiceGrpc;
+import dev.assetmanagerd.vm.v1.VmServiceGrpc;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.Executor;
@@ -160,9 +164,19 @@ record AssetFeature(
     node.serve(dev.assetmanagerd.api.v1.AssetManagerServiceGrpc.bindService(service));
     node.serve(dev.assetmanagerd.api.deploy.v1.AssetManagerServiceGrpc.bindService(service));
     transfers.services().forEach(node::serve);
-    node.serve(
-        SetService.bind(
-            calls, transfers.intake(), assets, config.leases(), in.signatures(), node.clock()));
+    SetService sets =
+        SetService.of(
+            calls, transfers.intake(), assets, config.leases(), in.signatures(), node.clock());
+    node.serve(SetServiceGrpc.bindService(sets));
+    VmService vms =
+        new VmService(
+            calls,
+            sets,
+            in.signatures(),
+            node.clock(),
+            node.threads(Threads.unqueued("vm-%d", WAITING_THREADS)));
+    node.serve(VmServiceGrpc.bindService(vms));
+    node.serve(OwnerServiceGrpc.bindService(vms));
     transfers.registerMetrics(node.meters());
     return new AssetFeature(files, indexes, content, access, transfers, ahead, source, preparation);
   }

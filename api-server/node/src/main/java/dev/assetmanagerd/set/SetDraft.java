@@ -23,6 +23,7 @@ import dev.assetmanagerd.lease.LeaseLimits;
 import dev.assetmanagerd.log.v1.AssetRegistered;
 import dev.assetmanagerd.log.v1.Built;
 import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.NewHead;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.PromiseLease;
 import dev.assetmanagerd.log.v1.RegisterSet;
@@ -102,7 +103,7 @@ final class SetDraft implements AutoCloseable {
                     Fields.MAX_NAME_CHARS))
             .setType(AssetType.ASSET_TYPE_SET)
             .setBackend(node.settings().backend())
-            .putAllLabels(Fields.labels("labels", request.getLabelsMap()))
+            .putAllLabels(SnapshotFields.labels(node.registry(), request))
             .setCreatedBy(Fields.text("created_by", request.getCreatedBy(), Fields.MAX_NAME_CHARS))
             .build();
     Manifests.check(request.getManifest());
@@ -113,6 +114,11 @@ final class SetDraft implements AutoCloseable {
         node.registry()
             .readLinearizableAndWait(node.registry().deadlineAfterTransfer(), this::resolve);
     Manifests.check(resolved);
+    if (!snapshot
+        || !request.getNote().hasUses()
+        || request.getNote().getUses().getMonitorCount() > 0) {
+      Manifests.files(resolved).forEach(file -> Manifests.checkNotResized("files", file));
+    }
     // One limit for all files, or a few bytes of request could buy hours of hashing.
     Fields.size(
         "size_bytes of all new files",
@@ -197,13 +203,7 @@ final class SetDraft implements AutoCloseable {
                 throw ApiErrors.alreadyExists(
                     "id: asset " + ApiErrors.quoted(set.getId()) + " exists");
               }
-              return CheckSnapshotResponse.newBuilder()
-                  .setConflict(view.snapshots().conflict(command).orElse(""))
-                  .setRevision(
-                      view.has(Feature.VMS)
-                          ? view.snapshots().vms().revision(request.getVm().getName())
-                          : 0)
-                  .build();
+              return SnapshotFields.verdict(view, command);
             });
   }
 
@@ -408,6 +408,12 @@ final class SetDraft implements AutoCloseable {
             (before.isPresent() ? before.get().getAssetRegistered() : register(manifest, deadline))
                 .getAsset())
         .build();
+  }
+
+  /** Registers a set without new files. The caller has looked for its idempotency key. */
+  void publishAs(NewHead head) throws IOException {
+    command.setHead(head);
+    var unused = register(stored(file -> file), node.registry().deadlineAfterTransfer());
   }
 
   private AssetRegistered register(Manifest manifest, Deadline deadline) throws IOException {

@@ -24,7 +24,7 @@ import java.util.Map;
 import java.util.Optional;
 
 /** Lists sets with their VMs and sizes. */
-final class SetLists {
+public final class SetLists {
   private SetLists() {}
 
   static ListSetsResponse list(RegistryView view, ListSetsRequest request) {
@@ -53,7 +53,7 @@ final class SetLists {
     return response.build();
   }
 
-  static SetSummary summary(RegistryView view, Asset set) {
+  public static SetSummary summary(RegistryView view, Asset set) {
     SnapshotRecord snapshot =
         view.snapshots().find(set.getId()).orElse(SnapshotRecord.getDefaultInstance());
     Manifest manifest =

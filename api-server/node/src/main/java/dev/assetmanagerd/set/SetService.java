@@ -15,6 +15,7 @@ import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.lease.LeaseLimits;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.ExpireVm;
+import dev.assetmanagerd.log.v1.NewHead;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SetContent;
@@ -41,8 +42,8 @@ import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.set.v1.UploadSetRequest;
 import dev.assetmanagerd.transfer.TransferModule;
 import dev.assetmanagerd.transfer.UploadChunks;
-import io.grpc.ServerServiceDefinition;
 import io.grpc.stub.StreamObserver;
+import java.io.IOException;
 import java.security.SecureRandom;
 import java.time.Clock;
 import java.util.List;
@@ -55,7 +56,7 @@ import java.util.concurrent.Executor;
  */
 public record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Executor threads)
     implements SetServiceGrpc.AsyncService {
-  public static ServerServiceDefinition bind(
+  public static SetService of(
       RegistryAccess registry,
       TransferModule.Intake intake,
       AssetSettings assets,
@@ -73,7 +74,14 @@ public record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Execu
             leases,
             signatures,
             () -> ids.next(clock.millis()));
-    return SetServiceGrpc.bindService(new SetService(node, intake.chunks(), intake.threads()));
+    return new SetService(node, intake.chunks(), intake.threads());
+  }
+
+  /** Makes a VM's head of members that exist. Blocks. */
+  public void addHead(CallScope scope, CreateSetRequest set, NewHead head) throws IOException {
+    try (SetDraft draft = new SetDraft(node, scope, set, true).reserve()) {
+      draft.publishAs(head);
+    }
   }
 
   @Override
@@ -112,14 +120,15 @@ public record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Execu
                 .read(
                     scope,
                     node.registry().deadline(),
-                    view -> describe(view, Fields.idChannelOrVm("id", asked.getId()))));
+                    view -> describe(view, "id", Fields.idChannelOrVm("id", asked.getId()))));
   }
 
-  private static GetSetResponse describe(RegistryView view, String reference) {
-    Asset set = AssetReads.found(view, "id", AssetReads.resolved(view, "id", reference));
+  public static GetSetResponse describe(RegistryView view, String field, String reference) {
+    Asset set = AssetReads.found(view, field, AssetReads.resolved(view, field, reference));
     if (!SetContent.isSet(set) || set.getStatus() == AssetStatus.ASSET_STATUS_DELETING) {
       throw ApiErrors.notFound(
-          "id: asset "
+          field
+              + ": asset "
               + ApiErrors.quoted(set.getId())
               + (SetContent.isSet(set) ? " is being deleted" : " is not a set"));
     }

@@ -1,15 +1,25 @@
 package dev.assetmanagerd.set;
 
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.log.v1.RegisterSet;
+import dev.assetmanagerd.log.v1.RegisterSetOrBuilder;
 import dev.assetmanagerd.log.v1.SnapshotRecord;
+import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.manifest.SnapshotRequests;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.table.VmRows;
+import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 
-/** Fills in the fields that only the command for a snapshot has. */
+/** The parts of a set's registration that only a snapshot has. */
 final class SnapshotFields {
+
   private SnapshotFields() {}
 
   static RegisterSet of(RegistryView view, CreateSetRequest request) {
@@ -29,7 +39,10 @@ final class SnapshotFields {
                     .orElse(""))
             .setTtlMillis(request.getVm().getTtlSeconds() * 1000);
     if (view.has(Feature.VMS)) {
-      command.setSeenRevision(request.getSeenRevision());
+      command
+          .setSeenRevision(request.getSeenRevision())
+          .setClaim(request.getClaim())
+          .setSaveNumber(request.getSaveNumber());
       snapshot
           .setNote(request.getNote())
           .setPublication(SnapshotRequests.markOf(request.getPublication()));
@@ -38,5 +51,42 @@ final class SnapshotFields {
       command.setKeep(view.snapshots().kept(vm).size() + 1);
     }
     return command.build();
+  }
+
+  /** The labels of a save are those that its VM has now. */
+  static Map<String, String> labels(RegistryAccess registry, CreateSetRequest request) {
+    return request.getClaim() == 0
+        ? Fields.labels("labels", request.getLabelsMap())
+        : registry.readLinearizableAndWait(
+            registry.deadlineAfterTransfer(),
+            view ->
+                view.snapshots().vms().get(request.getVm().getName()).getOptions().getLabelsMap());
+  }
+
+  /**
+   * Says whether a snapshot can become its VM's newest. Where a VM has owners, a conflict is an
+   * error.
+   */
+  static CheckSnapshotResponse verdict(RegistryView view, RegisterSetOrBuilder command) {
+    String name = command.getSnapshot().getVm();
+    VmRows vms = view.snapshots().vms();
+    Optional<String> conflict = view.snapshots().conflict(command);
+    if (conflict.isPresent()
+        && (command.getClaim() != 0 || vms.live(name).filter(VmRecord::getManaged).isPresent())) {
+      throw ApiErrors.failedPrecondition(
+          "vm: "
+              + conflict.get()
+              + ". To keep this directory as a VM, use \"vm create NEW --directory DIR\"");
+    }
+    if (!command.getSnapshot().getNote().getCheckpoint().isEmpty()
+        && view.snapshots().kept(name).size() >= SnapshotRequests.MAX_SAVES) {
+      throw ApiErrors.invalid(
+          "checkpoint",
+          "the VM keeps " + SnapshotRequests.MAX_SAVES + " saves; remove some checkpoints first");
+    }
+    return CheckSnapshotResponse.newBuilder()
+        .setConflict(conflict.orElse(""))
+        .setRevision(view.has(Feature.VMS) ? vms.revision(name) : 0)
+        .build();
   }
 }

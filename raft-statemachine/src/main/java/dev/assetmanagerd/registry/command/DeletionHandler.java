@@ -159,7 +159,8 @@ final class DeletionHandler {
     }
     SnapshotRows snapshots = new SnapshotRows(sql, time);
     if (command.getReason() == MarkDeleting.Reason.REASON_GARBAGE
-        && snapshots.keeper(id).isPresent()) {
+        ? snapshots.keeper(id).isPresent()
+        : snapshots.isHead(id)) {
       marked.addRefused(refusal(id, Why.WHY_KEPT_FOR_VM));
       return;
     }

@@ -33,7 +33,9 @@ public final class RegistryFeatures {
           SignatureHandler.FEATURE,
           UndeleteHandler.FEATURE,
           SetHandler.FEATURE,
-          StoreHandler.FEATURE);
+          StoreHandler.FEATURE,
+          VmHandler.FEATURE,
+          OwnerHandler.FEATURE);
 
   /** All tables, in the order of the state hash. */
   public static final List<Table> TABLES =

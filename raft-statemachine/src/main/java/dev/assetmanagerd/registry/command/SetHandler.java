@@ -15,6 +15,7 @@ import dev.assetmanagerd.log.v1.RegisterSet;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.SetMember;
 import dev.assetmanagerd.log.v1.VmExpired;
+import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.registry.audit.Audit;
 import dev.assetmanagerd.registry.model.EntryTime;
 import dev.assetmanagerd.registry.model.Feature;
@@ -35,7 +36,6 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -64,7 +64,6 @@ final class SetHandler {
               DeletedRows.MEMBERS,
               SnapshotRows.TABLE,
               SnapshotRows.NOTES,
-              VmRows.TABLE,
               PromisedLeases.TABLE,
               KeptBlobs.UNLISTED));
 
@@ -104,7 +103,7 @@ final class SetHandler {
       addMembers(id, command, time);
       unlisted.forEach(kept::noteUnlisted);
       if (command.hasSnapshot()) {
-        new SnapshotRows(sql, time).add(id, command.getSnapshot(), command.getKeep());
+        new VmHeads(sql, time).add(id, command);
       }
     }
     if (time.has(Feature.SET_STATUS)) {
@@ -140,7 +139,16 @@ final class SetHandler {
       return Outcomes.invalid("name", "the VM has no name");
     }
     SnapshotRows snapshots = new SnapshotRows(sql, time);
-    snapshots.expire(command.getName());
+    VmRecord vm = snapshots.vms().get(command.getName());
+    if (vm.hasOwner()) {
+      return Outcomes.rejected(
+          Rule.RULE_VM_STATE, "name", VmRows.busy(command.getName(), vm).orElseThrow());
+    }
+    if (time.has(Feature.VMS)) {
+      snapshots.vms().delete(command.getName());
+    } else {
+      snapshots.expire(command.getName());
+    }
     return Outcome.newBuilder()
         .setVmExpired(VmExpired.newBuilder().addAllAssetIds(snapshots.of(command.getName())))
         .build();
@@ -179,9 +187,9 @@ final class SetHandler {
   }
 
   private @Nullable Outcome refusal(RegisterSet command, EntryTime time) {
-    Optional<String> conflict = new SnapshotRows(sql, time).conflict(command);
-    if (conflict.isPresent()) {
-      return Outcomes.rejected(Rule.RULE_CHANGED, "vm", conflict.get());
+    Outcome ofVm = new VmHeads(sql, time).refusal(command);
+    if (ofVm != null) {
+      return ofVm;
     }
     for (SetMember member : command.getMembersList()) {
       if (AssetRows.find(sql, member.getAssetId())

@@ -14,7 +14,9 @@ import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.PurgeDeleted;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.SetMember;
+import dev.assetmanagerd.log.v1.SnapshotRecord;
 import dev.assetmanagerd.log.v1.UndeleteAsset;
+import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.registry.audit.Audit;
 import dev.assetmanagerd.registry.model.EntryTime;
 import dev.assetmanagerd.registry.model.Feature;
@@ -32,6 +34,7 @@ import dev.assetmanagerd.registry.table.SetRows;
 import dev.assetmanagerd.registry.table.SnapshotRows;
 import dev.assetmanagerd.registry.table.Table;
 import dev.assetmanagerd.registry.table.Tally;
+import dev.assetmanagerd.registry.table.VmRows;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -149,8 +152,8 @@ final class UndeleteHandler {
   Outcome undelete(UndeleteAsset command, EntryTime time) {
     String id = command.getAssetId();
     DeletedRows rows = new DeletedRows(sql, time);
-    Optional<DeletedRows.Deletion> deletion = rows.deletion(id, command.getNumber());
-    if (deletion.isEmpty()) {
+    DeletedRows.Deletion deletion = rows.deletion(id, command.getNumber()).orElse(null);
+    if (deletion == null) {
       return Outcomes.rejected(
           Rule.RULE_ASSET_NOT_FOUND,
           "asset_id",
@@ -158,12 +161,27 @@ final class UndeleteHandler {
               .formatted(
                   id, command.getNumber() == 0 ? "" : " and the number " + command.getNumber()));
     }
+    SnapshotRecord snapshot = deletion.record().getSnapshot();
+    VmRecord vm = new VmRows(sql, time).get(snapshot.getVm());
+    if (vm.getManaged() && vm.getDeleted() && snapshot.getNumber() >= vm.getFirstNumber()) {
+      return Outcomes.rejected(
+          Rule.RULE_VM_STATE,
+          "asset_id",
+          "\"%s\" is a save of the deleted VM \"%s\"; use \"vm undelete\""
+              .formatted(id, snapshot.getVm()));
+    }
+    return undelete(deletion, time);
+  }
+
+  Outcome undelete(DeletedRows.Deletion deletion, EntryTime time) {
+    String id = deletion.record().getAsset().getId();
+    DeletedRows rows = new DeletedRows(sql, time);
     if (AssetRows.find(sql, id).isPresent()) {
       return Outcomes.rejected(
           Rule.RULE_ASSET_EXISTS, "asset_id", "another asset has the id \"" + id + "\" now");
     }
     List<DeletedRows.Deletion> all = new ArrayList<>();
-    for (SetMember member : deletion.get().record().getMembersList()) {
+    for (SetMember member : deletion.record().getMembersList()) {
       Optional<Asset.Builder> live = AssetRows.find(sql, member.getAssetId());
       Optional<DeletedRows.Deletion> deleted =
           live.isPresent() ? Optional.empty() : rows.deletion(member);
@@ -178,7 +196,7 @@ final class UndeleteHandler {
       }
       deleted.ifPresent(all::add);
     }
-    all.add(deletion.get());
+    all.add(deletion);
     Map<Asset, String> owners = new LinkedHashMap<>();
     all.forEach(one -> owners.put(one.record().getAsset(), one.record().getOwner()));
     Outcome refusal = quotas.refusal(owners, "", time);

@@ -1,8 +1,10 @@
 package dev.assetmanagerd.registry.table;
 
+import com.google.common.primitives.Longs;
 import dev.assetmanagerd.log.v1.RegisterSetOrBuilder;
 import dev.assetmanagerd.log.v1.SnapshotRecord;
 import dev.assetmanagerd.log.v1.VmRecord;
+import dev.assetmanagerd.model.VmText;
 import dev.assetmanagerd.registry.model.EntryTime;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.sql.Sql;
@@ -91,12 +93,36 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
                       .setNote(snapshot.getNote())
                       .setPublication(snapshot.getPublication());
               if (!snapshot.getVm().isEmpty()) {
-                info.setRevision(vms().revision(snapshot.getVm()))
-                    .getVmBuilder()
-                    .setName(snapshot.getVm());
+                describeVm(id, snapshot, info);
               }
               return info.build();
             });
+  }
+
+  private void describeVm(String id, SnapshotRecord snapshot, SnapshotDetails.Builder info) {
+    VmRecord vm = vms().get(snapshot.getVm());
+    info.getVmBuilder().setName(snapshot.getVm());
+    if (snapshot.getNumber() < vm.getDeletedRevision()) {
+      info.setRevision(Math.max(1, snapshot.getNumber()));
+      return;
+    }
+    info.setRevision(Math.max(1, vm.getRevision()))
+        .putAllLabels(vm.getOptions().getLabelsMap())
+        .getVmBuilder()
+        .setKeep(vm.getOptions().getKeep())
+        .setTtlSeconds(vm.getOptions().getTtlSeconds());
+    if (newest(snapshot.getVm()).equals(Optional.of(id))) {
+      VmRows.pending(vm)
+          .forEach(save -> info.addWarnings("this passes over a pause: " + VmText.pending(save)));
+    }
+  }
+
+  /** Whether a managed VM would fall back to an older save without this snapshot. */
+  public boolean isHead(String id) {
+    return keeper(id)
+        .filter(vm -> vms().get(vm).getManaged())
+        .flatMap(this::newest)
+        .equals(Optional.of(id));
   }
 
   /** The ids of the snapshots that a VM keeps, the newest first. */
@@ -156,6 +182,23 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
   /** Says why a snapshot would replace the work of another host. */
   public Optional<String> conflict(RegisterSetOrBuilder command) {
     String vm = command.getSnapshot().getVm();
+    VmRecord record = vms().get(vm);
+    if (command.getClaim() != 0) {
+      return command.getClaim() != record.getClaim()
+          ? Optional.of(
+              "this host has lost the VM \"%s\": it was released by force, or deleted"
+                  .formatted(vm))
+          : Optional.of("the VM \"%s\" has a later save".formatted(vm))
+              .filter(any -> command.getSaveNumber() <= record.getSaveNumber());
+    }
+    if (record.getManaged() && !record.getDeleted() && !command.hasHead()) {
+      return Optional.of(
+          "only its owner can save the VM \"%s\", with \"vm save\"; \"asset prepare\" gives a clone"
+              .formatted(vm));
+    }
+    if (command.getSeenRevision() != 0 && command.getSeenRevision() < record.getDeletedRevision()) {
+      return Optional.of("this snapshot comes from a VM \"%s\" that was deleted".formatted(vm));
+    }
     List<String> ancestors = command.getAncestorsList();
     Optional<String> other = newest(vm).filter(id -> Collections.disjoint(ancestors, names(id)));
     if (other.isPresent()) {
@@ -164,9 +207,11 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
               .formatted(vm, other.get()));
     }
     // Deleting the winner does not help a loser.
-    VmRecord record = vms().get(vm);
     boolean missed =
-        command.getSeenRevision() != 0 && command.getSeenRevision() < record.getRevision();
+        record.getLastCount() > 0
+            && !record.getDeleted()
+            && command.getSeenRevision() != 0
+            && command.getSeenRevision() < record.getRevision();
     return missed && Collections.disjoint(ancestors, record.getLastList())
         ? Optional.of(
             "the VM \"%s\" was paused as \"%s\" meanwhile, and this snapshot does not come from that"
@@ -175,81 +220,136 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
   }
 
   /** The names by which an ancestor can mean a snapshot. */
-  private List<String> names(String id) {
+  public List<String> names(String id) {
     String exact = id + "@" + AssetRows.find(sql, id).orElseThrow().getChecksum();
     String publication = noted(id).getPublication();
     return publication.isEmpty() ? List.of(id, exact) : List.of(id, exact, id + "@" + publication);
   }
 
-  /** The snapshots that expire when a VM gets this one. The last one without doubts stays. */
-  public List<String> replacedBy(SnapshotRecord next, int keep) {
-    List<String> kept = kept(next.getVm());
+  /**
+   * The snapshots that expire when a VM gets this one. Checkpoints and the last one without doubts
+   * stay.
+   */
+  public List<String> replacedBy(RegisterSetOrBuilder command) {
+    SnapshotRecord next = command.getSnapshot();
+    List<String> kept = command.hasHead() ? List.of() : kept(next.getVm());
+    int keep =
+        command.getClaim() == 0
+            ? command.getKeep()
+            : vms().get(next.getVm()).getOptions().getKeep();
     Optional<String> sound =
         next.getNote().getDoubtsCount() == 0
             ? Optional.empty()
             : kept.stream().filter(id -> noted(id).getNote().getDoubtsCount() == 0).findFirst();
     return kept.stream()
-        .skip(Math.max(1, keep) - 1L)
+        .filter(id -> noted(id).getNote().getCheckpoint().isEmpty())
+        .skip(Math.max(1, keep) - (next.getNote().getCheckpoint().isEmpty() ? 1L : 0L))
         .filter(id -> !sound.equals(Optional.of(id)))
         .toList();
   }
 
-  /** Adds a VM's newest snapshot. The older ones expire with it, or at once beyond {@code keep}. */
-  public void add(String id, SnapshotRecord record, int keep) {
-    String vm = record.getVm();
+  /** Adds a VM's newest snapshot, and returns its number. The caller sets when it expires. */
+  public long append(String id, SnapshotRecord record, long leastNumber) {
     // The clock keeps the order when all snapshots of a VM were deleted, and one is undeleted
     // later.
     long number =
-        Math.max(
+        Longs.max(
+            leastNumber,
             clockMillis,
-            sql.integer("SELECT coalesce(max(number), 0) + 1 FROM snapshots WHERE vm = ?", vm));
-    boolean hasRecord = !vm.isEmpty() && Feature.VMS.isIn(formatLevel);
-    if (hasRecord) {
-      number = Math.max(number, vms().revision(vm) + 1);
+            sql.integer(
+                "SELECT coalesce(max(number), 0) + 1 FROM snapshots WHERE vm = ?", record.getVm()));
+    insert(id, record.toBuilder().setNumber(number).build());
+    return number;
+  }
+
+  private void insert(String id, SnapshotRecord record) {
+    sql.updateOne(
+        "INSERT INTO snapshots VALUES (?, ?, ?, ?, ?, ?)",
+        id,
+        record.getVm(),
+        record.getParent(),
+        record.getTtlMillis(),
+        record.getNumber(),
+        Long.MAX_VALUE);
+    putNote(id, record.toBuilder());
+  }
+
+  private void putNote(String id, SnapshotRecord.Builder record) {
+    if (Feature.VMS.isIn(formatLevel)) {
+      sql.update(
+          "INSERT OR REPLACE INTO snapshot_notes VALUES (?, ?)",
+          id,
+          StoredMessages.encoded(
+              record.clearVm().clearParent().clearTtlMillis().clearNumber().build()));
     }
-    replacedBy(record, keep)
-        .forEach(old -> sql.updateOne("UPDATE snapshots SET expires_at = 0 WHERE id = ?", old));
-    restore(id, record.toBuilder().setNumber(number).build());
-    if (hasRecord) {
-      vms().put(vm, VmRecord.newBuilder().setRevision(number).addAllLast(names(id)));
+  }
+
+  public void setCheckpoint(String id, String text) {
+    SnapshotRecord.Builder record = noted(id).toBuilder();
+    record.getNoteBuilder().setCheckpoint(text);
+    putNote(id, record);
+  }
+
+  /** Adds an undeleted snapshot. It loses its VM if another one has that name now. */
+  public void restore(String id, SnapshotRecord record) {
+    String name = record.getVm();
+    VmRecord vm = vms().get(name);
+    boolean ofEarlierVm =
+        record.getNumber() < Math.min(vm.getFirstNumber(), vm.getDeletedRevision());
+    // One that was deleted before the first claim must not take the head's place.
+    boolean displaces =
+        vm.getManaged()
+            && newest(name)
+                .flatMap(this::find)
+                .filter(head -> head.getNumber() < record.getNumber())
+                .isPresent();
+    if (ofEarlierVm || displaces) {
+      insert(id, record.toBuilder().clearVm().build());
+      return;
     }
+    insert(id, record);
+    if (!vm.getManaged()) {
+      applyTtl(name);
+      if (Feature.VMS.isIn(formatLevel) && !name.isEmpty()) {
+        vms().put(name, VmRows.undeleted(vm));
+      }
+    } else if (!vm.getDeleted()) {
+      keepUntil(name, vm.getEndsAt());
+    }
+  }
+
+  /** Lets a VM's snapshots expire by the ttl of its newest. */
+  public void applyTtl(String vm) {
+    newest(vm)
+        .flatMap(this::find)
+        .map(SnapshotRecord::getTtlMillis)
+        .ifPresent(
+            ttl -> keepUntil(vm, ttl > 0 ? EntryTime.after(clockMillis, ttl) : Long.MAX_VALUE));
   }
 
   /**
    * All kept snapshots of a VM expire together, so that its name never falls back to an older one.
    */
-  public void restore(String id, SnapshotRecord record) {
-    String vm = record.getVm();
-    sql.updateOne(
-        "INSERT INTO snapshots VALUES (?, ?, ?, ?, ?, ?)",
-        id,
+  void keepUntil(String vm, long end) {
+    sql.update(
+        "UPDATE snapshots SET expires_at = ?1 WHERE vm = ?2 AND expires_at > ?3 AND expires_at <> ?1",
+        end,
         vm,
-        record.getParent(),
-        record.getTtlMillis(),
-        record.getNumber(),
-        Long.MAX_VALUE);
-    if (Feature.VMS.isIn(formatLevel)) {
-      sql.updateOne(
-          "INSERT INTO snapshot_notes VALUES (?, ?)",
-          id,
-          record.toBuilder()
-              .clearVm()
-              .clearParent()
-              .clearTtlMillis()
-              .clearNumber()
-              .build()
-              .toByteArray());
-    }
-    newest(vm)
-        .flatMap(this::find)
-        .map(SnapshotRecord::getTtlMillis)
-        .ifPresent(
-            ttl ->
-                sql.update(
-                    "UPDATE snapshots SET expires_at = ? WHERE vm = ? AND expires_at > ?",
-                    ttl > 0 ? EntryTime.after(clockMillis, ttl) : Long.MAX_VALUE,
-                    vm,
-                    clockMillis));
+        clockMillis);
+  }
+
+  /** Lets one snapshot expire for good, or keeps it again. */
+  public void setKept(String id, boolean kept) {
+    sql.updateOne(
+        "UPDATE snapshots SET expires_at = ? WHERE id = ?", kept ? Long.MAX_VALUE : 0, id);
+  }
+
+  /** The snapshots that have expired with their VM, and are not deleted yet. */
+  public List<String> endedWith(String vm) {
+    return texts(
+        "SELECT id FROM snapshots WHERE vm = ? AND +expires_at <> 0 AND +expires_at <= ?",
+        vm,
+        clockMillis);
   }
 
   public void expire(String vm) {
@@ -257,9 +357,16 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
   }
 
   public void remove(String id) {
-    if (Feature.SNAPSHOTS.isIn(formatLevel)) {
-      sql.update("DELETE FROM snapshots WHERE id = ?", id);
-    }
+    find(id)
+        .ifPresent(
+            snapshot -> {
+              Optional<VmRecord.Builder> vm = vms().find(snapshot.getVm()).map(VmRecord::toBuilder);
+              if (vm.isPresent() && endedWith(snapshot.getVm()).contains(id)) {
+                vm.get().putDeletedSaves(id, snapshot.getNumber());
+              }
+              sql.update("DELETE FROM snapshots WHERE id = ?", id);
+              vm.ifPresent(record -> vms().put(snapshot.getVm(), record));
+            });
   }
 
   private List<String> texts(String query, Object... arguments) {

@@ -1,29 +1,110 @@
 package dev.assetmanagerd.registry.table;
 
+import com.google.common.collect.Lists;
+import com.google.common.math.LongMath;
+import dev.assetmanagerd.log.v1.SnapshotRecord;
 import dev.assetmanagerd.log.v1.VmRecord;
+import dev.assetmanagerd.log.v1.VmRecordOrBuilder;
+import dev.assetmanagerd.model.VmText;
+import dev.assetmanagerd.registry.model.EntryTime;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.sql.StoredMessages;
+import dev.assetmanagerd.vm.v1.ListVmsRequest;
+import dev.assetmanagerd.vm.v1.PendingSave;
+import dev.assetmanagerd.vm.v1.VmOptions;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 
-/** The records of VMs. Below their format level, there are none. */
+/** The records of VMs, also of deleted ones. Below their format level, there are none. */
 public record VmRows(Sql sql, int formatLevel, long clockMillis) {
+  public static final int DEFAULT_KEEP = 2;
+
+  /** A VM from before this table has an empty record until it changes. */
   public static final Table TABLE =
       Table.table(
           Feature.VMS,
           "vms",
-          "SELECT name, record FROM vms ORDER BY name",
-          "TB",
-          "CREATE TABLE vms (name TEXT NOT NULL PRIMARY KEY, record BLOB NOT NULL) STRICT, WITHOUT ROWID");
+          "SELECT name, ends_at, pending, record FROM vms ORDER BY name",
+          "TIIB",
+          "CREATE TABLE vms (name TEXT NOT NULL PRIMARY KEY, ends_at INTEGER NOT NULL, pending INTEGER NOT NULL, record BLOB NOT NULL) STRICT",
+          "CREATE INDEX vms_by_end ON vms (ends_at, name)",
+          "CREATE INDEX vms_pending ON vms (name) WHERE pending > 0",
+          "INSERT INTO vms SELECT vm, max(expires_at), 0, x'' FROM snapshots WHERE vm <> '' GROUP BY vm");
+
+  public static final Table LABELS =
+      Table.table(
+          Feature.VMS,
+          "vm_labels",
+          "SELECT name, key, value FROM vm_labels ORDER BY name, key",
+          "TTT",
+          "CREATE TABLE vm_labels (name TEXT NOT NULL REFERENCES vms (name) ON DELETE CASCADE, key TEXT NOT NULL, value TEXT NOT NULL, PRIMARY KEY (name, key)) STRICT, WITHOUT ROWID",
+          "CREATE INDEX vm_labels_by_label ON vm_labels (key, value, name)",
+          """
+          INSERT INTO vm_labels SELECT name, key, value FROM vms CROSS JOIN asset_labels
+            ON asset_id = (SELECT id FROM snapshots WHERE vm = name ORDER BY number DESC, id DESC LIMIT 1)
+          """);
+
+  /** How long the record of a deleted VM refuses late pauses that have no claim. */
+  private static final long TOMBSTONE_MILLIS = 90L * 24 * 60 * 60 * 1000;
+
+  private static final int MAX_ENDED_CLAIMS = 32;
+
+  public VmRows(Sql sql, EntryTime time) {
+    this(sql, time.formatLevel(), time.clockMillis());
+  }
+
+  public SnapshotRows snapshots() {
+    return new SnapshotRows(sql, formatLevel, clockMillis);
+  }
+
+  /** Also finds a deleted VM. */
+  public Optional<VmRecord> find(String name) {
+    return !Feature.VMS.isIn(formatLevel)
+        ? Optional.empty()
+        : sql.first(
+                "SELECT record, ends_at FROM vms WHERE name = ?",
+                row ->
+                    StoredMessages.decoded(VmRecord.parser(), row.bytes(1)).toBuilder()
+                        .setEndsAt(row.integer(2)),
+                name)
+            .map(
+                vm -> {
+                  if (!vm.hasOptions()) {
+                    fillFromSnapshots(name, vm);
+                  }
+                  if (vm.getManaged() && !vm.getDeleted() && vm.getEndsAt() <= clockMillis) {
+                    markDeleted(vm);
+                  }
+                  return vm.build();
+                });
+  }
+
+  private void fillFromSnapshots(String name, VmRecord.Builder vm) {
+    VmOptions.Builder options = vm.getOptionsBuilder().setKeep(snapshots().kept(name).size());
+    sql.each(
+        "SELECT key, value FROM vm_labels WHERE name = ?",
+        row -> options.putLabels(row.text(1), row.text(2)),
+        name);
+    for (String id : Lists.reverse(snapshots().of(name))) {
+      SnapshotRecord snapshot = snapshots().find(id).orElseThrow();
+      options.setTtlSeconds(snapshot.getTtlMillis() / 1000);
+      vm.setRevision(snapshot.getNumber());
+      if (vm.getCreatedAt() == 0) {
+        vm.setCreatedAt(AssetRows.find(sql, id).orElseThrow().getCreatedAt());
+      }
+    }
+  }
+
+  public Optional<VmRecord> live(String name) {
+    return find(name).filter(vm -> vm.getEndsAt() > clockMillis);
+  }
 
   /** A name without a record gets an empty one. */
   public VmRecord get(String name) {
-    return !Feature.VMS.isIn(formatLevel)
-        ? VmRecord.getDefaultInstance()
-        : sql.first(
-                "SELECT record FROM vms WHERE name = ?",
-                row -> StoredMessages.decoded(VmRecord.parser(), row.bytes(1)),
-                name)
-            .orElse(VmRecord.getDefaultInstance());
+    return find(name).orElse(VmRecord.getDefaultInstance());
   }
 
   /** Never 0, which stands for a caller that has seen nothing. */
@@ -31,7 +112,132 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
     return Math.max(1, get(name).getRevision());
   }
 
+  /** Says why a VM is not free; empty if it is. */
+  public static Optional<String> busy(String name, VmRecord vm) {
+    return VmText.busy(name, vm.getOwner(), pending(vm));
+  }
+
+  public static List<PendingSave> pending(VmRecordOrBuilder vm) {
+    return vm.getPendingList().stream()
+        .map(
+            reported -> {
+              boolean unclaimed =
+                  vm.getManaged()
+                      ? !vm.hasOwner() || reported.getClaim() != vm.getClaim()
+                      : reported.getClaim() != 0;
+              return reported.getSave().toBuilder()
+                  .setLost(reported.getSave().getLost() || unclaimed)
+                  .build();
+            })
+        .toList();
+  }
+
+  /** The names that match, in their order, after the request's page token. */
+  public List<String> names(ListVmsRequest filter, int limit) {
+    List<Object> arguments =
+        new ArrayList<>(List.of(filter.getPageToken(), clockMillis, filter.getSearch()));
+    StringBuilder query =
+        new StringBuilder(
+            "SELECT name FROM vms WHERE name > ? AND +ends_at "
+                + (filter.getDeleted() ? "<=" : ">")
+                + " ? AND instr(lower(name), lower(?)) > 0");
+    filter
+        .getLabelsMap()
+        .forEach(
+            (key, value) -> {
+              query.append(" AND name IN (SELECT name FROM vm_labels WHERE key = ? AND value = ?)");
+              arguments.addAll(List.of(key, value));
+            });
+    arguments.add(limit);
+    return sql.list(
+        query + (filter.getPending() ? " AND pending > 0" : "") + " ORDER BY name LIMIT ?",
+        row -> row.text(1),
+        arguments.toArray());
+  }
+
+  /** Begins the record of a new VM, which shares nothing with an earlier one of its name. */
+  public VmRecord.Builder begin(String name, long wallSeconds) {
+    VmRecord old = get(name);
+    long revision = Math.max(1, old.getRevision());
+    sql.update("UPDATE snapshots SET expires_at = 0 WHERE vm = ?", name);
+    sql.update(
+        "DELETE FROM vms WHERE name IN (SELECT name FROM vms WHERE ends_at < ? ORDER BY ends_at, name LIMIT 2)",
+        clockMillis - TOMBSTONE_MILLIS);
+    return VmRecord.newBuilder()
+        .setRevision(revision)
+        .setFirstNumber(Math.max(revision + 1, clockMillis))
+        .setDeletedRevision(old.getDeletedRevision())
+        .addAllEndedClaims(old.getEndedClaimsList())
+        .setCreatedAt(wallSeconds)
+        .setEndsAt(Long.MAX_VALUE)
+        .setOptions(VmOptions.getDefaultInstance());
+  }
+
+  /** Ends a claim, whether or not it holds. */
+  public static void endClaim(VmRecord.Builder vm, long claim) {
+    if (claim == vm.getClaim()) {
+      vm.clearOwner().clearClaim().clearSaveNumber();
+    }
+    if (claim != 0 && !vm.getEndedClaimsList().contains(claim)) {
+      List<Long> earlier = vm.getEndedClaimsList().stream().limit(MAX_ENDED_CLAIMS - 1).toList();
+      vm.clearEndedClaims().addEndedClaims(claim).addAllEndedClaims(earlier);
+    }
+  }
+
+  /** Deletes a VM. Its snapshots expire, in a way that tells them from replaced ones. */
+  public void delete(String name) {
+    VmRecord.Builder vm = get(name).toBuilder();
+    sql.update(
+        "UPDATE snapshots SET expires_at = -1 WHERE vm = ? AND expires_at > ?", name, clockMillis);
+    markDeleted(vm);
+    put(name, vm.setEndsAt(clockMillis));
+  }
+
+  private static void markDeleted(VmRecord.Builder vm) {
+    long revision = Math.max(1, vm.getRevision()) + 1;
+    endClaim(vm, vm.getClaim());
+    vm.setDeleted(true).setRevision(revision).setDeletedRevision(revision).clearPending();
+  }
+
+  /** Lets the hosts of a deleted VM go on. */
+  public static VmRecord.Builder undeleted(VmRecord vm) {
+    return vm.toBuilder()
+        .clearDeleted()
+        .clearDeletedSaves()
+        .setDeletedRevision(vm.getDeleted() ? vm.getFirstNumber() : vm.getDeletedRevision());
+  }
+
+  /** Stores a VM, and begins its ttl anew. That rests while the VM has an owner. */
+  public void renew(String name, VmRecord.Builder vm) {
+    long ttl =
+        vm.hasOwner() ? 0 : LongMath.saturatedMultiply(vm.getOptions().getTtlSeconds(), 1000);
+    long end = ttl > 0 ? EntryTime.after(clockMillis, ttl) : Long.MAX_VALUE;
+    snapshots().keepUntil(name, end);
+    put(name, vm.setEndsAt(end));
+  }
+
+  /** Stores a VM. One that is not managed lasts as long as it has a snapshot, or expects one. */
   public void put(String name, VmRecord.Builder vm) {
-    sql.update("INSERT OR REPLACE INTO vms VALUES (?, ?)", name, vm.build().toByteArray());
+    long end = vm.getEndsAt();
+    if (!vm.getManaged() && !vm.getDeleted()) {
+      end = sql.integer("SELECT coalesce(max(expires_at), 0) FROM snapshots WHERE vm = ?", name);
+      if (end <= clockMillis) {
+        end = pending(vm).stream().allMatch(PendingSave::getLost) ? clockMillis : Long.MAX_VALUE;
+      }
+    }
+    Map<String, String> labels = vm.getOptionsBuilder().getLabelsMap();
+    boolean relabelled = !get(name).getOptions().getLabelsMap().equals(labels);
+    sql.update(
+        "INSERT INTO vms VALUES (?1, ?2, ?3, ?4) ON CONFLICT DO UPDATE SET ends_at = ?2, pending = ?3, record = ?4",
+        name,
+        end,
+        vm.getPendingCount(),
+        StoredMessages.encoded(vm.clone().clearEndsAt().build()));
+    if (relabelled) {
+      sql.update("DELETE FROM vm_labels WHERE name = ?", name);
+      labels.forEach(
+          (key, value) ->
+              sql.updateOne("INSERT INTO vm_labels VALUES (?, ?, ?)", name, key, value));
+    }
   }
 }

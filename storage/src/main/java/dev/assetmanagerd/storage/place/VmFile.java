@@ -22,7 +22,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
-import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
@@ -104,9 +103,10 @@ public final class VmFile {
     return inode.permissions().contains(PosixFilePermission.OWNER_WRITE);
   }
 
-  public boolean beginsWith(byte[] bytes) throws IOException {
+  /** Reads at most so many bytes from its start. */
+  public byte[] head(int bytes) throws IOException {
     try (InputStream in = Files.newInputStream(held.path())) {
-      return Arrays.equals(in.readNBytes(bytes.length), bytes);
+      return in.readNBytes(bytes);
     }
   }
 

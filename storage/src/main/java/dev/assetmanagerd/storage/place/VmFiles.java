@@ -97,6 +97,12 @@ public final class VmFiles implements AutoCloseable {
         : Files.getAttribute(file.path(), "unix:ino").toString();
   }
 
+  /** Removes a name, and follows no link. */
+  public void delete(String name) throws IOException {
+    TargetNames.checkName(name);
+    Files.deleteIfExists(directory.path().resolve(name));
+  }
+
   /** Whether the running request has made this file. */
   public boolean isNew(String name) {
     return staged.containsKey(name);

@@ -1,22 +1,27 @@
 package dev.assetmanagerd.agent.snapshot;
 
+import com.google.common.collect.Sets;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.agent.v1.PublicationOrBuilder;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.manifest.HostFacts;
 import dev.assetmanagerd.manifest.SnapshotRequests;
 import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.GetSetResponse;
+import dev.assetmanagerd.set.v1.PublishSnapshotRequest;
 import dev.assetmanagerd.set.v1.SnapshotDetails;
+import dev.assetmanagerd.set.v1.Vm;
 import dev.assetmanagerd.storage.blob.Sha256;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
 /** Says which snapshot comes from which. Ids can be used twice, so they never decide that. */
-record Lineage(SnapshotJournal journal) {
+public record Lineage(SnapshotJournal journal) {
   /** Names a set and those that it comes from, as {@code CreateSetRequest.ancestors} does. */
-  List<String> ancestry(KnownSet set) {
+  public List<String> ancestry(KnownSet set) {
     List<String> names = new ArrayList<>();
     for (int i = 0; i < set.getMarksCount(); i++) {
       String mark = set.getMarks(i);
@@ -34,6 +39,49 @@ record Lineage(SnapshotJournal journal) {
     return names;
   }
 
+  /** The saves under an earlier claim do not count. */
+  static boolean isOfSameVm(CreateSetRequest one, CreateSetRequest other) {
+    return one.hasVm()
+        && one.getVm().getName().equals(other.getVm().getName())
+        && one.getClaim() == other.getClaim();
+  }
+
+  /** Warns of what a publish takes from its VM by leaving it out. */
+  static Optional<String> dropped(PublishSnapshotRequest request, KnownSet parent) {
+    Vm before = parent.getInfo().getVm();
+    if (!request.hasVm()) {
+      return Optional.of(before.getName())
+          .filter(name -> !name.isEmpty())
+          .map(
+              name ->
+                  Findings.quoting(
+                      "this snapshot names no VM, so the VM %s stays at an older one", name));
+    }
+    List<String> dropped = new ArrayList<>();
+    if (before.getKeep() > 1 && request.getVm().getKeep() == 0) {
+      dropped.add("its keep of " + before.getKeep() + " with the older snapshots");
+    }
+    if (before.getTtlSeconds() > 0 && request.getVm().getTtlSeconds() == 0) {
+      dropped.add("its ttl");
+    }
+    Sets.difference(parent.getInfo().getLabelsMap().keySet(), request.getLabelsMap().keySet())
+        .forEach(key -> dropped.add("the label " + ApiErrors.quoted(key)));
+    Sets.difference(
+            parent.getVariant().getRequiresMap().keySet(), request.getRequiresMap().keySet())
+        .stream()
+        .filter(
+            key ->
+                key.startsWith(HostFacts.LABEL)
+                    || (key.equals(HostFacts.MONITOR) && request.getMonitor().isEmpty()))
+        .forEach(key -> dropped.add("the requirement " + ApiErrors.quoted(key)));
+    return dropped.isEmpty() || !before.getName().equals(request.getVm().getName())
+        ? Optional.empty()
+        : Optional.of(
+            "the VM loses "
+                + String.join(", ", dropped)
+                + ", because this publish does not repeat that; \"vm save\" needs no repetition");
+  }
+
   /** The revision of a VM that the descendants of a set have seen; 0 for none. */
   static long seen(KnownSet set, String vm) {
     return set.getInfo().getVm().getName().equals(vm) ? set.getInfo().getRevision() : 0;
@@ -42,17 +90,20 @@ record Lineage(SnapshotJournal journal) {
   /** Describes a new snapshot. One without a VM passes on what its parent knows of its VM. */
   static SnapshotDetails info(CreateSetRequest set, KnownSet parent) {
     return (set.hasVm()
-            ? SnapshotDetails.newBuilder().setVm(set.getVm()).setRevision(set.getSeenRevision())
-            : parent.getInfo().toBuilder())
+            ? SnapshotDetails.newBuilder()
+                .setVm(set.getVm())
+                .putAllLabels(set.getLabelsMap())
+                .setRevision(set.getSeenRevision())
+            : parent.getInfo().toBuilder().clearWarnings())
         .setNote(set.getNote())
         .build();
   }
 
   /** Why a snapshot can never become its VM's newest: it has lost, or comes from one that has. */
-  Optional<String> lost(PublicationOrBuilder entry) {
+  public Optional<String> lost(PublicationOrBuilder entry) {
     return entry.getContent().getMarksList().stream()
         .flatMap(mark -> journal.find(mark).stream())
-        .filter(one -> one.getSet().getVm().getName().equals(entry.getSet().getVm().getName()))
+        .filter(one -> isOfSameVm(one.getSet(), entry.getSet()))
         .map(Publication::getLost)
         .filter(why -> !why.isEmpty())
         .findFirst();
@@ -69,7 +120,10 @@ record Lineage(SnapshotJournal journal) {
             () ->
                 journal.pendingOf(entry.getSet().getVm().getName()).stream()
                     .filter(
-                        other -> !other.getConflict() && !SnapshotJournal.comesFrom(entry, other))
+                        other ->
+                            entry.getSet().getClaim() == 0
+                                && !other.getConflict()
+                                && !SnapshotJournal.comesFrom(entry, other))
                     .findFirst()
                     .map(
                         other ->

@@ -18,10 +18,12 @@ import dev.assetmanagerd.storage.place.VmFile;
 import dev.assetmanagerd.storage.place.VmFiles;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -54,15 +56,21 @@ record Offer(PublishSnapshotRequest request, VmFiles directory, List<Offer.File>
   }
 
   static Offer of(PublishSnapshotRequest request, VmFiles directory) throws IOException {
+    return of(request, directory, file -> FileRole.of(file.getName(), file.getShared()));
+  }
+
+  static Offer of(
+      PublishSnapshotRequest request, VmFiles directory, Function<SnapshotFile, FileRole> roles)
+      throws IOException {
     List<File> files = new ArrayList<>();
     for (SnapshotFile wanted : Iterables.limit(request.getFilesList(), Manifests.MAX_FILES)) {
       VmFile source = directory.find(sourceOf(wanted)).orElse(null);
       if (source != null) {
-        FileRole role = FileRole.of(wanted.getName(), wanted.getShared());
+        FileRole role = roles.apply(wanted);
         boolean ofQemu =
             (role == FileRole.STATE || role == FileRole.UNKNOWN)
                 && !source.hasOtherLinks()
-                && source.beginsWith(QEMU_MAGIC);
+                && Arrays.equals(source.head(QEMU_MAGIC.length), QEMU_MAGIC);
         files.add(
             new File(
                 wanted,

@@ -18,6 +18,7 @@ import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
@@ -90,7 +91,7 @@ public final class SnapshotJournal {
     pending().forEach(entry -> directories.recover(entry.getDirectory()));
   }
 
-  static boolean isPending(Publication entry) {
+  public static boolean isPending(Publication entry) {
     return entry.getEndCase() == Publication.EndCase.END_NOT_SET;
   }
 
@@ -115,17 +116,21 @@ public final class SnapshotJournal {
     return pending().stream().filter(entry -> entry.getSet().getId().equals(id)).findAny();
   }
 
-  Optional<Publication> find(String token) {
+  public Optional<Publication> find(String token) {
     return Optional.ofNullable(entries.get(token));
   }
 
-  Optional<Publication> latest(Predicate<Publication> wanted) {
+  public Optional<Publication> latest(Predicate<Publication> wanted) {
     return entries.values().stream()
         .filter(wanted)
         .max(Comparator.comparingLong(Publication::getNumber));
   }
 
-  Optional<Publication> latest(String id) {
+  public Collection<Publication> all() {
+    return entries.values();
+  }
+
+  public Optional<Publication> latest(String id) {
     return latest(entry -> entry.getSet().getId().equals(id));
   }
 
@@ -143,7 +148,7 @@ public final class SnapshotJournal {
   }
 
   /** The pending snapshots of a VM, the oldest first. */
-  List<Publication> pendingOf(String vm) {
+  public List<Publication> pendingOf(String vm) {
     return pending().stream()
         .filter(entry -> entry.getSet().hasVm() && entry.getSet().getVm().getName().equals(vm))
         .toList();

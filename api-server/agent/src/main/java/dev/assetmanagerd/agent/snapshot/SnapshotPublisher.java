@@ -1,14 +1,14 @@
 package dev.assetmanagerd.agent.snapshot;
 
 import com.google.common.util.concurrent.Striped;
+import com.google.protobuf.Message;
 import dev.assetmanagerd.agent.catalog.ClusterAssets;
-import dev.assetmanagerd.agent.catalog.OfflineAnswers;
 import dev.assetmanagerd.agent.cluster.Cluster;
 import dev.assetmanagerd.agent.lease.LeaseQueue;
+import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.v1.Publication;
-import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Ulids;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallHeaders;
@@ -27,7 +27,6 @@ import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.Manifest;
 import dev.assetmanagerd.set.v1.PublishSnapshotRequest;
 import dev.assetmanagerd.set.v1.PublishSnapshotResponse;
-import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.set.v1.SnapshotFile;
 import dev.assetmanagerd.set.v1.Variant;
@@ -36,8 +35,8 @@ import dev.assetmanagerd.storage.file.DiskFailure;
 import dev.assetmanagerd.storage.place.PlacementException;
 import dev.assetmanagerd.storage.place.VmFiles;
 import dev.assetmanagerd.text.FileText;
+import dev.assetmanagerd.vm.v1.SaveVmRequest;
 import io.grpc.Metadata;
-import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
@@ -50,16 +49,15 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.locks.Lock;
-import java.util.function.ToLongFunction;
 
 /**
- * Answers PublishSnapshot. It refuses all that it can while the VM is still paused, because an
- * accepted snapshot is a promise. Thread-safe; blocks.
+ * Takes the files of PublishSnapshot and SaveVm. It refuses all that it can while the VM is still
+ * paused, because an accepted snapshot is a promise. Thread-safe; blocks.
  */
 public final class SnapshotPublisher {
   private static final Duration KEY_LIFE = Duration.ofHours(1);
   private static final String AFTER_REFUSAL =
-      ". If the VM goes on before a publish has succeeded, take a full snapshot next";
+      ". If the VM goes on before this call has succeeded, take a full snapshot next";
 
   private final ClusterAssets assets;
   private final Preparation preparation;
@@ -85,39 +83,94 @@ public final class SnapshotPublisher {
     this.signatures = signatures;
   }
 
+  private interface Step<T> {
+    Publication of(T input) throws IOException;
+  }
+
   public PublishSnapshotResponse publish(PublishSnapshotRequest request, Metadata received) {
-    CallScope scope = CallScope.current();
-    String key = scope.idempotencyKey().map(given -> scope.callerName() + " " + given).orElse("");
+    return inDirectory(
+            request.getDirectory(),
+            request,
+            directory ->
+                take(
+                    request,
+                    Offer.of(request, directory),
+                    received,
+                    record -> Publication.getDefaultInstance()))
+        .getResponse();
+  }
+
+  /** Saves the VM of a claim. */
+  public Publication save(SaveVmRequest request, Claim claim, Metadata received) {
+    DirectoryRecord owner = claim.getDirectory();
+    return inDirectory(
+        owner.getPath(),
+        request,
+        directory -> {
+          DirectoryRecord record =
+              directories
+                  .find(directory)
+                  .filter(now -> now.getInstance().equals(owner.getInstance()))
+                  .orElseThrow(
+                      () ->
+                          Findings.refused(
+                              "name: the VM was prepared in %s, but that directory has been replaced",
+                              owner.getPath()));
+          VmSave save = VmSave.of(request, claim, directory, record);
+          return take(request, save.offer(), received, save::fields);
+        });
+  }
+
+  private Publication inDirectory(String path, Message request, Step<VmFiles> step) {
     // A repeated call has the same directory, so it waits here for the first.
-    Lock turn = turns.get(request.getDirectory());
+    Lock turn = turns.get(path);
     turn.lock();
-    try (VmFiles directory = preparation.open(scope, request.getDirectory())) {
-      Offer offer = Offer.of(request, directory);
-      DirectoryRecord record = directories.note(offer);
-      try {
-        Publication entry =
-            repeated(scope, key, request)
-                .orElseGet(
-                    () -> accept(scope, draft(request, received).setCallerKey(key), offer, record));
-        uploads.wake();
-        return entry.getResponse();
-      } catch (StatusRuntimeException e) {
-        throw record.getSkippedDiffsCount() == 0 || !record.hasLast()
-            ? e
-            : e.getStatus()
-                .withDescription(e.getStatus().getDescription() + AFTER_REFUSAL)
-                .asRuntimeException(e.getTrailers());
-      }
+    try (VmFiles directory = preparation.open(CallScope.current(), path)) {
+      return step.of(directory);
     } catch (IOException e) {
-      // The VM may have ended since the first call.
-      return repeated(scope, key, request).orElseThrow(() -> explained(e)).getResponse();
+      return repeated(request)
+          .orElseThrow(() -> explained(e)); // the VM may have ended since the first call
     } finally {
       turn.unlock();
     }
   }
 
-  private Optional<Publication> repeated(
-      CallScope scope, String key, PublishSnapshotRequest request) {
+  /**
+   * @param fields gives those of the entry that the offer does not have
+   */
+  private Publication take(
+      Message request, Offer offer, Metadata received, Step<DirectoryRecord> fields)
+      throws IOException {
+    DirectoryRecord record = directories.note(offer);
+    try {
+      Optional<Publication> before = repeated(request);
+      Publication entry =
+          before.isPresent()
+              ? before.get()
+              : accept(
+                  CallScope.current(),
+                  draft(fields.of(record), offer.request(), received),
+                  offer,
+                  record);
+      uploads.wake();
+      return entry;
+    } catch (StatusRuntimeException e) {
+      throw record.getSkippedDiffsCount() == 0 || !record.hasLast()
+          ? e
+          : e.getStatus()
+              .withDescription(e.getStatus().getDescription() + AFTER_REFUSAL)
+              .asRuntimeException(e.getTrailers());
+    }
+  }
+
+  private static String callerKey() {
+    CallScope scope = CallScope.current();
+    return scope.idempotencyKey().map(given -> scope.callerName() + " " + given).orElse("");
+  }
+
+  /** Returns what an earlier call with this idempotency key has got. */
+  public Optional<Publication> repeated(Message request) {
+    String key = callerKey();
     long oldest = Clock.systemUTC().instant().minus(KEY_LIFE).getEpochSecond();
     Optional<Publication> before =
         journal.latest(
@@ -127,26 +180,28 @@ public final class SnapshotPublisher {
                     && (SnapshotJournal.isPending(entry) || entry.getAcceptedAt() > oldest));
     before.ifPresent(
         entry -> {
-          if (!entry.getRequest().equals(request)) {
+          if (!request.equals(entry.hasSave() ? entry.getSave() : entry.getRequest())) {
             throw ApiErrors.invalid("header Idempotency-Key", "was used for another request");
           }
           if (entry.getDiscarded()) {
             throw UploadQueue.discarded(entry);
           }
-          scope.replayed();
+          CallScope.current().replayed();
         });
     return before;
   }
 
   /** Checks the request by itself. */
-  private Publication.Builder draft(PublishSnapshotRequest request, Metadata received) {
+  private Publication.Builder draft(
+      Publication fields, PublishSnapshotRequest request, Metadata received) {
     String token = newId();
     String id = request.getId().isEmpty() ? token : Fields.id("id", request.getId());
     // No channel: it may have moved since the VM started.
     Fields.optionalId("parent", request.getParent());
     received.discardAll(CallHeaders.SESSION); // a snapshot outlives it
     Publication.Builder entry =
-        Publication.newBuilder()
+        fields.toBuilder()
+            .setCallerKey(callerKey())
             .setToken(token)
             .setRequest(request)
             .setAcceptedAt(Clock.systemUTC().instant().getEpochSecond())
@@ -255,25 +310,32 @@ public final class SnapshotPublisher {
       SnapshotCopy copy, Publication.Builder entry, PendingFiles files, VmHistory history)
       throws IOException {
     copy.choose();
+    if (!entry.hasSave()) {
+      Lineage.dropped(entry.getRequest(), history.parent).ifPresent(history.findings::remark);
+    } else if (!history.findings.doubts().isEmpty()) {
+      throw ApiErrors.failedPrecondition("files: " + history.findings.doubts().get(0).getReason());
+    }
     Lineage lineage = new Lineage(journal);
     entry
         .getSetBuilder()
         .setSeenRevision(Lineage.seen(history.parent, entry.getSet().getVm().getName()))
         .getNoteBuilder()
         .addAllDoubts(history.findings.doubts());
+    ClusterCheck cluster = new ClusterCheck(assets, journal);
     CheckSnapshotResponse verdict;
     boolean mayNotFit = false;
     try {
       // Records and their headers make a pack of random bytes slightly larger than its data.
       verdict =
-          check(
+          cluster.check(
               entry,
-              announced(entry, name -> copy.dataBytes(name) + copy.dataBytes(name) / 32 + 4096));
+              ClusterCheck.announced(
+                  entry, name -> copy.dataBytes(name) + copy.dataBytes(name) / 32 + 4096));
     } catch (StatusRuntimeException e) {
       if (!UploadAttempt.isPacked(entry)) {
         throw e;
       }
-      verdict = check(entry, announced(entry, name -> 0));
+      verdict = cluster.check(entry, ClusterCheck.announced(entry, name -> 0));
       mayNotFit = true;
     }
     Optional<String> conflict = lineage.conflict(entry, verdict);
@@ -291,58 +353,9 @@ public final class SnapshotPublisher {
     if (mayNotFit && journal.pending(history.parent.getId()).isEmpty()) {
       try (UploadAttempt upload = new UploadAttempt(assets, journal, entry.build(), files)) {
         upload.askCluster();
-        var unused = check(entry, entry.setPlan(upload.newPlan()).getPlan());
+        var unused = cluster.check(entry, entry.setPlan(upload.newPlan()).getPlan());
       }
     }
-  }
-
-  /** The files as they will be uploaded, with estimates for the sizes of their packs. */
-  private static Variant announced(Publication.Builder entry, ToLongFunction<String> packBytes) {
-    Variant.Builder variant = entry.getContent().getVariant().toBuilder();
-    for (SetFile.Builder file : variant.getFilesBuilderList()) {
-      if (UploadAttempt.isPacked(entry) && file.getAssetId().isEmpty()) {
-        file.getPackBuilder()
-            .setSparseDigest("0".repeat(64))
-            .setSizeBytes(packBytes.applyAsLong(file.getName()));
-      }
-    }
-    return variant.build();
-  }
-
-  /**
-   * Throws what the cluster would refuse, and returns its answer, or an empty one. A paused VM does
-   * not wait long for that.
-   */
-  private CheckSnapshotResponse check(Publication.Builder entry, Variant variant) {
-    CreateSetRequest request = UploadAttempt.request(journal, entry, variant);
-    Manifests.check(request.getManifest());
-    if (assets.cluster().nodes().outage().isEmpty()) {
-      var call =
-          assets
-              .cluster()
-              .call(
-                  SetServiceGrpc.getCheckSnapshotMethod(),
-                  request,
-                  LeaseQueue.headers(entry.getHeadersMap(), newId()));
-      var unused = Await.failure(call, OfflineAnswers.WAIT);
-      try {
-        if (!call.cancel(false)) {
-          return Cluster.await(call).message();
-        }
-      } catch (StatusRuntimeException e) {
-        if (UploadQueue.isRefusal(e)) {
-          throw e;
-        }
-        if (e.getStatus().getCode() == Status.Code.UNIMPLEMENTED && UploadAttempt.isPacked(entry)) {
-          throw ApiErrors.failedPrecondition(
-              "packed: the node runs an older program; upgrade the cluster");
-        }
-      }
-    }
-    if (assets.catalog().find(request.getId()).isPresent()) {
-      throw ApiErrors.alreadyExists("id: asset " + ApiErrors.quoted(request.getId()) + " exists");
-    }
-    return CheckSnapshotResponse.getDefaultInstance();
   }
 
   private KnownSet namedParent(CallScope scope, PublishSnapshotRequest request) {

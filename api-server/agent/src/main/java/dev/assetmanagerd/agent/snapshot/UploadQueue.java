@@ -73,7 +73,7 @@ public final class UploadQueue implements AutoCloseable {
     boolean waitsFor(Job earlier) {
       CreateSetRequest own = accepted.getSet();
       CreateSetRequest other = earlier.accepted.getSet();
-      boolean sameVm = own.hasVm() && own.getVm().getName().equals(other.getVm().getName());
+      boolean sameVm = Lineage.isOfSameVm(own, other);
       return earlier.accepted.getNumber() < accepted.getNumber()
           && !earlier.damaged
           && (sameVm
@@ -295,7 +295,7 @@ public final class UploadQueue implements AutoCloseable {
   }
 
   /** Ends when the snapshot is durable, discarded, or refused once more. */
-  synchronized CompletableFuture<Asset> outcome(Publication entry) {
+  public synchronized CompletableFuture<Asset> outcome(Publication entry) {
     wake();
     Job job = jobs.get(entry.getNumber());
     if (job == null) {
@@ -325,6 +325,12 @@ public final class UploadQueue implements AutoCloseable {
             .findFirst()
             .map(earlier -> "it waits for " + earlier.accepted.getSet().getId())
             .orElse(job.problem);
+  }
+
+  /** Why somebody has to act for a snapshot; empty if nobody has. */
+  public synchronized String refusal(Publication entry) {
+    Job job = jobs.get(entry.getNumber());
+    return job != null && job.refused ? job.problem : "";
   }
 
   /** The ids of the snapshots that the cluster refuses. */

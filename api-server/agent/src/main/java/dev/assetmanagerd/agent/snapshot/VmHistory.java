@@ -169,12 +169,14 @@ final class VmHistory {
           && file.isPresent()
           && !isAsPrepared(name, file.get())) {
         throw refused(
-            "files: the VM has written to %s, and cannot resume without it; publish it, or name it in omit",
+            "files: the VM has written to %s, and cannot resume without it; add it to the files, or name it in omit",
             name);
       }
       findings.doubt(
           name,
-          quoting("the snapshot lacks the VM's file %s; publish it, or name it in omit", name));
+          quoting(
+              "the snapshot lacks the VM's file %s; add it to the files, or name it in omit",
+              name));
     }
   }
 
@@ -244,7 +246,6 @@ final class VmHistory {
             .setSequence(record.getSequence() + 1)
             .setLast(published)
             .setMonitor(monitor())
-            .clearPublished()
             .putAllPublished(offer.stamps())
             .clearLastDiffs()
             .putAllLastDiffs(diffs);

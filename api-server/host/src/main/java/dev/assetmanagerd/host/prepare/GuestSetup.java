@@ -12,6 +12,7 @@ import dev.assetmanagerd.image.FileKind;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SettingsFile;
 import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.set.v1.SnapshotNote;
 import dev.assetmanagerd.storage.place.PlacementItem;
 import dev.assetmanagerd.storage.place.PlacementMode;
 import dev.assetmanagerd.storage.place.PlacementSource;
@@ -90,7 +91,14 @@ final class GuestSetup {
   /** Returns the file with the settings. */
   PlacementItem settings() {
     checkImage();
-    if (layout.entries.stream().anyMatch(entry -> entry.file().getSecret())) {
+    SnapshotNote note =
+        layout
+            .chosen
+            .map(set -> set.getKey().snapshot().getNote())
+            .orElse(SnapshotNote.getDefaultInstance());
+    if (note.hasUses()
+        ? note.getUses().getMonitorCount() > 0
+        : layout.entries.stream().anyMatch(entry -> entry.file().getSecret())) {
       warnings.add(
           "the settings apply only to a boot; a VM that resumes keeps those that it has booted with");
     }

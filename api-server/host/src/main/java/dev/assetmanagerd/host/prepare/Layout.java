@@ -223,6 +223,7 @@ final class Layout {
             .setExtendToBytes(disk.getExtendToBytes())
             .build();
     Manifests.check("disks", file);
+    Manifests.checkNotResized("disks", file);
     entries.set(at, new Entry(entry.named(), entry.asset(), file, entry.placedAs()));
   }
 

@@ -26,7 +26,6 @@ import io.grpc.stub.StreamObserver;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -36,6 +35,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
+import java.util.function.Function;
 
 /**
  * Places assets into a VM's directory on this host.
@@ -127,10 +127,17 @@ public final class Preparation {
    */
   public PrepareAssetsResponse prepare(CallScope scope, PrepareAssetsRequest request)
       throws IOException {
+    return prepare(scope, request, vm -> cluster.newest(scope, vm));
+  }
+
+  /** The same, for a caller that knows what vm:NAME stands for. */
+  public PrepareAssetsResponse prepare(
+      CallScope scope, PrepareAssetsRequest request, Function<String, Newest> vms)
+      throws IOException {
     long begin = System.nanoTime();
     boolean done = false;
     try {
-      PrepareAssetsResponse response = prepared(scope, request);
+      PrepareAssetsResponse response = prepared(scope, request, vms);
       done = true;
       return response;
     } finally {
@@ -142,12 +149,14 @@ public final class Preparation {
     }
   }
 
-  private PrepareAssetsResponse prepared(CallScope scope, PrepareAssetsRequest request)
+  private PrepareAssetsResponse prepared(
+      CallScope scope, PrepareAssetsRequest request, Function<String, Newest> vms)
       throws IOException {
     List<String> references = PrepareRequests.ids(request);
     VmDirectory directory = new VmDirectory(placement, options, scope, request.getTargetPath());
     PrepareRequests.checkNamed(scope.prepare(), references);
-    Map<String, Newest> newest = newest(scope, references);
+    List<String> names = references.stream().filter(one -> Fields.vmOf(one).isPresent()).toList();
+    Map<String, Newest> newest = Maps.toMap(names, vms::apply);
     while (true) {
       try {
         return prepared(scope, request, directory, newest);
@@ -155,7 +164,7 @@ public final class Preparation {
         // A new pause may have replaced the snapshot meanwhile.
         boolean mayBeGone =
             ApiErrors.isDataLoss(e) || e.getStatus().getCode() == Status.Code.NOT_FOUND;
-        Map<String, Newest> now = mayBeGone ? newest(scope, references) : newest;
+        Map<String, Newest> now = mayBeGone ? Maps.toMap(names, vms::apply) : newest;
         if (now.equals(newest)) {
           throw e;
         }
@@ -164,13 +173,10 @@ public final class Preparation {
     }
   }
 
-  /** The snapshot that each vm:NAME stands for. */
-  private Map<String, Newest> newest(CallScope scope, List<String> references) {
-    Map<String, Newest> newest = new HashMap<>();
-    references.stream()
-        .filter(one -> Fields.vmOf(one).isPresent())
-        .forEach(vm -> newest.put(vm, cluster.newest(scope, vm)));
-    return newest;
+  /** Throws what a prepare would refuse without looking at any asset or file. */
+  public void check(CallScope scope, PrepareAssetsRequest request) {
+    PrepareRequests.checkNamed(scope.prepare(), PrepareRequests.ids(request));
+    var unused = new VmDirectory(placement, options, scope, request.getTargetPath());
   }
 
   private PrepareAssetsResponse prepared(

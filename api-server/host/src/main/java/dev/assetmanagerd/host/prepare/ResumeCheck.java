@@ -6,6 +6,7 @@ import dev.assetmanagerd.manifest.FileRole;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SettingsFile;
 import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.set.v1.SnapshotNote;
 import dev.assetmanagerd.storage.place.PlacementItem;
 import dev.assetmanagerd.storage.place.PlacementMode;
 import dev.assetmanagerd.storage.place.PlacementSource;
@@ -36,13 +37,14 @@ final class ResumeCheck {
                         && !Manifests.isInherited(file)
                         && !file.getName().equals(SettingsFile.NAME))
             .toList();
-    List<String> warnings = new ArrayList<>();
-    set.snapshot()
-        .getNote()
-        .getDoubtsList()
+    SnapshotNote note = set.snapshot().getNote();
+    List<String> warnings = new ArrayList<>(set.snapshot().getWarningsList());
+    note.getDoubtsList()
         .forEach(doubt -> warnings.add("snapshot " + id + " is doubtful: " + doubt.getReason()));
-    if (own.stream()
-        .allMatch(file -> FileRole.of(file.getName(), file.getShared()) == FileRole.DISK)) {
+    if (note.hasUses()
+        ? note.getUses().getMonitorCount() == 0
+        : own.stream()
+            .allMatch(file -> FileRole.of(file.getName(), file.getShared()) == FileRole.DISK)) {
       return warnings;
     }
     for (PlacementItem item : items) {
@@ -53,7 +55,7 @@ final class ResumeCheck {
         String problem =
             "%s has changed since snapshot %s was prepared here, so it does not fit that snapshot's memory; resume in a new directory, or boot from the disks that are here"
                 .formatted(ApiErrors.quoted(item.fileName()), id);
-        if (own.stream().anyMatch(FileRole::isSaved)) {
+        if (note.hasUses() || own.stream().anyMatch(FileRole::isSaved)) {
           throw ApiErrors.failedPrecondition("target_path: " + problem);
         }
         warnings.add(problem);

@@ -1,0 +1,71 @@
+package dev.assetmanagerd.agent.snapshot;
+
+import dev.assetmanagerd.agent.catalog.ClusterAssets;
+import dev.assetmanagerd.agent.catalog.OfflineAnswers;
+import dev.assetmanagerd.agent.cluster.Cluster;
+import dev.assetmanagerd.agent.lease.LeaseQueue;
+import dev.assetmanagerd.agent.v1.PublicationOrBuilder;
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
+import dev.assetmanagerd.set.v1.CreateSetRequest;
+import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.set.v1.SetServiceGrpc;
+import dev.assetmanagerd.set.v1.Variant;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import java.util.UUID;
+import java.util.function.ToLongFunction;
+
+/** Asks the cluster about a snapshot while its VM is paused. */
+record ClusterCheck(ClusterAssets assets, SnapshotJournal journal) {
+  /** The files as they will be uploaded, with estimates for the sizes of their packs. */
+  static Variant announced(PublicationOrBuilder entry, ToLongFunction<String> packBytes) {
+    Variant.Builder variant = entry.getContent().getVariant().toBuilder();
+    for (SetFile.Builder file : variant.getFilesBuilderList()) {
+      if (UploadAttempt.isPacked(entry) && file.getAssetId().isEmpty()) {
+        file.getPackBuilder()
+            .setSparseDigest("0".repeat(64))
+            .setSizeBytes(packBytes.applyAsLong(file.getName()));
+      }
+    }
+    return variant.build();
+  }
+
+  /**
+   * Throws what the cluster would refuse, and returns its answer, or an empty one. A paused VM does
+   * not wait long for that.
+   */
+  CheckSnapshotResponse check(PublicationOrBuilder entry, Variant variant) {
+    CreateSetRequest request = UploadAttempt.request(journal, entry, variant);
+    Manifests.check(request.getManifest());
+    if (assets.cluster().nodes().outage().isEmpty()) {
+      var call =
+          assets
+              .cluster()
+              .call(
+                  SetServiceGrpc.getCheckSnapshotMethod(),
+                  request,
+                  LeaseQueue.headers(entry.getHeadersMap(), UUID.randomUUID().toString()));
+      var unused = Await.failure(call, OfflineAnswers.WAIT);
+      try {
+        if (!call.cancel(false)) {
+          return Cluster.await(call).message();
+        }
+      } catch (StatusRuntimeException e) {
+        if (UploadQueue.isRefusal(e)) {
+          throw e;
+        }
+        if (e.getStatus().getCode() == Status.Code.UNIMPLEMENTED && UploadAttempt.isPacked(entry)) {
+          throw ApiErrors.failedPrecondition(
+              "packed: the node runs an older program; upgrade the cluster");
+        }
+      }
+    }
+    if (assets.catalog().find(request.getId()).isPresent()) {
+      throw ApiErrors.alreadyExists("id: asset " + ApiErrors.quoted(request.getId()) + " exists");
+    }
+    return CheckSnapshotResponse.getDefaultInstance();
+  }
+}

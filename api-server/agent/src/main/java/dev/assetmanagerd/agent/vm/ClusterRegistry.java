@@ -1,0 +1,48 @@
+package dev.assetmanagerd.agent.vm;
+
+import dev.assetmanagerd.agent.catalog.OfflineAnswers;
+import dev.assetmanagerd.agent.cluster.Cluster;
+import dev.assetmanagerd.agent.cluster.Nodes;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.vm.v1.HostState;
+import dev.assetmanagerd.vm.v1.OwnerServiceGrpc;
+import dev.assetmanagerd.vm.v1.SyncVmResponse;
+import io.grpc.Metadata;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+
+/** Carries the messages about owners to the cluster. */
+record ClusterRegistry(Cluster cluster, OfflineAnswers offline) implements Ownership.Registry {
+  @Override
+  public SyncVmResponse send(HostState state) {
+    return await(call(state)).message();
+  }
+
+  @Override
+  public Optional<SyncVmResponse> read(HostState state) {
+    return Optional.of(
+            await(
+                offline.either(
+                    CallScope.current(), () -> call(state), SyncVmResponse::getDefaultInstance)))
+        .filter(reply -> !reply.node().isEmpty())
+        .map(Nodes.Reply::message);
+  }
+
+  private CompletableFuture<Nodes.Reply<SyncVmResponse>> call(HostState state) {
+    return cluster.readAtLeader(OwnerServiceGrpc.getSyncVmMethod(), state, new Metadata());
+  }
+
+  private static <T> T await(CompletableFuture<T> call) {
+    try {
+      return Cluster.await(call);
+    } catch (StatusRuntimeException e) {
+      throw e.getStatus().getCode() == Status.Code.UNIMPLEMENTED
+          ? ApiErrors.failedPrecondition(
+              "the node runs an older program, which knows no VMs; upgrade the cluster")
+          : e;
+    }
+  }
+}

@@ -1,0 +1,169 @@
+package dev.assetmanagerd.agent.vm;
+
+import dev.assetmanagerd.agent.snapshot.HostAssets;
+import dev.assetmanagerd.agent.snapshot.VmDirectories;
+import dev.assetmanagerd.agent.v1.Claim;
+import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.agent.v1.KnownSet;
+import dev.assetmanagerd.api.v1.Disk;
+import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
+import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.host.prepare.AssetSource;
+import dev.assetmanagerd.host.prepare.Preparation;
+import dev.assetmanagerd.manifest.FileRole;
+import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.set.v1.Variant;
+import dev.assetmanagerd.vm.v1.PrepareVmRequest;
+import dev.assetmanagerd.vm.v1.PrepareVmResponse;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/** Places the files of one PrepareVm, once this host has the claim. For one thread. */
+final class VmPlacement {
+  /** What all calls of an agent share. */
+  record Shared(
+      Preparation preparation, HostAssets assets, VmDirectories directories, Claims claims) {}
+
+  private final Shared host;
+  private final PrepareVmRequest request;
+  private final CallScope scope = CallScope.current();
+  private final PrepareAssetsRequest.Builder prepare;
+  private final PrepareVmResponse.Builder response = PrepareVmResponse.newBuilder();
+  private boolean newClaim;
+
+  /** Refuses a bad request before anything is claimed. */
+  VmPlacement(Shared host, PrepareVmRequest request) {
+    this.host = host;
+    this.request = request;
+    this.prepare =
+        PrepareAssetsRequest.newBuilder()
+            .addAssetIds("vm:" + Fields.id("name", request.getName()))
+            .setTargetPath(request.getTargetPath())
+            .addAllDisks(request.getDisksList());
+    if (request.hasSettings()) {
+      prepare.setSettings(request.getSettings());
+    }
+    if (scope.wantsLeases()) {
+      throw ApiErrors.invalid(
+          "header Assetmanager-Session or Assetmanager-Lease-Ttl",
+          "leave it out; a VM keeps its files without a lease");
+    }
+    host.preparation().check(scope, prepare.build());
+  }
+
+  DirectoryRecord place(Ownership.Grant grant) throws IOException {
+    Claim claim = grant.claim();
+    String id = claim.getLastSave();
+    if (id.isEmpty()) {
+      throw Ownership.neverSaved(claim.getName());
+    }
+    newClaim = claim.getState() == Claim.State.STATE_ASKED;
+    checkDirectory(claim);
+    // The id of an owner's save is its token. A pending loser may have the id of any other head.
+    AssetSource source =
+        host.assets().journal().find(id).isPresent() ? host.assets() : host.assets().cluster();
+    prepare.setMonitor(
+        Stream.of(
+                request.getMonitor(),
+                claim.getOptions().getMonitor(),
+                claim.getDirectory().getMonitor())
+            .filter(text -> !text.isEmpty())
+            .findFirst()
+            .orElse(grant.vm().map(vm -> vm.getHead().getMonitor()).orElse("")));
+    if (request.getDisksCount() > 0) {
+      chooseDisks(source.resolve(scope, List.of(id)).get(0));
+    }
+    PrepareAssetsResponse placed =
+        host.preparation()
+            .prepare(scope, prepare.build(), vm -> new AssetSource.Newest(id, source));
+    DirectoryRecord record =
+        host.directories()
+            .find(request.getTargetPath())
+            .orElseThrow(
+                () ->
+                    ApiErrors.failedPrecondition(
+                        "target_path: somebody has removed its files meanwhile"));
+    KnownSet set = record.getPrepared();
+    response
+        .setSaveId(id)
+        .setAction(
+            FileRole.monitorFiles(set.getVariant(), set.getInfo().getNote()).isEmpty()
+                ? "boot"
+                : "resume")
+        .putAllFilePaths(placed.getFilePathsMap())
+        .addAllWarnings(placed.getWarningsList());
+    return record;
+  }
+
+  /**
+   * An owner may repeat its prepare. It moves only after a release, or when its directory is gone.
+   */
+  private void checkDirectory(Claim claim) throws IOException {
+    Optional<DirectoryRecord> target = host.directories().find(request.getTargetPath());
+    Optional<DirectoryRecord> owner =
+        Ownership.isHeld(claim)
+            ? host.directories().current(claim.getDirectory())
+            : Optional.empty();
+    if (owner.isEmpty()) {
+      target.ifPresent(
+          record -> requireNoOtherVm(host.claims(), "target_path", record, claim.getName()));
+      host.directories().clear(request.getTargetPath(), claim.getName());
+    } else if (!owner.equals(target)
+        || !owner.get().getPrepared().getId().equals(claim.getLastSave())) {
+      throw ApiErrors.failedPrecondition(
+          "name: the VM %s is not free: its owner is the directory %s on this host. Release it first"
+              .formatted(ApiErrors.quoted(claim.getName()), '"' + owner.get().getPath() + '"'));
+    }
+  }
+
+  static void requireNoOtherVm(Claims claims, String field, DirectoryRecord record, String name) {
+    for (Claim other : claims.all()) {
+      if (Ownership.isHeld(other)
+          && !other.getName().equals(name)
+          && other.getDirectory().getInstance().equals(record.getInstance())) {
+        throw ApiErrors.failedPrecondition(
+            field + ": is the owner of the VM " + ApiErrors.quoted(other.getName()));
+      }
+    }
+  }
+
+  /** A caller may ask for the same disks at each start. Those that the VM has stay as they are. */
+  private void chooseDisks(AssetSource.Found set) {
+    Variant variant = set.content().variant(host.preparation().host(), prepare.getMonitor());
+    boolean resumes = !FileRole.monitorFiles(variant, set.snapshot().getNote()).isEmpty();
+    prepare.clearDisks();
+    for (Disk disk : request.getDisksList()) {
+      String name = ApiErrors.quoted(disk.getName());
+      Optional<SetFile> own =
+          variant.getFilesList().stream()
+              .filter(
+                  file ->
+                      file.getName().equals(disk.getName())
+                          && (file.getSecret() || file.getEmpty()))
+              .findAny();
+      if (own.isEmpty()) {
+        prepare.addDisks(disk);
+        if (resumes && !disk.hasShared()) {
+          response.addWarnings(
+              "the VM resumes, so it sees the new disk " + name + " only at its next boot");
+        }
+      } else if (Math.max(disk.getEmptyBytes(), disk.getExtendToBytes())
+          > Math.max(own.get().getSizeBytes(), own.get().getExtendToBytes())) {
+        response.addWarnings(name + " keeps its data and its size; \"vm update\" enlarges it");
+      }
+    }
+  }
+
+  boolean hasNewClaim() {
+    return newClaim;
+  }
+
+  PrepareVmResponse response() {
+    return response.build();
+  }
+}

@@ -1,0 +1,190 @@
+package dev.assetmanagerd.agent.vm;
+
+import com.google.common.base.Ascii;
+import com.google.common.cache.Cache;
+import com.google.common.cache.CacheBuilder;
+import com.google.common.util.concurrent.Striped;
+import dev.assetmanagerd.agent.snapshot.Lineage;
+import dev.assetmanagerd.agent.snapshot.SnapshotJournal;
+import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.client.CallFailure;
+import dev.assetmanagerd.manifest.SnapshotRequests;
+import dev.assetmanagerd.vm.v1.HostState;
+import dev.assetmanagerd.vm.v1.PendingSave;
+import dev.assetmanagerd.vm.v1.ReportedSave;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.time.Clock;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.locks.Lock;
+import java.util.function.Function;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
+
+/**
+ * Sends the releases that are due, and tells the cluster which saves only this host has.
+ * Thread-safe.
+ */
+public final class VmReports {
+  private static final Logger log = LoggerFactory.getLogger(VmReports.class);
+  private static final int MAX_REPORTED = 16;
+  private static final int MAX_PROBLEM_CHARS = 256;
+
+  /** Most saves are durable sooner, and cost no report. Their claim keeps other hosts away. */
+  private static final long QUIET_SECONDS = 3;
+
+  private static final Duration AFTER_REFUSAL = Duration.ofMinutes(1);
+
+  private final Ownership ownership;
+  private final SnapshotJournal journal;
+  private final Function<Publication, String> refusals;
+  private final Clock clock;
+
+  /** The VMs of which the cluster may not know everything. */
+  private final Set<String> watched = ConcurrentHashMap.newKeySet();
+
+  /** What the cluster knows of the VMs that this host owns, or has pending saves of. */
+  private final Map<String, HostState> told = new ConcurrentHashMap<>();
+
+  private final Cache<String, String> refused =
+      CacheBuilder.newBuilder().expireAfterWrite(AFTER_REFUSAL).build();
+  private final Striped<Lock> turns = Striped.lazyWeakLock(1 << 20);
+
+  /**
+   * @param refusals says why the cluster refuses a pending save, if it does
+   */
+  public VmReports(
+      Ownership ownership,
+      Claims claims,
+      SnapshotJournal journal,
+      Function<Publication, String> refusals,
+      Clock clock) {
+    this.ownership = ownership;
+    this.journal = journal;
+    this.refusals = refusals;
+    this.clock = clock;
+    claims.all().forEach(claim -> watched.add(claim.getName()));
+    journal.all().stream()
+        .filter(entry -> entry.getSet().hasVm() && !entry.hasDurable())
+        .forEach(entry -> watched.add(entry.getSet().getVm().getName()));
+  }
+
+  /** Call this after each change to a VM. */
+  public void watch(String name) {
+    refused.invalidate(name);
+    watched.add(name);
+  }
+
+  /** A new claim has told the cluster its directory. */
+  void claimed(String name) throws IOException {
+    ownership
+        .next(name)
+        .filter(
+            state ->
+                state.getStep() == HostState.Step.STEP_REPORT
+                    && !state.getOwner().getReleasing()
+                    && journal.pendingOf(name).isEmpty())
+        .ifPresent(state -> told.putIfAbsent(name, state));
+  }
+
+  /** The VMs to {@link #send}. */
+  public List<String> due() {
+    return watched.stream().filter(name -> refused.getIfPresent(name) == null).sorted().toList();
+  }
+
+  /** Like {@link #send}, but leaves a failure to the next round. */
+  public void trySend(String name) {
+    try {
+      send(name);
+    } catch (IOException | StatusRuntimeException e) {
+      if (e instanceof StatusRuntimeException error
+          && !CallFailure.of(error).isNodeFailure()
+          && !CallFailure.of(error).isOverload()) {
+        refused.put(name, name); // as by a cluster below format level 8
+      }
+      log.atLevel(e instanceof IOException || ApiErrors.isDataLoss(e) ? Level.WARN : Level.DEBUG)
+          .log("the cluster has not taken the state of the VM {}: {}", name, e.getMessage());
+    }
+  }
+
+  /** Blocks until the cluster knows the VM's state on this host. */
+  public void send(String name) throws IOException {
+    Lock turn = turns.get(name);
+    turn.lock();
+    boolean settled = false;
+    try {
+      watched.remove(name);
+      HostState state = ownership.next(name).orElse(null);
+      if (state != null && state.getStep() == HostState.Step.STEP_RELEASE) {
+        ownership.sync(state);
+        state = ownership.next(name).orElse(null);
+      }
+      settled = state != null && state.getStep() == HostState.Step.STEP_REPORT && report(state);
+    } finally {
+      if (!settled) {
+        watched.add(name);
+      }
+      turn.unlock();
+    }
+  }
+
+  /** Returns whether nothing more will happen by itself. */
+  private boolean report(HostState plain) throws IOException {
+    String name = plain.getName();
+    List<Publication> pending = journal.pendingOf(name);
+    long quietSince = clock.instant().getEpochSecond() - QUIET_SECONDS;
+    HostState.Builder state = plain.toBuilder();
+    pending.stream()
+        .skip(Math.max(0, pending.size() - MAX_REPORTED))
+        .filter(
+            entry ->
+                !entry.hasSave()
+                    || plain.getOwner().getReleasing()
+                    || entry.getAcceptedAt() <= quietSince)
+        .forEach(entry -> state.addPending(describe(entry, plain.getOwner().getHost())));
+    HostState known = told.remove(name);
+    // The cluster drops a save from its list when that becomes durable.
+    if (known == null
+        || (plain.getClaim() != 0 && !known.getOwner().equals(plain.getOwner()))
+        || !known.getPendingList().stream()
+            .filter(save -> !isDurable(save))
+            .toList()
+            .equals(state.getPendingList())) {
+      ownership.sync(state.build());
+    }
+    if (plain.getClaim() != 0 || !pending.isEmpty()) {
+      told.put(name, state.build());
+    }
+    return pending.isEmpty() && !plain.getOwner().getReleasing();
+  }
+
+  private boolean isDurable(ReportedSave save) {
+    return journal
+        .latest(save.getSave().getId())
+        .filter(
+            entry ->
+                entry.hasDurable()
+                    && SnapshotRequests.markOf(entry.getToken()).equals(save.getPublication()))
+        .isPresent();
+  }
+
+  private ReportedSave.Builder describe(Publication entry, String host) {
+    return ReportedSave.newBuilder()
+        .setPublication(SnapshotRequests.markOf(entry.getToken()))
+        .setClaim(entry.getSet().getClaim())
+        .setSeenRevision(entry.getSet().getSeenRevision())
+        .setSave(
+            PendingSave.newBuilder()
+                .setId(entry.getSet().getId())
+                .setHost(host)
+                .setAcceptedAt(entry.getAcceptedAt())
+                .setProblem(Ascii.truncate(refusals.apply(entry), MAX_PROBLEM_CHARS, "…"))
+                .setLost(entry.getConflict() || new Lineage(journal).lost(entry).isPresent()));
+  }
+}

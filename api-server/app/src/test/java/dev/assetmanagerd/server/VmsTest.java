@@ -1,0 +1,222 @@
+package dev.assetmanagerd.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assumptions.assumeThat;
+
+import com.google.gson.JsonObject;
+import dev.assetmanagerd.rootfs.Ext4Writer;
+import java.nio.file.Files;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** A VM has one record and one owner. */
+@Tag("slow")
+class VmsTest extends VmFixture {
+  @Test
+  void vmMovesOnlyAfterItsReleaseAndKeepsItsOptions() throws Exception {
+    TestAgent a = agent("move-a");
+    TestAgent b = agent("move-b");
+    createVm(
+        a, "move", ", 'labels': {'team': 'move'}, 'ttlSeconds': 3600, 'monitor': 'firecracker 1'");
+    purge("move.set");
+    assertThat(begin(a, "move", "one")).isEqualTo("boot kernel of move");
+    assertThat(get(a, "move").has("expiresAt")).isFalse();
+    assertThat(prepareVm(b, "move", "one", "").body())
+        .contains("failed_precondition", "move-a", "jails/one");
+    assertThat(prepareVm(a, "move", "two", "").body()).contains("failed_precondition", "jails/one");
+
+    pause(a, "one", "1");
+    save(a.start(), "move", PAUSED + RELEASE);
+    assertThat(get(a, "move").has("expiresAt")).isTrue();
+    assertThat(prepareVm(b, "move", "one", ", 'monitor': 'qemu'").body()).contains("does not fit");
+    assertThat(begin(b, "move", "one")).isEqualTo("resume 1");
+    assertThat(call(a, "Save", "move", PAUSED).body()).contains("failed_precondition", "move-b");
+
+    Files.writeString(vm(b, "one/disk"), "shut down");
+    save(b, "move", RELEASE);
+    assertThat(begin(a, "move", "one")).isEqualTo("boot shut down");
+    assertThat(vm(a, "one").toFile().list()).containsOnly("set.json", "vmlinux", "disk");
+    assertThat(get(a, "move").getAsJsonArray("saves")).hasSize(2);
+    assertThat(
+            node.call("assetmanagerd.vm.v1.VmService/ListVms", "{\"labels\": {\"team\": \"move\"}}")
+                .body())
+        .contains("3600", "firecracker 1", "owned");
+  }
+
+  @Test
+  void ownerSavesAndResumesWithoutTheCluster() throws Exception {
+    TestAgent agent = agent("alone");
+    createVm(agent, "alone", "");
+    begin(agent, "alone", "0");
+    cutOff(agent);
+    for (int i = 1; i <= 2; i++) {
+      pause(agent, "" + (i - 1), "" + i);
+      ok(call(agent, "Save", "alone", PAUSED + RELEASE));
+      assertThat(begin(agent.start(), "alone", "" + i)).isEqualTo("resume " + i);
+    }
+    network.heal();
+    soon(
+        () ->
+            assertThat(ok(call(agent, "Await", "alone", "")).toString())
+                .contains("owned", "jails/2"));
+  }
+
+  @Test
+  void saveOfAFormerOwnerIsListedAndItsDirectoryCanBecomeAFork() throws Exception {
+    TestAgent agent = agent("lost");
+    createVm(agent, "lost", "");
+    begin(agent, "lost", "one");
+    cutOff(agent);
+    pause(agent, "one", "late");
+    String late = ok(call(agent, "Save", "lost", PAUSED)).get("saveId").getAsString();
+    assertThat(
+            node.call(
+                    "assetmanagerd.vm.v1.VmService/ReleaseVm",
+                    "{\"name\": \"lost\", \"force\": true}")
+                .body())
+        .contains("given up");
+    network.heal();
+    assertThat(call(agent, "Await", "lost", "").body()).contains("aborted");
+    soon(() -> assertThat(get(agent, "lost").toString()).contains(late, "\"lost\":true"));
+    assertThat(begin(agent, "lost", "two")).startsWith("boot");
+
+    ok(call(agent, "Create", "found", ", 'directory': '" + vm(agent, "one") + "'"));
+    save(agent, "found", PAUSED + RELEASE);
+    assertThat(begin(agent, "found", "three")).isEqualTo("resume late");
+  }
+
+  @Test
+  void restoreAndForkLoseNothing() throws Exception {
+    TestAgent agent = agent("back");
+    createVm(agent, "back", ", 'keep': 1");
+    begin(agent, "back", "one");
+    for (String more : List.of(", 'checkpoint': 'first'", "", RELEASE)) {
+      pause(agent, "one", more.contains("first") ? "early" : "late");
+      assertThat(call(agent, "Delete", "back", "").body()).contains("is not free");
+      save(agent, "back", PAUSED + more);
+    }
+    String late = get(agent, "back").getAsJsonObject("head").get("id").getAsString();
+    assertThatThrownBy(() -> node.run("asset", "delete", late))
+        .hasMessageContaining("head of a VM");
+
+    ok(call(agent, "Restore", "back", ", 'checkpoint': 'first'"));
+    ok(call(agent, "Create", "fork", ", 'from': 'vm:back', 'checkpoint': '" + late + "'"));
+    assertThat(begin(agent, "back", "two")).isEqualTo("resume early");
+    assertThat(prepareVm(agent, "fork", "one", "").body()).contains("of another VM");
+    assertThat(begin(agent, "fork", "three")).isEqualTo("resume late");
+  }
+
+  @Test
+  void newImageKeepsTheVolumes() throws Exception {
+    assumeThat(Ext4Writer.problem()).isEmpty();
+    TestAgent agent = agent("image");
+    createVm(agent, "image", "");
+    String volume = ", 'disks': [{'name': 'data', 'emptyBytes': " + 16 * MIB + "}]";
+    ok(prepareVm(agent, "image", "one", volume));
+    write(vm(agent, "one/data"), 0, bytes(1, 100));
+    pause(agent, "one", "1");
+    save(agent, "image", PAUSED + RELEASE);
+
+    image("newer");
+    assertThat(
+            ok(call(
+                    agent,
+                    "Update",
+                    "image",
+                    ", 'image': 'newer.set', 'diskBytes': {'data': " + 32 * MIB + "}"))
+                .toString())
+        .contains("loses its memory", "before update");
+    assertThat(ok(prepareVm(agent, "image", "two", volume)).toString()).contains("boot");
+    assertThat(vm(agent, "two/vmlinux")).hasContent("kernel of newer");
+    assertThat(Files.readAllBytes(vm(agent, "two/data")))
+        .hasSize(32 * MIB)
+        .startsWith(bytes(1, 100));
+  }
+
+  @Test
+  void doubtfulSaveIsRefusedAndARepeatedOneIsAnsweredAfterItsRelease() throws Exception {
+    TestAgent agent = agent("strict");
+    createVm(agent, "strict", "");
+    begin(agent, "strict", "one");
+    pause(agent, "one", "1");
+    assertThat(call(agent, "Save", "strict", "").body()).contains("the monitor has written");
+    assertThat(
+            call(agent, "Save", "strict", ", 'files': [{'name': 'memory', 'source': 'saved'}]")
+                .body())
+        .contains("failed_precondition", "state");
+
+    Map<String, String> key = Map.of("Idempotency-Key", "once");
+    JsonObject first = ok(call(agent, "Save", "strict", PAUSED + RELEASE, key));
+    ok(call(agent, "Await", "strict", ""));
+    begin(agent, "strict", "two");
+    assertThat(ok(call(agent, "Save", "strict", PAUSED + RELEASE, key))).isEqualTo(first);
+    assertThat(get(agent, "strict").get("state").getAsString()).isEqualTo("owned");
+  }
+
+  @Test
+  void deletedVmComesBackUntilItsNameIsUsedAgain() throws Exception {
+    TestAgent agent = agent("gone");
+    createVm(agent, "gone", "");
+    begin(agent, "gone", "one");
+    pause(agent, "one", "old");
+    save(agent, "gone", PAUSED + RELEASE);
+    ok(call(agent, "Delete", "gone", ""));
+    assertThat(prepareVm(agent, "gone", "two", "").body()).contains("not_found");
+    soon(() -> assertThat(node.run("set", "list", "--vm=gone", "-o", "name")).isBlank());
+    ok(call(agent, "Undelete", "gone", ""));
+    assertThat(begin(agent, "gone", "two")).isEqualTo("resume old");
+
+    ok(call(agent, "Delete", "gone", ", 'force': true"));
+    ok(call(agent, "Create", "gone", ", 'from': 'gone.set'"));
+    assertThat(call(agent, "Save", "gone", "").body()).contains("failed_precondition");
+    assertThat(begin(agent, "gone", "three")).isEqualTo("boot kernel of gone");
+  }
+
+  @Test
+  void publishWarnsOfWhatItDropsUntilTheFirstClaimEndsIt() throws Exception {
+    TestAgent agent = agent("both");
+    image("both");
+    start(agent, "both.set", "");
+    String files =
+        "'files': [{'name': 'memory', 'source': 'saved', 'shared': true}, {'name': 'state'}, {'name': 'disk'}]";
+    String named = "'vm': {'name': 'both'}, " + files;
+    pause(agent, "vm", "1");
+    store(
+        agent,
+        "both1",
+        "'vm': {'name': 'both', 'keep': 3, 'ttlSeconds': 600}, 'labels': {'a': 'b'}, 'requires': {'label.zone': 'both'}, "
+            + files);
+    start(agent, "vm:both", "");
+    pause(agent, "vm", "2");
+    assertThat(store(agent, "both2", named))
+        .contains("keep of 3", "its ttl", "the label", "label.zone");
+    assertThat(store(agent, "nameless", files)).contains("names no VM");
+
+    assertThat(begin(agent, "both", "one")).isEqualTo("resume 2");
+    assertThat(publish(agent, "both3", named).body())
+        .contains("failed_precondition", "only its owner");
+  }
+
+  @Test
+  void pendingPublishIsNeitherPassedOverInSilenceNorOutlivesItsVm() throws Exception {
+    TestAgent a = agent("late-a");
+    TestAgent b = agent("late-b");
+    String fields = "'vm': {'name': 'late'}, " + MEMORY;
+    memory(a, bytes(1, MIB));
+    store(a, "late1", fields);
+    node.run("quota", "set", "--label=team=late", "--max-bytes=1");
+    cutOff(a);
+    memory(a, bytes(2, MIB));
+    ok(publish(a, "late2", "'labels': {'team': 'late'}, " + fields));
+    network.heal();
+    soon(() -> assertThat(ok(b.prepare("vm:late")).toString()).contains("passes over", "late2"));
+    assertThat(prepareVm(b, "late", "one", "").body()).contains("late2", "late-a");
+
+    node.run("set", "delete-vm", "late");
+    node.run("quota", "set", "--label=team=late", "--max-bytes=1GiB");
+    soon(() -> assertThat(outcome(a, "late2").body()).contains("aborted", "was deleted"));
+  }
+}

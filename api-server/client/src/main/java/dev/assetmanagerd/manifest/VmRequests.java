@@ -1,0 +1,60 @@
+package dev.assetmanagerd.manifest;
+
+import com.google.common.collect.Sets;
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.vm.v1.CreateVmRequest;
+import dev.assetmanagerd.vm.v1.VmOptions;
+
+/** Checks the options of VMs, for nodes and agents. */
+public final class VmRequests {
+  /** A save adds four of its own, and a variant may have eight. */
+  private static final int MAX_REQUIREMENTS = 4;
+
+  private VmRequests() {}
+
+  public static VmOptions options(CreateVmRequest request) {
+    Fields.id("name", request.getName());
+    if (request.getFrom().isEmpty() == request.getDirectory().isEmpty()) {
+      throw ApiErrors.invalid(
+          "from", "give either a set, a channel or vm:OTHER, or else a directory");
+    }
+    if (!request.getCheckpoint().isEmpty() && Fields.vmOf(request.getFrom()).isEmpty()) {
+      throw ApiErrors.invalid("checkpoint", request.getCheckpoint(), "needs vm:OTHER in from");
+    }
+    return checked(
+        VmOptions.newBuilder()
+            .putAllLabels(request.getLabelsMap())
+            .setKeep(request.getKeep())
+            .setTtlSeconds(request.getTtlSeconds())
+            .setMonitor(request.getMonitor())
+            .putAllRequires(request.getRequiresMap())
+            .build());
+  }
+
+  @CanIgnoreReturnValue
+  public static VmOptions checked(VmOptions options) {
+    Fields.labels("labels", options.getLabelsMap());
+    Fields.seconds("ttl_seconds", options.getTtlSeconds());
+    Fields.text("monitor", options.getMonitor(), Fields.MAX_NAME_CHARS);
+    if (options.getKeep() != 0) {
+      checkKeep(options.getKeep());
+    }
+    options
+        .getRequiresMap()
+        .forEach((key, value) -> HostFacts.checkRequirement(key, value.isEmpty() ? "any" : value));
+    if (Sets.difference(options.getRequiresMap().keySet(), HostFacts.machine().keySet()).size()
+        > MAX_REQUIREMENTS) {
+      throw ApiErrors.invalid("requires", "may have at most " + MAX_REQUIREMENTS + " labels");
+    }
+    return options;
+  }
+
+  public static void checkKeep(int keep) {
+    if (keep < 1 || keep > SnapshotRequests.MAX_KEEP) {
+      throw ApiErrors.invalid(
+          "keep", "is " + keep + "; must be from 1 to " + SnapshotRequests.MAX_KEEP);
+    }
+  }
+}

@@ -1,0 +1,378 @@
+package dev.assetmanagerd.vm;
+
+import com.google.common.collect.Comparators;
+import com.google.common.util.concurrent.Uninterruptibles;
+import com.google.protobuf.Message;
+import dev.assetmanagerd.access.Caller;
+import dev.assetmanagerd.access.Role;
+import dev.assetmanagerd.call.Answers;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.Deadlines;
+import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.host.files.SignatureCheck;
+import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.EditVm;
+import dev.assetmanagerd.log.v1.ForceRelease;
+import dev.assetmanagerd.log.v1.ImportVm;
+import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.RemoveVm;
+import dev.assetmanagerd.log.v1.SyncVm;
+import dev.assetmanagerd.log.v1.UndeleteVm;
+import dev.assetmanagerd.log.v1.VmRecord;
+import dev.assetmanagerd.manifest.SnapshotRequests;
+import dev.assetmanagerd.manifest.VmRequests;
+import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.registry.table.Listing;
+import dev.assetmanagerd.registry.table.VmRows;
+import dev.assetmanagerd.set.SetService;
+import dev.assetmanagerd.vm.v1.AwaitVmRequest;
+import dev.assetmanagerd.vm.v1.CreateVmRequest;
+import dev.assetmanagerd.vm.v1.DeleteVmRequest;
+import dev.assetmanagerd.vm.v1.GetVmRequest;
+import dev.assetmanagerd.vm.v1.HostState;
+import dev.assetmanagerd.vm.v1.ImportVmRequest;
+import dev.assetmanagerd.vm.v1.ListVmsRequest;
+import dev.assetmanagerd.vm.v1.ListVmsResponse;
+import dev.assetmanagerd.vm.v1.OwnerServiceGrpc;
+import dev.assetmanagerd.vm.v1.PrepareVmRequest;
+import dev.assetmanagerd.vm.v1.PrepareVmResponse;
+import dev.assetmanagerd.vm.v1.ReleaseVmRequest;
+import dev.assetmanagerd.vm.v1.RestoreVmRequest;
+import dev.assetmanagerd.vm.v1.SaveVmRequest;
+import dev.assetmanagerd.vm.v1.SaveVmResponse;
+import dev.assetmanagerd.vm.v1.SyncVmResponse;
+import dev.assetmanagerd.vm.v1.UndeleteVmRequest;
+import dev.assetmanagerd.vm.v1.UpdateVmRequest;
+import dev.assetmanagerd.vm.v1.VmOptions;
+import dev.assetmanagerd.vm.v1.VmResponse;
+import dev.assetmanagerd.vm.v1.VmServiceGrpc;
+import io.grpc.Deadline;
+import io.grpc.stub.StreamObserver;
+import java.io.IOException;
+import java.time.Clock;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.Executor;
+import java.util.function.Function;
+
+/**
+ * Answers the calls about VMs that need no directory, and those of agents about owners.
+ *
+ * @param threads wait for the log, the store and releases; may refuse a call
+ */
+public record VmService(
+    RegistryAccess registry,
+    SetService sets,
+    SignatureCheck signatures,
+    Clock clock,
+    Executor threads)
+    implements VmServiceGrpc.AsyncService, OwnerServiceGrpc.AsyncService {
+  private static final Duration RELEASE_WAIT = Duration.ofSeconds(4);
+  private static final Duration POLL = Duration.ofMillis(20);
+  private static final int MAX_STATE_BYTES = 256 << 10;
+
+  /** Changes a VM, and returns warnings. */
+  private interface Change {
+    List<String> make(CallScope scope, String name) throws IOException;
+  }
+
+  @Override
+  public void createVm(CreateVmRequest request, StreamObserver<VmResponse> response) {
+    change(
+        request,
+        request.getName(),
+        response,
+        (scope, name) -> {
+          if (request.getFrom().isEmpty() && !request.getDirectory().isEmpty()) {
+            throw notAnAgent();
+          }
+          Fields.vmOf(request.getFrom()).ifPresent(this::awaitRelease);
+          return addHead(scope, plans -> plans.create(request));
+        });
+  }
+
+  @Override
+  public void restoreVm(RestoreVmRequest request, StreamObserver<VmResponse> response) {
+    change(
+        request,
+        request.getName(),
+        response,
+        (scope, name) -> {
+          awaitRelease(name);
+          return addHead(scope, plans -> plans.restore(request));
+        });
+  }
+
+  @Override
+  public void updateVm(UpdateVmRequest request, StreamObserver<VmResponse> response) {
+    change(
+        request,
+        request.getName(),
+        response,
+        (scope, name) -> {
+          EditVm edit = read(vms -> edit(vms, request));
+          if (request.getImage().isEmpty() && request.getDiskBytesCount() == 0) {
+            return propose(scope, Command.newBuilder().setEditVm(edit));
+          }
+          awaitRelease(name);
+          return addHead(scope, plans -> plans.update(request, edit));
+        });
+  }
+
+  private static EditVm edit(VmViews vms, UpdateVmRequest request) {
+    var unused = vms.live("name", request.getName());
+    EditVm.Builder edit =
+        EditVm.newBuilder()
+            .setName(request.getName())
+            .putAllLabels(Fields.labels("labels", request.getLabelsMap()));
+    for (String key : Set.copyOf(request.getRemoveLabelsList())) {
+      if (request.containsLabels(key)) {
+        throw ApiErrors.invalid("remove_labels", key, "is also among the labels to set");
+      }
+      edit.addRemoveLabels(Fields.requiredText("remove_labels", key, Fields.MAX_LABEL_KEY_CHARS));
+    }
+    if (edit.getRemoveLabelsCount() > Listing.LABELS_MAX) {
+      throw ApiErrors.invalid("remove_labels", "may have at most " + Listing.LABELS_MAX + " keys");
+    }
+    request.getRemoveCheckpointsList().stream()
+        .distinct()
+        .forEach(
+            text ->
+                edit.addRemoveCheckpoints(
+                    vms.checkpoint("remove_checkpoints", request.getName(), text)));
+    if (request.hasKeep()) {
+      VmRequests.checkKeep(request.getKeep());
+      edit.setKeep(request.getKeep());
+    }
+    if (request.hasTtlSeconds()) {
+      edit.setTtlSeconds(Fields.seconds("ttl_seconds", request.getTtlSeconds()));
+    }
+    if (request.hasMonitor()) {
+      edit.setMonitor(Fields.text("monitor", request.getMonitor(), Fields.MAX_NAME_CHARS));
+    }
+    return edit.build();
+  }
+
+  @Override
+  public void releaseVm(ReleaseVmRequest request, StreamObserver<VmResponse> response) {
+    change(
+        request,
+        request.getName(),
+        response,
+        (scope, name) -> {
+          if (request.getForce()) {
+            return propose(
+                scope,
+                Command.newBuilder()
+                    .setForceRelease(
+                        ForceRelease.newBuilder()
+                            .setName(name)
+                            .setExpectedHead(
+                                Fields.optionalId("expected_head", request.getExpectedHead()))));
+          }
+          awaitRelease(name);
+          Optional<String> busy = read(vms -> VmRows.busy(name, vms.live("name", name)));
+          if (busy.isPresent()) {
+            throw ApiErrors.failedPrecondition("name: " + busy.get());
+          }
+          return List.of();
+        });
+  }
+
+  @Override
+  public void deleteVm(DeleteVmRequest request, StreamObserver<VmResponse> response) {
+    change(
+        request,
+        request.getName(),
+        response,
+        (scope, name) -> {
+          if (!request.getForce()) {
+            awaitRelease(name);
+          }
+          return propose(
+              scope,
+              Command.newBuilder()
+                  .setRemoveVm(RemoveVm.newBuilder().setName(name).setForce(request.getForce())));
+        });
+  }
+
+  @Override
+  public void undeleteVm(UndeleteVmRequest request, StreamObserver<VmResponse> response) {
+    change(
+        request,
+        request.getName(),
+        response,
+        (scope, name) ->
+            propose(
+                scope, Command.newBuilder().setUndeleteVm(UndeleteVm.newBuilder().setName(name))));
+  }
+
+  @Override
+  public void importVm(ImportVmRequest request, StreamObserver<VmResponse> response) {
+    change(
+        request,
+        request.getName(),
+        response,
+        (scope, name) -> {
+          if (request.getSnapshotIdsCount() > SnapshotRequests.MAX_SAVES) {
+            throw ApiErrors.invalid(
+                "snapshot_ids", "may have at most " + SnapshotRequests.MAX_SAVES + " entries");
+          }
+          request.getSnapshotIdsList().forEach(id -> Fields.id("snapshot_ids", id));
+          return propose(
+              scope,
+              Command.newBuilder()
+                  .setImportVm(
+                      ImportVm.newBuilder()
+                          .setName(name)
+                          .setOptions(VmRequests.checked(request.getOptions()))
+                          .addAllSnapshotIds(request.getSnapshotIdsList())));
+        });
+  }
+
+  @Override
+  public void getVm(GetVmRequest request, StreamObserver<VmResponse> response) {
+    Answers.answer(
+        request,
+        response,
+        (scope, asked) ->
+            registry.read(
+                scope,
+                registry.deadline(),
+                view -> {
+                  var unused = views(view).live("name", Fields.id("name", asked.getName()));
+                  return VmResponse.newBuilder()
+                      .setVm(views(view).describe(asked.getName()))
+                      .build();
+                }));
+  }
+
+  @Override
+  public void listVms(ListVmsRequest request, StreamObserver<ListVmsResponse> response) {
+    Answers.answer(
+        request,
+        response,
+        (scope, asked) ->
+            registry.read(scope, registry.deadline(), view -> views(view).list(asked)));
+  }
+
+  @Override
+  public void prepareVm(PrepareVmRequest request, StreamObserver<PrepareVmResponse> response) {
+    response.onError(notAnAgent());
+  }
+
+  @Override
+  public void saveVm(SaveVmRequest request, StreamObserver<SaveVmResponse> response) {
+    response.onError(notAnAgent());
+  }
+
+  @Override
+  public void awaitVm(AwaitVmRequest request, StreamObserver<VmResponse> response) {
+    response.onError(notAnAgent());
+  }
+
+  @Override
+  public void syncVm(HostState state, StreamObserver<SyncVmResponse> response) {
+    Answers.answerOn(
+        threads,
+        "name",
+        response,
+        () -> {
+          if (Collections.disjoint(
+              Caller.current().roles(), Set.of(Role.SNAPSHOTTER, Role.OPERATOR))) {
+            throw ApiErrors.permissionDenied(
+                "this host's agent needs the role snapshotter to own VMs");
+          }
+          String name = Fields.id("name", state.getName());
+          Fields.id("owner.host", state.getOwner().getHost());
+          Fields.size("the request's size", state.getSerializedSize(), MAX_STATE_BYTES);
+          VmRequests.checked(state.getOptions());
+          if (state.getStep() == HostState.Step.STEP_READ) {
+            return read(vms -> vms.forHost(state));
+          }
+          SyncVm.Builder sync = SyncVm.newBuilder().setState(state);
+          if (state.getStep() == HostState.Step.STEP_CLAIM
+              || state.getStep() == HostState.Step.STEP_ADOPT) {
+            awaitRelease(name);
+            sync.setOfHead(this.<VmOptions>read(vms -> vms.ofHead(name)));
+          }
+          CallScope scope = CallScope.current();
+          var unused =
+              registry.proposeAndWait(
+                  scope,
+                  scope.withOrigin(Command.newBuilder().setSyncVm(sync)),
+                  registry.deadline());
+          return read(vms -> vms.forHost(state));
+        });
+  }
+
+  private void change(
+      Message request, String name, StreamObserver<VmResponse> response, Change change) {
+    Answers.answerOn(
+        threads,
+        "name",
+        response,
+        () -> {
+          CallScope scope = CallScope.current();
+          Fields.id("name", name);
+          scope.asksFor(request);
+          Optional<Outcome> before = registry.replayed(scope, registry.deadline());
+          List<String> warnings =
+              before.isPresent()
+                  ? before.get().getVmChanged().getWarningsList()
+                  : change.make(scope, name);
+          return read(
+              vms ->
+                  VmResponse.newBuilder()
+                      .setVm(vms.describe(name).clearSaves())
+                      .addAllWarnings(warnings)
+                      .build());
+        });
+  }
+
+  private List<String> propose(CallScope scope, Command.Builder command) {
+    return registry
+        .proposeAndWait(scope, scope.keyed(command), registry.deadline())
+        .getVmChanged()
+        .getWarningsList();
+  }
+
+  private List<String> addHead(CallScope scope, Function<HeadPlans, HeadPlans.Plan> planner)
+      throws IOException {
+    HeadPlans.Plan plan = read(vms -> planner.apply(new HeadPlans(vms, signatures.policy())));
+    sets.addHead(scope, plan.set(), plan.head());
+    return plan.warnings();
+  }
+
+  /** Waits a short time for a VM that only an upload keeps from being free. The command decides. */
+  private void awaitRelease(String name) {
+    Deadline end =
+        Deadlines.after(
+            Comparators.min(RELEASE_WAIT, Deadlines.left(registry.deadline()).dividedBy(2)));
+    VmRecord vm = read(vms -> vms.rows().get(name));
+    while ((vm.hasOwner() ? vm.getOwner().getReleasing() : VmRows.busy(name, vm).isPresent())
+        && !end.isExpired()) {
+      Uninterruptibles.sleepUninterruptibly(POLL);
+      Answers.checkAwaited();
+      vm = registry.readLocal(view -> view.snapshots().vms().get(name));
+    }
+  }
+
+  private <T> T read(Function<VmViews, T> query) {
+    return registry.readLinearizableAndWait(registry.deadline(), view -> query.apply(views(view)));
+  }
+
+  private VmViews views(RegistryView view) {
+    return new VmViews(view, clock.instant().getEpochSecond());
+  }
+
+  private static RuntimeException notAnAgent() {
+    return ApiErrors.failedPrecondition(
+        "this is a node; call the agent of the VM's host (port 8093)");
+  }
+}

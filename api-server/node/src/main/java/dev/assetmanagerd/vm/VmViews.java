@@ -1,0 +1,211 @@
+package dev.assetmanagerd.vm;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.common.collect.Maps;
+import com.google.common.collect.Sets;
+import com.google.protobuf.ByteString;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.log.v1.VmRecord;
+import dev.assetmanagerd.manifest.FileRole;
+import dev.assetmanagerd.manifest.HostFacts;
+import dev.assetmanagerd.manifest.SetContent;
+import dev.assetmanagerd.model.VmText;
+import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.table.VmRows;
+import dev.assetmanagerd.set.SetLists;
+import dev.assetmanagerd.set.v1.SetSummary;
+import dev.assetmanagerd.set.v1.Variant;
+import dev.assetmanagerd.vm.v1.HostState;
+import dev.assetmanagerd.vm.v1.ListVmsRequest;
+import dev.assetmanagerd.vm.v1.ListVmsResponse;
+import dev.assetmanagerd.vm.v1.Save;
+import dev.assetmanagerd.vm.v1.SyncVmResponse;
+import dev.assetmanagerd.vm.v1.Vm;
+import dev.assetmanagerd.vm.v1.VmOptions;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+
+/**
+ * Describes VMs for callers.
+ *
+ * @param nowSeconds of the wall clock
+ */
+public record VmViews(RegistryView view, long nowSeconds) {
+  private static final int DEFAULT_PAGE = 100;
+  private static final int MAX_PAGE = 1000;
+
+  VmRows rows() {
+    if (!view.has(Feature.VMS)) {
+      throw ApiErrors.failedPrecondition(
+          "VMs need format level %d, and the cluster is at level %d; run `cluster upgrade`"
+              .formatted(Feature.VMS.level(), view.formatLevel()));
+    }
+    return view.snapshots().vms();
+  }
+
+  VmRecord live(String field, String name) {
+    return rows()
+        .live(name)
+        .orElseThrow(() -> ApiErrors.notFound(field + ": " + VmText.unknown(name)));
+  }
+
+  /** Describes a VM that has a record, with all its saves. */
+  public Vm.Builder describe(String name) {
+    VmRecord record = rows().get(name);
+    long left = record.getEndsAt() - view.clusterTimeMillis();
+    Vm.Builder vm =
+        Vm.newBuilder()
+            .setName(name)
+            .setUid(
+                UUID.nameUUIDFromBytes(
+                        (name + " " + record.getFirstNumber() + " " + record.getCreatedAt())
+                            .getBytes(UTF_8))
+                    .toString())
+            .setState(left <= 0 ? "deleted" : state(record))
+            .setOptions(options(name))
+            .setCreatedAt(record.getCreatedAt())
+            .setExpiresAt(record.getEndsAt() == Long.MAX_VALUE ? 0 : nowSeconds + left / 1000)
+            .addAllPending(VmRows.pending(record));
+    if (record.hasOwner()) {
+      vm.setOwner(record.getOwner());
+    }
+    view.snapshots().kept(name).forEach(id -> vm.addSaves(save(id)));
+    vm.getSavesList().stream().findFirst().ifPresent(vm::setHead);
+    return vm.setStoredBytes(vm.getSavesList().stream().mapToLong(Save::getStoredBytes).sum());
+  }
+
+  private static String state(VmRecord record) {
+    if (record.hasOwner()) {
+      return record.getOwner().getReleasing() ? "releasing" : "owned";
+    }
+    return record.getManaged() ? "free" : "published";
+  }
+
+  /** Until a VM is managed, only the manifest of its head has its monitor and its requirements. */
+  VmOptions options(String name) {
+    VmRecord record = rows().get(name);
+    return ofHead(name).toBuilder().mergeFrom(record.getOptions()).build();
+  }
+
+  /** The options that a VM takes from its head at its first claim. */
+  public VmOptions ofHead(String name) {
+    VmOptions.Builder options = VmOptions.newBuilder();
+    view.snapshots()
+        .newest(name)
+        .filter(any -> !rows().get(name).getManaged())
+        .ifPresent(
+            head -> {
+              Map<String, String> requires =
+                  variant(view.asset(head).orElseThrow()).getRequiresMap();
+              options
+                  .setMonitor(requires.getOrDefault(HostFacts.MONITOR, ""))
+                  .putAllRequires(
+                      Maps.filterKeys(requires, key -> key.startsWith(HostFacts.LABEL)));
+              if (save(head).getResume()) {
+                Sets.difference(HostFacts.machine().keySet(), requires.keySet())
+                    .forEach(removed -> options.putRequires(removed, ""));
+              }
+            });
+    return options.build();
+  }
+
+  private Variant variant(Asset set) {
+    return SetContent.of(set, view.metadata(set.getId()).orElse(ByteString.EMPTY), Map.of())
+        .manifest()
+        .getVariants(0);
+  }
+
+  private Save save(String id) {
+    Asset set = view.asset(id).orElseThrow();
+    SetSummary summary = SetLists.summary(view, set);
+    Variant variant = variant(set);
+    boolean resume = !FileRole.monitorFiles(variant, summary.getNote()).isEmpty();
+    return Save.newBuilder()
+        .setId(id)
+        .setCreatedAt(set.getCreatedAt())
+        .setResume(resume)
+        .setCheckpoint(summary.getNote().getCheckpoint())
+        .setMonitor(resume ? variant.getRequiresOrDefault(HostFacts.MONITOR, "") : "")
+        .setDamaged(set.getStatus() == AssetStatus.ASSET_STATUS_ERROR)
+        .setFullBytes(summary.getFullBytes())
+        .setStoredBytes(summary.getStoredBytes())
+        .build();
+  }
+
+  /** Returns the id of the save that has this id or this text. */
+  String checkpoint(String field, String name, String text) {
+    Fields.requiredText(field, text, Fields.MAX_NAME_CHARS);
+    List<String> kept = view.snapshots().kept(name);
+    List<String> ids =
+        kept.contains(text)
+            ? List.of(text)
+            : kept.stream()
+                .filter(
+                    id ->
+                        view.snapshots()
+                            .find(id)
+                            .orElseThrow()
+                            .getNote()
+                            .getCheckpoint()
+                            .equals(text))
+                .toList();
+    if (ids.isEmpty()) {
+      throw ApiErrors.notFound(
+          "%s: the VM %s has no checkpoint or save %s"
+              .formatted(field, ApiErrors.quoted(name), ApiErrors.quoted(text)));
+    }
+    if (ids.size() > 1) {
+      throw ApiErrors.invalid(
+          field,
+          text,
+          "is the text of "
+              + ids.size()
+              + " checkpoints; give an id, such as "
+              + ids.get(0)
+              + " for the newest");
+    }
+    return ids.get(0);
+  }
+
+  /** Answers a host. */
+  public SyncVmResponse forHost(HostState state) {
+    return rows()
+        .live(state.getName())
+        .map(
+            vm ->
+                SyncVmResponse.newBuilder()
+                    .setOwns(vm.hasOwner() && vm.getClaim() == state.getClaim())
+                    .setVm(describe(state.getName()).clearSaves())
+                    .build())
+        .orElse(SyncVmResponse.getDefaultInstance());
+  }
+
+  ListVmsResponse list(ListVmsRequest request) {
+    Fields.labels("labels", request.getLabelsMap());
+    Fields.text("search", request.getSearch(), Fields.MAX_NAME_CHARS);
+    Fields.optionalId("page_token", request.getPageToken());
+    if (request.getPageSize() < 0) {
+      throw ApiErrors.invalid(
+          "page_size", "is " + request.getPageSize() + "; must not be negative");
+    }
+    int size =
+        request.getPageSize() == 0 ? DEFAULT_PAGE : Math.min(MAX_PAGE, request.getPageSize());
+    List<String> names = rows().names(request, size + 1);
+    // Deleting an unknown name leaves a record, too.
+    return ListVmsResponse.newBuilder()
+        .addAllVms(
+            names.stream()
+                .limit(size)
+                .map(name -> describe(name).clearSaves().build())
+                .filter(vm -> vm.hasHead() || vm.getCreatedAt() != 0)
+                .toList())
+        .setNextPageToken(names.size() > size ? names.get(size - 1) : "")
+        .build();
+  }
+}

@@ -1,0 +1,204 @@
+package dev.assetmanagerd.registry.command;
+
+import static dev.assetmanagerd.registry.command.CommandType.command;
+
+import dev.assetmanagerd.log.v1.ForceRelease;
+import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.log.v1.SyncVm;
+import dev.assetmanagerd.log.v1.VmChanged;
+import dev.assetmanagerd.log.v1.VmRecord;
+import dev.assetmanagerd.model.VmText;
+import dev.assetmanagerd.registry.audit.Audit;
+import dev.assetmanagerd.registry.model.EntryTime;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.VmRows;
+import dev.assetmanagerd.vm.v1.HostState;
+import dev.assetmanagerd.vm.v1.ReportedSave;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/** Gives each VM at most one owner. The messages of hosts may come late, or twice. */
+final class OwnerHandler {
+  private static final int MAX_PENDING = 64;
+
+  static final RegistryFeature<OwnerHandler> FEATURE =
+      new RegistryFeature<>(
+          OwnerHandler::new,
+          List.of(
+              command(
+                  SyncVm.class,
+                  Feature.VMS,
+                  Audit.<SyncVm>never()
+                      .onSuccess(
+                          (command, outcome) ->
+                              outcome.getVmChanged().getOwnerChanged()
+                                  ? Audit.event(command.getState().getName())
+                                  : null),
+                  OwnerHandler::sync),
+              command(
+                  ForceRelease.class,
+                  Feature.VMS,
+                  Audit.id(ForceRelease::getName),
+                  OwnerHandler::force)),
+          List.of());
+
+  private final Sql sql;
+
+  OwnerHandler(HandlerContext context) {
+    this.sql = context.sql();
+  }
+
+  /** A claim that fails is no rejection, because it must stay failed. */
+  private Outcome sync(SyncVm command, EntryTime time) {
+    HostState state = command.getState();
+    if (state.getName().isEmpty()
+        || state.getOwner().getHost().isEmpty()
+        || (state.getClaim() == 0 && state.getStep() != HostState.Step.STEP_REPORT)) {
+      return Outcomes.invalid("state", "needs a name, a host and a claim");
+    }
+    VmRows vms = new VmRows(sql, time);
+    long before = vms.get(state.getName()).getClaim();
+    switch (state.getStep()) {
+      case STEP_CLAIM, STEP_ADOPT -> claim(vms, command, time);
+      case STEP_RELEASE -> release(vms, state);
+      case STEP_REPORT -> report(vms, state, time);
+      case STEP_READ, UNRECOGNIZED -> {}
+    }
+    return Outcome.newBuilder()
+        .setVmChanged(
+            VmChanged.newBuilder().setOwnerChanged(before != vms.get(state.getName()).getClaim()))
+        .build();
+  }
+
+  private static void claim(VmRows vms, SyncVm command, EntryTime time) {
+    HostState state = command.getState();
+    String name = state.getName();
+    VmRecord old = vms.get(name);
+    if (old.getClaim() == state.getClaim() || old.getEndedClaimsList().contains(state.getClaim())) {
+      return;
+    }
+    boolean adopts = state.getStep() == HostState.Step.STEP_ADOPT;
+    boolean fits =
+        vms.snapshots()
+            .newest(name)
+            .map(
+                head ->
+                    !adopts
+                        || !Collections.disjoint(
+                            state.getAncestorsList(), vms.snapshots().names(head)))
+            .orElse(adopts);
+    if (!fits || VmRows.busy(name, old).isPresent()) {
+      release(vms, state);
+      return;
+    }
+    VmRecord.Builder vm =
+        vms.live(name).isPresent()
+            ? old.toBuilder()
+            : VmHandler.create(vms, name, state.getOptions(), time);
+    if (!vm.getManaged()) {
+      vm.setManaged(true)
+          .setOptions(
+              command.getOfHead().toBuilder()
+                  .mergeFrom(old.getOptions())
+                  .setKeep(Math.max(VmRows.DEFAULT_KEEP, old.getOptions().getKeep())));
+    }
+    vms.renew(
+        name,
+        vm.mergeOptions(state.getOptions())
+            .setClaim(state.getClaim())
+            .setOwner(state.getOwner().toBuilder().setSince(time.wallSeconds())));
+  }
+
+  private static void release(VmRows vms, HostState state) {
+    String name = state.getName();
+    VmRecord.Builder vm = vms.find(name).map(VmRecord::toBuilder).orElse(null);
+    if (vm == null) {
+      return;
+    }
+    if (vm.getClaim() != state.getClaim()) {
+      VmRows.endClaim(vm, state.getClaim());
+      vms.put(name, vm);
+    } else if (state.getLastSave().isEmpty()
+        || vms.snapshots().newest(name).equals(Optional.of(state.getLastSave()))) {
+      VmRows.endClaim(vm, state.getClaim());
+      vms.renew(name, vm);
+    }
+  }
+
+  private static void report(VmRows vms, HostState state, EntryTime time) {
+    String name = state.getName();
+    VmRecord old = vms.get(name);
+    List<ReportedSave> own =
+        state.getPendingList().stream()
+            .filter(
+                save ->
+                    (save.getClaim() != 0 && save.getClaim() == old.getClaim())
+                        || save.getSeenRevision() == 0
+                        || save.getSeenRevision() >= old.getDeletedRevision())
+            .filter(
+                save ->
+                    vms.snapshots()
+                        .find(save.getSave().getId())
+                        .filter(landed -> landed.getPublication().equals(save.getPublication()))
+                        .isEmpty())
+            .toList();
+    if (old.getDeleted() || (own.isEmpty() && vms.find(name).isEmpty())) {
+      return;
+    }
+    VmRecord.Builder vm =
+        vms.find(name).isPresent() ? old.toBuilder() : vms.begin(name, time.wallSeconds());
+    Stream<ReportedSave> others =
+        old.getPendingList().stream()
+            .filter(save -> !save.getSave().getHost().equals(state.getOwner().getHost()));
+    vm.clearPending()
+        .addAllPending(Stream.concat(own.stream(), others).limit(MAX_PENDING).toList());
+    if (vm.hasOwner() && vm.getClaim() == state.getClaim()) {
+      vm.setOwner(state.getOwner().toBuilder().setSince(old.getOwner().getSince()));
+    }
+    vms.put(name, vm);
+  }
+
+  private Outcome force(ForceRelease command, EntryTime time) {
+    VmRows vms = new VmRows(sql, time);
+    String name = command.getName();
+    VmRecord old = vms.live(name).orElse(null);
+    if (old == null) {
+      return VmHandler.unknown(name);
+    }
+    String head = vms.snapshots().newest(name).orElse("");
+    if (!command.getExpectedHead().isEmpty() && !command.getExpectedHead().equals(head)) {
+      return Outcomes.rejected(
+          Rule.RULE_CHANGED,
+          "expected_head",
+          "the head is \"%s\", not \"%s\"".formatted(head, command.getExpectedHead()));
+    }
+    if (VmRows.busy(name, old).isPresent()) {
+      VmRecord.Builder vm = old.toBuilder();
+      VmRows.endClaim(vm, old.getClaim());
+      vm.getPendingBuilderList().forEach(reported -> reported.getSaveBuilder().setLost(true));
+      vms.renew(name, vm);
+    }
+    return VmHandler.changed(givenUp(old));
+  }
+
+  /** What a VM loses with its owner. */
+  static List<String> givenUp(VmRecord vm) {
+    List<String> warnings = new ArrayList<>();
+    if (vm.hasOwner()) {
+      warnings.add(
+          "the owner was "
+              + VmText.owner(vm.getOwner())
+              + ". All that it has not uploaded is given up; stop its process");
+    }
+    VmRows.pending(vm)
+        .forEach(
+            save -> warnings.add(VmText.pending(save) + ", and stays there until you discard it"));
+    return warnings;
+  }
+}

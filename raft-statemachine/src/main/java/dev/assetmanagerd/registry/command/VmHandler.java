@@ -1,0 +1,236 @@
+package dev.assetmanagerd.registry.command;
+
+import static dev.assetmanagerd.registry.command.CommandType.command;
+
+import com.google.common.collect.Lists;
+import dev.assetmanagerd.log.v1.EditVm;
+import dev.assetmanagerd.log.v1.ImportVm;
+import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.log.v1.RemoveVm;
+import dev.assetmanagerd.log.v1.SnapshotRecord;
+import dev.assetmanagerd.log.v1.UndeleteVm;
+import dev.assetmanagerd.log.v1.VmChanged;
+import dev.assetmanagerd.log.v1.VmRecord;
+import dev.assetmanagerd.model.VmText;
+import dev.assetmanagerd.registry.audit.Audit;
+import dev.assetmanagerd.registry.model.EntryTime;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.DeletedRows;
+import dev.assetmanagerd.registry.table.Listing;
+import dev.assetmanagerd.registry.table.SnapshotRows;
+import dev.assetmanagerd.registry.table.VmRows;
+import dev.assetmanagerd.vm.v1.VmOptions;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/** Edits, deletes, undeletes and imports VMs. */
+final class VmHandler {
+  static final RegistryFeature<VmHandler> FEATURE =
+      new RegistryFeature<>(
+          VmHandler::new,
+          List.of(
+              command(EditVm.class, Feature.VMS, Audit.id(EditVm::getName), VmHandler::edit),
+              command(RemoveVm.class, Feature.VMS, Audit.id(RemoveVm::getName), VmHandler::remove),
+              command(
+                  UndeleteVm.class,
+                  Feature.VMS,
+                  Audit.id(UndeleteVm::getName),
+                  VmHandler::undelete),
+              command(
+                  ImportVm.class, Feature.VMS, Audit.id(ImportVm::getName), VmHandler::importVm)),
+          List.of(VmRows.TABLE, VmRows.LABELS));
+
+  private final Sql sql;
+  private final UndeleteHandler undeletes;
+
+  VmHandler(HandlerContext context) {
+    this.sql = context.sql();
+    this.undeletes = new UndeleteHandler(context);
+  }
+
+  static Outcome changed(List<String> warnings) {
+    return Outcome.newBuilder()
+        .setVmChanged(VmChanged.newBuilder().addAllWarnings(warnings))
+        .build();
+  }
+
+  static Outcome unknown(String name) {
+    return Outcomes.rejected(Rule.RULE_VM_NOT_FOUND, "name", VmText.unknown(name));
+  }
+
+  /** Why a new VM cannot have this name; null if it can. */
+  static @Nullable Outcome taken(VmRows vms, String name) {
+    if (name.isEmpty()) {
+      return Outcomes.invalid("name", "the VM has no name");
+    }
+    return vms.live(name).isPresent()
+        ? Outcomes.rejected(Rule.RULE_VM_EXISTS, "name", "the VM \"" + name + "\" exists")
+        : null;
+  }
+
+  static VmRecord.Builder create(VmRows vms, String name, VmOptions options, EntryTime time) {
+    VmRecord.Builder vm = vms.begin(name, time.wallSeconds());
+    return vm.setManaged(true)
+        .setRevision(vm.getFirstNumber())
+        .setDeletedRevision(vm.getFirstNumber())
+        .setOptions(VmOptions.newBuilder().setKeep(VmRows.DEFAULT_KEEP).mergeFrom(options));
+  }
+
+  private Outcome edit(EditVm command, EntryTime time) {
+    VmRows vms = new VmRows(sql, time);
+    String name = command.getName();
+    Outcome refusal = refusal(vms, name, command);
+    if (refusal != null) {
+      return refusal;
+    }
+    VmRecord.Builder vm = edited(vms, name, command);
+    if (command.hasTtlSeconds()) {
+      vms.renew(name, vm);
+    } else {
+      vms.put(name, vm);
+    }
+    return changed(
+        vm.getManaged()
+            ? List.of()
+            : List.of(
+                "the next \"set publish\" of this VM replaces its labels, keep and ttl; \"vm prepare\" ends that"));
+  }
+
+  static @Nullable Outcome refusal(VmRows vms, String name, EditVm edit) {
+    Optional<VmRecord> vm = vms.live(name);
+    if (vm.isEmpty()) {
+      return unknown(name);
+    }
+    if (options(vm.get(), edit).getLabelsCount() > Listing.LABELS_MAX) {
+      return Outcomes.invalid("labels", "the VM would have more than " + Listing.LABELS_MAX);
+    }
+    return vms.snapshots().kept(name).containsAll(edit.getRemoveCheckpointsList())
+        ? null
+        : Outcomes.rejected(
+            Rule.RULE_CHANGED, "remove_checkpoints", "the VM does not keep all of them");
+  }
+
+  private static VmOptions.Builder options(VmRecord vm, EditVm edit) {
+    VmOptions.Builder options = vm.getOptions().toBuilder();
+    edit.getRemoveLabelsList().forEach(options::removeLabels);
+    return options
+        .putAllLabels(edit.getLabelsMap())
+        .setKeep(edit.hasKeep() ? edit.getKeep() : options.getKeep())
+        .setTtlSeconds(edit.hasTtlSeconds() ? edit.getTtlSeconds() : options.getTtlSeconds())
+        .setMonitor(edit.hasMonitor() ? edit.getMonitor() : options.getMonitor());
+  }
+
+  /** Removes the checkpoints, and returns the record with its new options. */
+  static VmRecord.Builder edited(VmRows vms, String name, EditVm edit) {
+    VmRecord vm = vms.get(name);
+    SnapshotRows snapshots = vms.snapshots();
+    for (String id : edit.getRemoveCheckpointsList()) {
+      if (snapshots.newest(name).equals(Optional.of(id))) {
+        snapshots.setCheckpoint(id, "");
+      } else {
+        snapshots.setKept(id, false);
+      }
+    }
+    return vm.toBuilder().setOptions(options(vm, edit));
+  }
+
+  private Outcome remove(RemoveVm command, EntryTime time) {
+    VmRows vms = new VmRows(sql, time);
+    String name = command.getName();
+    Optional<VmRecord> vm = vms.live(name);
+    if (vm.isEmpty()) {
+      return unknown(name);
+    }
+    Optional<String> busy = VmRows.busy(name, vm.get());
+    if (busy.isPresent() && !command.getForce()) {
+      return Outcomes.rejected(Rule.RULE_VM_STATE, "name", busy.get());
+    }
+    vms.delete(name);
+    return changed(OwnerHandler.givenUp(vm.get()));
+  }
+
+  /** The head must come back. Older saves may be purged already. */
+  private Outcome undelete(UndeleteVm command, EntryTime time) {
+    VmRows vms = new VmRows(sql, time);
+    String name = command.getName();
+    Outcome taken = taken(vms, name);
+    if (taken != null) {
+      return taken;
+    }
+    VmRecord vm = vms.get(name);
+    SnapshotRows snapshots = vms.snapshots();
+    List<String> present = snapshots.endedWith(name);
+    Map<Long, String> saves = new TreeMap<>(Comparator.reverseOrder());
+    new TreeMap<>(vm.getDeletedSavesMap()).forEach((id, number) -> saves.put(number, id));
+    present.forEach(id -> saves.put(snapshots.find(id).orElseThrow().getNumber(), id));
+    if (saves.isEmpty()) {
+      return Outcomes.rejected(
+          Rule.RULE_VM_NOT_FOUND, "name", "no deleted VM with a save has the name \"" + name + '"');
+    }
+    List<String> warnings = new ArrayList<>();
+    for (var save : saves.entrySet()) {
+      String id = save.getValue();
+      if (present.contains(id)) {
+        snapshots.setKept(id, true);
+        continue;
+      }
+      Outcome outcome =
+          new DeletedRows(sql, time)
+              .deletion(id, 0)
+              .filter(
+                  found ->
+                      found.record().getSnapshot().getVm().equals(name)
+                          && found.record().getSnapshot().getNumber() == save.getKey())
+              .map(found -> undeletes.undelete(found, time))
+              .orElseGet(
+                  () ->
+                      Outcomes.rejected(
+                          Rule.RULE_VM_NOT_FOUND, "name", "the save \"" + id + "\" is purged"));
+      if (outcome.hasRejection() && snapshots.newest(name).isEmpty()) {
+        return outcome;
+      }
+      if (outcome.hasRejection()) {
+        warnings.add(
+            "the save \"" + id + "\" stays deleted: " + outcome.getRejection().getMessage());
+      }
+    }
+    vms.renew(name, VmRows.undeleted(vm));
+    return changed(warnings);
+  }
+
+  private Outcome importVm(ImportVm command, EntryTime time) {
+    VmRows vms = new VmRows(sql, time);
+    String name = command.getName();
+    Outcome taken = taken(vms, name);
+    if (taken != null) {
+      return taken;
+    }
+    List<String> ids = command.getSnapshotIdsList();
+    if (ids.isEmpty() || Set.copyOf(ids).size() < ids.size()) {
+      return Outcomes.invalid("snapshot_ids", "must name a snapshot, and none twice");
+    }
+    for (String id : ids) {
+      if (vms.snapshots().find(id).filter(snapshot -> snapshot.getVm().isEmpty()).isEmpty()) {
+        return Outcomes.invalid(
+            "snapshot_ids", "\"" + id + "\" is no snapshot, or belongs to a VM");
+      }
+    }
+    VmRecord.Builder vm = create(vms, name, command.getOptions(), time);
+    for (String id : Lists.reverse(ids)) {
+      SnapshotRecord snapshot = vms.snapshots().find(id).orElseThrow();
+      vms.snapshots().remove(id);
+      VmHeads.append(vms, vm, id, snapshot.toBuilder().setVm(name).build());
+    }
+    vms.renew(name, vm);
+    return changed(List.of());
+  }
+}

@@ -1,0 +1,102 @@
+package dev.assetmanagerd.registry.command;
+
+import com.google.common.collect.Iterables;
+import dev.assetmanagerd.log.v1.NewHead;
+import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.RegisterSet;
+import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.log.v1.SnapshotRecord;
+import dev.assetmanagerd.log.v1.VmRecord;
+import dev.assetmanagerd.registry.model.EntryTime;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.SnapshotRows;
+import dev.assetmanagerd.registry.table.VmRows;
+import dev.assetmanagerd.vm.v1.ReportedSave;
+import dev.assetmanagerd.vm.v1.VmOptions;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/** What the registration of a snapshot does to its VM. */
+record VmHeads(Sql sql, EntryTime time) {
+  @Nullable Outcome refusal(RegisterSet command) {
+    VmRows vms = new VmRows(sql, time);
+    String name = command.getSnapshot().getVm();
+    if (command.getHead().hasCreate()) {
+      return VmHandler.taken(vms, name);
+    }
+    if (command.hasHead()) {
+      Outcome refusal = VmHandler.refusal(vms, name, command.getHead().getEdit());
+      if (refusal != null) {
+        return refusal;
+      }
+      Optional<String> busy = VmRows.busy(name, vms.get(name));
+      if (busy.isPresent()) {
+        return Outcomes.rejected(Rule.RULE_VM_STATE, "name", busy.get());
+      }
+    }
+    return vms.snapshots()
+        .conflict(command)
+        .map(why -> Outcomes.rejected(Rule.RULE_CHANGED, "vm", why))
+        .orElse(null);
+  }
+
+  void add(String id, RegisterSet command) {
+    VmRows vms = new VmRows(sql, time);
+    SnapshotRows snapshots = vms.snapshots();
+    SnapshotRecord snapshot = command.getSnapshot();
+    String name = snapshot.getVm();
+    List<String> replaced = snapshots.replacedBy(command);
+    if (name.isEmpty() || !time.has(Feature.VMS)) {
+      replaced.forEach(old -> snapshots.setKept(old, false));
+      var unused = snapshots.append(id, snapshot, 0);
+      snapshots.applyTtl(name);
+      return;
+    }
+    VmRecord.Builder vm = changed(vms, name, command).clearDeletedSaves();
+    Iterables.concat(replaced, snapshots.endedWith(name))
+        .forEach(old -> snapshots.setKept(old, false));
+    List<ReportedSave> others =
+        vm.getPendingList().stream()
+            .filter(save -> !save.getPublication().equals(snapshot.getPublication()))
+            .toList();
+    append(vms, vm.clearPending().addAllPending(others), id, snapshot);
+    vms.renew(name, vm);
+  }
+
+  static void append(VmRows vms, VmRecord.Builder vm, String id, SnapshotRecord snapshot) {
+    vm.setRevision(vms.snapshots().append(id, snapshot, Math.max(1, vm.getRevision()) + 1))
+        .clearLast()
+        .addAllLast(vms.snapshots().names(id));
+  }
+
+  private VmRecord.Builder changed(VmRows vms, String name, RegisterSet command) {
+    NewHead head = command.getHead();
+    if (head.hasCreate()) {
+      return VmHandler.create(vms, name, head.getCreate(), time);
+    }
+    if (command.hasHead()) {
+      VmRecord.Builder vm = VmHandler.edited(vms, name, head.getEdit());
+      vms.snapshots()
+          .newest(name)
+          .filter(id -> vms.snapshots().find(id).orElseThrow().getNote().getCheckpoint().isEmpty())
+          .ifPresent(id -> vms.snapshots().setCheckpoint(id, head.getCheckpoint()));
+      return vm;
+    }
+    if (command.getClaim() != 0) {
+      return vms.get(name).toBuilder().setSaveNumber(command.getSaveNumber());
+    }
+    // Each PublishSnapshot gives all options anew.
+    return vms.find(name)
+        .filter(vm -> !vm.getDeleted())
+        .map(VmRecord::toBuilder)
+        .orElseGet(() -> vms.begin(name, time.wallSeconds()))
+        .setOptions(
+            VmOptions.newBuilder()
+                .setKeep(Math.max(1, command.getKeep()))
+                .setTtlSeconds(command.getSnapshot().getTtlMillis() / 1000)
+                .putAllLabels(command.getSet().getAsset().getLabelsMap()));
+  }
+}
