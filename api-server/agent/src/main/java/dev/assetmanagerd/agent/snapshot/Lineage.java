@@ -104,7 +104,9 @@ public record Lineage(SnapshotJournal journal) {
     return entry.getContent().getMarksList().stream()
         .flatMap(mark -> journal.find(mark).stream())
         .filter(one -> isOfSameVm(one.getSet(), entry.getSet()))
-        .map(Publication::getLost)
+        
+// A damaged one may only have been overtaken by its own descendants.
+.filter(one -> !one.getDamaged() || one.getToken().equals(entry.getToken())).map(Publication::getLost)
         .filter(why -> !why.isEmpty())
         .findFirst();
   }

@@ -312,6 +312,7 @@ final class UploadAttempt implements AutoCloseable {
           "snapshot {} is durable, but does not stay in the cache: {}", set.getId(), e.toString());
     }
     files.room.saveIndex();
+assets.offline().save();
     SnapshotDetails info = entry.getContent().getInfo();
     return entry.getContent().toBuilder()
         .clearPublication()
