@@ -23,6 +23,7 @@ import dev.assetmanagerd.cli.lease.LeaseCommands;
 import dev.assetmanagerd.cli.lease.SessionCommands;
 import dev.assetmanagerd.cli.set.SetCommands;
 import dev.assetmanagerd.cli.store.StoreCommands;
+import dev.assetmanagerd.cli.vm.VmCommands;
 import java.time.Duration;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -35,6 +36,7 @@ public final class CliCommands {
   private static final ImmutableMap<String, Class<?>> NOUNS =
       ImmutableMap.<String, Class<?>>builder()
           .put("asset", AssetCommands.class)
+          .put("vm", VmCommands.class)
           .put("set", SetCommands.class)
           .put("channel", ChannelCommands.class)
           .put("host", AgentCommands.class)

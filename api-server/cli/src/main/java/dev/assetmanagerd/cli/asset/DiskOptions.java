@@ -36,9 +36,9 @@ public final class DiskOptions {
       description = "Each VM's copy of this file is extended to this size.")
   private List<Sized> extended = new ArrayList<>();
 
-  record Sized(String name, long bytes) {}
+  public record Sized(String name, long bytes) {}
 
-  static final class Sizes implements ITypeConverter<Sized> {
+  public static final class Sizes implements ITypeConverter<Sized> {
     @Override
     public Sized convert(String text) {
       int equals = text.lastIndexOf('=');
@@ -50,7 +50,7 @@ public final class DiskOptions {
     }
   }
 
-  List<Disk> all() {
+  public List<Disk> all() {
     Map<String, Disk> all = new LinkedHashMap<>();
     shared.forEach(name -> add(all, name, Disk.newBuilder().setShared(true)));
     empty.forEach(disk -> add(all, disk.name(), Disk.newBuilder().setEmptyBytes(disk.bytes())));

@@ -84,13 +84,7 @@ final class PrepareCommand extends ChangeCommand {
       description = "The monitor and its version, for a set that requires one.")
   private String monitor = "";
 
-  @Option(
-      names = "--owner",
-      paramLabel = "UID:GID",
-      description =
-          "The VM's user, which gets the writable files. Default: what the host configures.")
-  private String owner = "";
-
+  @Mixin private OwnerOption owner = new OwnerOption();
   @Mixin private DiskOptions disks = new DiskOptions();
   @Mixin private SettingsOptions settings = new SettingsOptions();
   @Mixin private LeaseCommands.SessionOption session = new LeaseCommands.SessionOption();
@@ -103,10 +97,7 @@ final class PrepareCommand extends ChangeCommand {
 
   @Override
   protected int run(NodeClient client) {
-    if (!owner.matches("(\\d+:\\d+)?")) {
-      throw CallFailedException.invalid(
-          "--owner", owner, "must be UID:GID in numbers, such as 1000:1000");
-    }
+    owner.check();
     for (String name : fileNames) {
       if (!name.matches("[ -~&&[^,]]+")) {
         throw new CallFailedException(
@@ -174,13 +165,11 @@ final class PrepareCommand extends ChangeCommand {
   }
 
   private Channel withHeaders(Channel channel) {
-    Channel with = session.in(channel);
+    Channel with = owner.in(session.in(channel));
     if (!fileNames.isEmpty()) {
       with = NodeClient.withHeader(with, "assetmanager-target-names", String.join(",", fileNames));
     }
-    if (!owner.isEmpty()) {
-      with = NodeClient.withHeader(with, "assetmanager-owner", owner);
-    }
+
     if (leaseTtl != null) {
       with =
           NodeClient.withHeader(

@@ -25,7 +25,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 
 /** Options that give one VM its own settings, with the names that "docker run" has. */
-final class SettingsOptions {
+public final class SettingsOptions {
   private static final int MAX_FILE_BYTES = 2 << 20;
 
   @Option(
@@ -92,7 +92,7 @@ final class SettingsOptions {
   }
 
   /** Empty if no option is given. */
-  Optional<VmSettings> settings() {
+  public Optional<VmSettings> settings() {
     VmSettings.Builder settings =
         VmSettings.newBuilder()
             .addAllCommand(command)

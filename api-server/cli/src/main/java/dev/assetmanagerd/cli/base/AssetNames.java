@@ -89,6 +89,13 @@ public final class AssetNames {
     return others;
   }
 
+  /** Replaces {@code name:NAME} or a short id by the whole id. Other text stays. */
+  public static String resolve(String typed, NodeClient client, PrintWriter err) {
+    return typed.startsWith(PREFIX)
+        ? idOf(typed.substring(PREFIX.length()), false, client, err)
+        : ShortIds.whole(typed, client);
+  }
+
   /** The id of the one asset with this name. If there are several, it prints them and fails. */
   public static String idOf(String name, boolean deleted, NodeClient client, PrintWriter err) {
     if (name.isEmpty()) {

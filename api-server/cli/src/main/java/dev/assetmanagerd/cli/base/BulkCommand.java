@@ -35,7 +35,7 @@ public abstract class BulkCommand extends ChangeCommand {
   public static final class Consent {
     @Option(
         names = {"-y", "--yes"},
-        description = "Does not ask before it changes the selected assets.")
+        description = "Does not ask before it changes what is selected.")
     private boolean given;
 
     public boolean isGiven() {

@@ -7,6 +7,7 @@ import com.google.protobuf.Message;
 import com.google.protobuf.util.JsonFormat;
 import java.io.PrintWriter;
 import java.time.Duration;
+import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
@@ -122,6 +123,10 @@ public abstract class PrintingCommand implements Callable<Integer> {
     } catch (InvalidProtocolBufferException e) {
       throw new IllegalStateException("only messages with an Any can fail to print", e);
     }
+  }
+
+  protected final void warn(List<String> warnings) {
+    warnings.forEach(text -> err().println("warning: " + Table.shown(text)));
   }
 
   protected final PrintWriter out() {

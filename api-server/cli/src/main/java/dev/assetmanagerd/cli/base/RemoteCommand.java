@@ -12,6 +12,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -49,6 +50,11 @@ public abstract class RemoteCommand extends PrintingCommand {
   /** How long the command may take without {@code --timeout}. */
   public Duration defaultTimeout() {
     return Duration.ofSeconds(30);
+  }
+
+  /** The value of {@code --timeout}, if it is given. */
+  protected final Optional<Duration> givenTimeout() {
+    return Optional.ofNullable(timeout);
   }
 
   @Override

@@ -13,6 +13,8 @@ import dev.assetmanagerd.lease.v1.ListLeasesRequest;
 import dev.assetmanagerd.lease.v1.ListSessionsRequest;
 import dev.assetmanagerd.search.v1.FindAssetsRequest;
 import dev.assetmanagerd.search.v1.FindAssetsRequest.Sort;
+import dev.assetmanagerd.vm.v1.ListVmsRequest;
+import dev.assetmanagerd.vm.v1.VmServiceGrpc;
 import java.io.PrintWriter;
 import java.io.Writer;
 import java.time.Duration;
@@ -80,7 +82,7 @@ final class Candidates extends RemoteCommand {
           .forEach(channel -> found.add(channel.getName()));
     }
     switch (label) {
-      case "ID|CHANNEL", "ASSET-ID", "ANY-ID" ->
+      case "ID|CHANNEL", "SET|CHANNEL", "ASSET-ID", "ANY-ID" ->
           AssetNames.find(
                   client, FindAssetsRequest.newBuilder().setPageSize(MOST).setIdPrefix(typed))
               .getAssetsList()
@@ -89,6 +91,17 @@ final class Candidates extends RemoteCommand {
           found.addAll(names(client, typed, label.equals(DELETED_NAME)));
       case AssetNames.DELETED ->
           AssetNames.deletions(client).forEach(each -> found.add(each.getAsset().getId()));
+      case "VM", "DELETED-VM" ->
+          client
+              .read(
+                  VmServiceGrpc.getListVmsMethod(),
+                  ListVmsRequest.newBuilder()
+                      .setSearch(typed)
+                      .setDeleted(!label.equals("VM"))
+                      .setPageSize(MOST)
+                      .build())
+              .getVmsList()
+              .forEach(vm -> found.add(vm.getName()));
       case "LEASE-ID" ->
           client
               .read(

@@ -16,6 +16,7 @@ final class CommandGroups {
       ImmutableListMultimap.<String, String>builder()
           .putAll(
               "Images and VMs",
+              "vm",
               "asset",
               "channel",
               "set",

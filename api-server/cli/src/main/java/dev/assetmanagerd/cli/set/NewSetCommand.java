@@ -59,7 +59,7 @@ abstract class NewSetCommand extends ChangeCommand {
     Manifest.Builder manifest = Manifest.newBuilder();
     for (Variant variant : variants(client)) {
       Map<String, String> requires = new TreeMap<>(variant.getRequiresMap());
-      requires.putAll(set.requires());
+      requires.putAll(set.requires.all());
       requires.values().removeIf(String::isEmpty);
       manifest
           .addVariantsBuilder()

@@ -51,31 +51,7 @@ final class PublishCommand extends ChangeCommand {
           "The VM's last snapshot, or else its set. Only a directory that this agent has not prepared needs it.")
   private String parent = "";
 
-  @Option(
-      names = "--shared",
-      paramLabel = "NAME",
-      description =
-          "All VMs of a host get this file as one, read-only. May be given several times.")
-  private List<String> shared = new ArrayList<>();
-
-  @Option(
-      names = "--diff",
-      paramLabel = "NAME",
-      description = "Holes in this file stand for the parent's bytes. May be given several times.")
-  private List<String> diffs = new ArrayList<>();
-
-  @Option(
-      names = "--full",
-      paramLabel = "NAME",
-      description =
-          "This file is whole, although it has holes like a diff, or has shrunk. May be given several times.")
-  private List<String> full = new ArrayList<>();
-
-  @Option(
-      names = "--omit",
-      paramLabel = "NAME",
-      description = "Leaves out a prepared file on purpose. May be given several times.")
-  private List<String> omit = new ArrayList<>();
+  @Mixin private FileOptions marks = new FileOptions();
 
   @Option(names = "--packed", description = "Stores only the changed pages, compressed.")
   private boolean packed;
@@ -128,7 +104,7 @@ final class PublishCommand extends ChangeCommand {
   @Override
   protected int run(NodeClient client) {
     var response = change(client, SetServiceGrpc.getPublishSnapshotMethod(), request());
-    response.getWarningsList().forEach(text -> err().println("warning: " + Table.shown(text)));
+    warn(response.getWarningsList());
     if (!noWait) {
       if (forPeople()) {
         err().println("the VM may go on; waiting until " + response.getId() + " is durable");
@@ -148,28 +124,13 @@ final class PublishCommand extends ChangeCommand {
             .setDirectory(directory.toAbsolutePath().normalize().toString())
             .setParent(parent)
             .setPacked(packed)
-            .addAllOmit(omit)
+            .addAllFiles(marks.applyTo(files))
+            .addAllOmit(marks.omitted())
             .setId(set.id)
             .setName(set.name)
             .putAllLabels(Values.Label.map(set.labels))
             .setMonitor(monitor)
-            .putAllRequires(set.requires());
-    List<String> names = new ArrayList<>();
-    for (String file : files) {
-      String[] parts = file.split("=", 2);
-      require(!file.endsWith("="), "\"%s\" is not NAME or NAME=SOURCE", file);
-      names.add(parts[0]);
-      request
-          .addFilesBuilder()
-          .setName(parts[0])
-          .setSource(parts[parts.length - 1])
-          .setShared(shared.contains(parts[0]))
-          .setFull(full.contains(parts[0]))
-          .setDiff(diffs.contains(parts[0]));
-    }
-    require(names.containsAll(shared), "--shared: %s must be among the files %s", shared, names);
-    require(names.containsAll(diffs), "--diff: %s must be among the files %s", diffs, names);
-    require(names.containsAll(full), "--full: %s must be among the files %s", full, names);
+            .putAllRequires(set.requires.all());
     require(vm != null || (keep == null && ttl == null), "--keep and --ttl need --vm");
     require(keep == null || keep > 0, "--keep: must be 1 or more");
     if (vm != null) {

@@ -6,10 +6,8 @@ import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.GetAssetRequest;
 import dev.assetmanagerd.cli.base.AssetNames;
 import dev.assetmanagerd.cli.base.RemoteCommand;
-import dev.assetmanagerd.cli.base.ShortIds;
 import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.cli.base.Values;
-import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.manifest.SetContent;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
@@ -20,9 +18,8 @@ import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.set.v1.Variant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import java.util.TreeMap;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -65,26 +62,7 @@ public final class SetCommands {
         description = "A label. May be given several times.")
     List<Values.Label> labels = new ArrayList<>();
 
-    @Option(
-        names = "--require",
-        paramLabel = "KEY=VALUE",
-        description =
-            "What a host must have: arch, cpu_vendor, cpu_model, monitor or label.KEY. An empty value removes a requirement. May be given several times.")
-    private List<String> requires = new ArrayList<>();
-
-    Map<String, String> requires() {
-      Map<String, String> all = new TreeMap<>();
-      for (String text : requires) {
-        String[] parts = text.split("=", -1);
-        if (parts.length < 2
-            || text.matches(".*,.*=.*")
-            || all.put(parts[0].strip(), text.substring(parts[0].length() + 1).strip()) != null) {
-          throw CallFailedException.invalid(
-              "--require", text, "must be one KEY=VALUE, with a key of its own");
-        }
-      }
-      return all;
-    }
+    @Mixin RequireOption requires = new RequireOption();
   }
 
   @Command(
@@ -113,15 +91,12 @@ public final class SetCommands {
       for (String member : members) {
         String[] parts = member.split("=", 2);
         require(parts.length == 2 && !parts[1].isEmpty(), "\"%s\" is not NAME=ID|CHANNEL", member);
-        variant.addFilesBuilder().setName(parts[0]).setAssetId(idOf(parts[1], client));
+        variant
+            .addFilesBuilder()
+            .setName(parts[0])
+            .setAssetId(AssetNames.resolve(parts[1], client, err()));
       }
       return List.of(variant.build());
-    }
-
-    private String idOf(String typed, NodeClient client) {
-      return typed.startsWith(AssetNames.PREFIX)
-          ? AssetNames.idOf(typed.substring(AssetNames.PREFIX.length()), false, client, err())
-          : ShortIds.whole(typed, client);
     }
 
     @Override

@@ -1,0 +1,77 @@
+package dev.assetmanagerd.cli.set;
+
+import dev.assetmanagerd.set.v1.SnapshotFile;
+import java.util.ArrayList;
+import java.util.List;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Spec;
+
+/** Options that describe the files of a paused VM. */
+public final class FileOptions {
+  @Spec(Spec.Target.MIXEE)
+  private CommandSpec command = CommandSpec.create();
+
+  @Option(
+      names = "--shared",
+      paramLabel = "NAME",
+      description =
+          "All VMs of a host get this file as one, read-only. May be given several times.")
+  private List<String> shared = new ArrayList<>();
+
+  @Option(
+      names = "--diff",
+      paramLabel = "NAME",
+      description = "Holes in this file stand for the parent's bytes. May be given several times.")
+  private List<String> diffs = new ArrayList<>();
+
+  @Option(
+      names = "--full",
+      paramLabel = "NAME",
+      description =
+          "This file is whole, although it has holes like a diff, or has shrunk. May be given several times.")
+  private List<String> full = new ArrayList<>();
+
+  @Option(
+      names = "--omit",
+      paramLabel = "NAME",
+      description = "Leaves out a prepared file on purpose. May be given several times.")
+  private List<String> omit = new ArrayList<>();
+
+  public List<String> omitted() {
+    return omit;
+  }
+
+  /** Takes arguments of the form NAME or NAME=SOURCE. */
+  public List<SnapshotFile> applyTo(List<String> arguments) {
+    List<SnapshotFile> files = new ArrayList<>();
+    for (String file : arguments) {
+      if (file.endsWith("=")) {
+        throw new ParameterException(
+            command.commandLine(), '"' + file + "\" is not NAME or NAME=SOURCE");
+      }
+      String[] parts = file.split("=", 2);
+      files.add(
+          SnapshotFile.newBuilder()
+              .setName(parts[0])
+              .setSource(parts[parts.length - 1])
+              .setShared(shared.contains(parts[0]))
+              .setFull(full.contains(parts[0]))
+              .setDiff(diffs.contains(parts[0]))
+              .build());
+    }
+    List<String> names = files.stream().map(SnapshotFile::getName).toList();
+    requireAmong(names, "--shared", shared);
+    requireAmong(names, "--diff", diffs);
+    requireAmong(names, "--full", full);
+    return files;
+  }
+
+  private void requireAmong(List<String> names, String option, List<String> marked) {
+    if (!names.containsAll(marked)) {
+      throw new ParameterException(
+          command.commandLine(), option + ": " + marked + " must be among the files " + names);
+    }
+  }
+}

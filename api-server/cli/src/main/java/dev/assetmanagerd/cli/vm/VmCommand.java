@@ -1,0 +1,27 @@
+package dev.assetmanagerd.cli.vm;
+
+import dev.assetmanagerd.cli.base.ChangeCommand;
+import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.vm.v1.VmResponse;
+import io.grpc.MethodDescriptor;
+import java.nio.file.Path;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** A command that changes one VM, and prints it. */
+abstract class VmCommand extends ChangeCommand {
+  final <Q> int changeAndPrint(
+      NodeClient client, MethodDescriptor<Q, VmResponse> method, Q request) {
+    return printVm(changeOnce(client, NodeClient.unary(method, request)));
+  }
+
+  final int printVm(VmResponse response) {
+    warn(response.getWarningsList());
+    return print(response, VmTables.of(List.of(response.getVm())));
+  }
+
+  /** Returns a directory as an agent needs it; empty for none. */
+  static String absolute(@Nullable Path directory) {
+    return directory == null ? "" : directory.toAbsolutePath().normalize().toString();
+  }
+}

@@ -1,0 +1,276 @@
+package dev.assetmanagerd.cli.vm;
+
+import dev.assetmanagerd.cli.asset.DiskOptions;
+import dev.assetmanagerd.cli.base.AssetNames;
+import dev.assetmanagerd.cli.base.PagedCommand;
+import dev.assetmanagerd.cli.base.RemoteCommand;
+import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.cli.set.RequireOption;
+import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.vm.v1.CreateVmRequest;
+import dev.assetmanagerd.vm.v1.GetVmRequest;
+import dev.assetmanagerd.vm.v1.ListVmsRequest;
+import dev.assetmanagerd.vm.v1.RestoreVmRequest;
+import dev.assetmanagerd.vm.v1.UndeleteVmRequest;
+import dev.assetmanagerd.vm.v1.UpdateVmRequest;
+import dev.assetmanagerd.vm.v1.VmResponse;
+import dev.assetmanagerd.vm.v1.VmServiceGrpc;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code vm}. */
+@Command(
+    name = "vm",
+    mixinStandardHelpOptions = true,
+    description = "Creates VMs, places their files on a host, and saves them.",
+    subcommands = {
+      VmCommands.CreateCommand.class,
+      OwnerCommands.PrepareCommand.class,
+      OwnerCommands.SaveCommand.class,
+      OwnerCommands.WaitCommand.class,
+      OwnerCommands.ReleaseCommand.class,
+      VmCommands.RestoreCommand.class,
+      VmCommands.UpdateCommand.class,
+      VmCommands.ListCommand.class,
+      VmCommands.GetCommand.class,
+      VmDeleteCommand.class,
+      VmCommands.UndeleteCommand.class
+    })
+public final class VmCommands {
+  static VmResponse get(NodeClient client, String name) {
+    return client.read(
+        VmServiceGrpc.getGetVmMethod(), GetVmRequest.newBuilder().setName(name).build());
+  }
+
+  /** Options for the record of a VM. */
+  static final class RecordOptions {
+    @Option(
+        names = "--label",
+        paramLabel = "KEY=VALUE",
+        description = "A label. May be given several times.")
+    private List<Values.Label> labels = new ArrayList<>();
+
+    @Option(
+        names = "--keep",
+        paramLabel = "N",
+        description = "How many saves stay beside the checkpoints. A new VM keeps 2.")
+    private @Nullable Integer keep;
+
+    @Option(
+        names = "--ttl",
+        paramLabel = "DURATION",
+        description =
+            "Deletes the VM after this long without an owner. 0s: never, as for a new VM.")
+    private @Nullable Duration ttl;
+
+    @Option(names = "--monitor", paramLabel = "TEXT", description = "The monitor and its version.")
+    private @Nullable String monitor;
+  }
+
+  @Command(
+      name = "create",
+      description = "Makes a VM of a set, of another VM, or of a directory. It copies no bytes.")
+  static final class CreateCommand extends VmCommand {
+    @Parameters(index = "0", paramLabel = "NAME", description = "Its name.")
+    private String name = "";
+
+    @Option(
+        names = "--from",
+        paramLabel = "SET|CHANNEL",
+        description = "A set or a snapshot, or vm:OTHER for a fork.")
+    private String from = "";
+
+    @Option(
+        names = "--checkpoint",
+        paramLabel = "TEXT",
+        description = "With vm:OTHER, one of its checkpoints. Default: its last save.")
+    private String checkpoint = "";
+
+    @Option(
+        names = "--directory",
+        paramLabel = "DIR",
+        description =
+            "In place of --from, at an agent: a directory in which it has prepared a set. That becomes the owner.")
+    private @Nullable Path directory;
+
+    @Mixin private RecordOptions options = new RecordOptions();
+    @Mixin private RequireOption requires = new RequireOption();
+
+    @Override
+    protected int run(NodeClient client) {
+      require(from.isEmpty() != (directory == null), "give either --from or --directory");
+      require(options.keep == null || options.keep > 0, "--keep: must be 1 or more");
+      var request =
+          CreateVmRequest.newBuilder()
+              .setName(name)
+              .setFrom(AssetNames.resolve(from, client, err()))
+              .setCheckpoint(checkpoint)
+              .setDirectory(absolute(directory))
+              .putAllLabels(Values.Label.map(options.labels))
+              .setTtlSeconds(seconds("--ttl", options.ttl))
+              .putAllRequires(requires.all());
+      Optional.ofNullable(options.keep).ifPresent(request::setKeep);
+      Optional.ofNullable(options.monitor).ifPresent(request::setMonitor);
+      return changeAndPrint(client, VmServiceGrpc.getCreateVmMethod(), request.build());
+    }
+  }
+
+  @Command(
+      name = "restore",
+      description = "Takes a free VM back to an earlier save. Its last save stays as a checkpoint.")
+  static final class RestoreCommand extends VmCommand {
+    @Parameters(index = "0", paramLabel = "VM", description = "Its name.")
+    private String name = "";
+
+    @Parameters(
+        index = "1",
+        paramLabel = "CHECKPOINT",
+        description = "Its text, or the id of a save in \"vm get\".")
+    private String checkpoint = "";
+
+    @Override
+    protected int run(NodeClient client) {
+      var request = RestoreVmRequest.newBuilder().setName(name).setCheckpoint(checkpoint);
+      return changeAndPrint(client, VmServiceGrpc.getRestoreVmMethod(), request.build());
+    }
+  }
+
+  @Command(
+      name = "update",
+      description = {
+        "Changes what the options name, and nothing else.",
+        "--image and --grow need a free VM. It boots next, and its last save stays as a checkpoint."
+      })
+  static final class UpdateCommand extends VmCommand {
+    @Parameters(index = "0", paramLabel = "VM", description = "Its name.")
+    private String name = "";
+
+    @Mixin private RecordOptions options = new RecordOptions();
+
+    @Option(
+        names = "--remove-label",
+        paramLabel = "KEY",
+        description = "May be given several times.")
+    private List<String> removedLabels = new ArrayList<>();
+
+    @Option(
+        names = "--remove-checkpoint",
+        paramLabel = "TEXT",
+        description = "Deletes the checkpoint with this text or id. May be given several times.")
+    private List<String> removedCheckpoints = new ArrayList<>();
+
+    @Option(
+        names = "--image",
+        paramLabel = "SET|CHANNEL",
+        description = "The VM gets the files of this set, and keeps its volumes and settings.")
+    private @Nullable String image;
+
+    @Option(
+        names = "--grow",
+        paramLabel = "DISK=SIZE",
+        converter = DiskOptions.Sizes.class,
+        description = "Enlarges a disk to this size. May be given several times.")
+    private List<DiskOptions.Sized> grown = new ArrayList<>();
+
+    @Override
+    protected int run(NodeClient client) {
+      var request =
+          UpdateVmRequest.newBuilder()
+              .putAllLabels(Values.Label.map(options.labels))
+              .addAllRemoveLabels(removedLabels)
+              .addAllRemoveCheckpoints(removedCheckpoints);
+      Optional.ofNullable(options.keep).ifPresent(request::setKeep);
+      Optional.ofNullable(options.monitor).ifPresent(request::setMonitor);
+      if (options.ttl != null) {
+        request.setTtlSeconds(seconds("--ttl", options.ttl));
+      }
+      if (image != null) {
+        require(!image.isEmpty(), "--image: must not be empty");
+        request.setImage(AssetNames.resolve(image, client, err()));
+      }
+      grown.forEach(disk -> request.putDiskBytes(disk.name(), disk.bytes()));
+      require(request.getDiskBytesCount() == grown.size(), "--grow: a disk is given twice");
+      require(!request.getAllFields().isEmpty(), "give an option that says what to change");
+      return changeAndPrint(
+          client, VmServiceGrpc.getUpdateVmMethod(), request.setName(name).build());
+    }
+  }
+
+  @Command(
+      name = "list",
+      description =
+          "Lists VMs by name. Stored bytes that several sets share count for one of them.")
+  static final class ListCommand extends PagedCommand {
+    @Parameters(arity = "0..1", paramLabel = "TEXT", description = "A part of the name.")
+    private String search = "";
+
+    @Option(
+        names = "--label",
+        paramLabel = "KEY=VALUE",
+        description = "Only VMs with this label. May be given several times; all must match.")
+    private List<Values.Label> labels = new ArrayList<>();
+
+    @Option(names = "--deleted", description = "Lists the deleted and expired VMs instead.")
+    private boolean deleted;
+
+    @Option(names = "--pending", description = "Only VMs with saves that are not durable.")
+    private boolean pending;
+
+    @Override
+    protected Page page(NodeClient client, int size, String token) {
+      var request =
+          ListVmsRequest.newBuilder()
+              .setSearch(search)
+              .putAllLabels(Values.Label.map(labels))
+              .setDeleted(deleted)
+              .setPending(pending)
+              .setPageSize(size)
+              .setPageToken(token);
+      require(request.getLabelsCount() == labels.size(), "--label: a key is given twice");
+      var page = client.read(VmServiceGrpc.getListVmsMethod(), request.build());
+      warn(page.getWarningsList());
+      return new Page(
+          "vms", page.getVmsList(), VmTables.of(page.getVmsList()), page.getNextPageToken());
+    }
+  }
+
+  @Command(name = "get", description = "Shows a VM and its saves, the last one first.")
+  static final class GetCommand extends RemoteCommand {
+    @Parameters(index = "0", paramLabel = "VM", description = "Its name.")
+    private String name = "";
+
+    @Override
+    protected int run(NodeClient client) {
+      VmResponse response = get(client, name);
+      warn(response.getWarningsList());
+      if (!forPeople()) {
+        return print(response, VmTables.of(List.of(response.getVm())));
+      }
+      print(VmTables.details(response.getVm()), false);
+      out().println();
+      return print(response, VmTables.saves(response.getVm()));
+    }
+  }
+
+  @Command(
+      name = "undelete",
+      description = "Brings back a deleted or expired VM, unless its name was used again.")
+  static final class UndeleteCommand extends VmCommand {
+    @Parameters(index = "0", paramLabel = "DELETED-VM", description = "Its name.")
+    private String name = "";
+
+    @Override
+    protected int run(NodeClient client) {
+      var request = UndeleteVmRequest.newBuilder().setName(name);
+      return changeAndPrint(client, VmServiceGrpc.getUndeleteVmMethod(), request.build());
+    }
+  }
+}

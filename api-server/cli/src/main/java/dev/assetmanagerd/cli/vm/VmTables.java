@@ -1,0 +1,103 @@
+package dev.assetmanagerd.cli.vm;
+
+import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.model.VmText;
+import dev.assetmanagerd.vm.v1.PendingSave;
+import dev.assetmanagerd.vm.v1.Save;
+import dev.assetmanagerd.vm.v1.Vm;
+import dev.assetmanagerd.vm.v1.VmOptions;
+import java.time.Clock;
+import java.time.Duration;
+import java.util.List;
+
+/** Shows VMs and their saves. */
+final class VmTables {
+  private VmTables() {}
+
+  static Table of(List<Vm> vms) {
+    Table table =
+        new Table(
+                "NAME",
+                "STATE",
+                "OWNER",
+                "SAVED",
+                "PENDING",
+                "EXPIRES",
+                "STORED",
+                "DIRECTORY",
+                "LABELS")
+            .wideOnly("DIRECTORY", "LABELS")
+            .cut("OWNER");
+    for (Vm vm : vms) {
+      long saved = vm.getHead().getCreatedAt();
+      long lost = vm.getPendingList().stream().filter(PendingSave::getLost).count();
+      table.add(
+          vm.getName(),
+          vm.getState() + (vm.getHead().getDamaged() ? ", damaged" : ""),
+          vm.getOwner().getHost(),
+          vm.hasHead() ? new Table.Worded(Table.age(saved), Table.time(saved)) : "",
+          new Table.Worded(
+              vm.getPendingCount() + (lost > 0 ? " (" + lost + " lost)" : ""),
+              String.valueOf(vm.getPendingCount())),
+          expiry(vm),
+          size(vm.getStoredBytes()),
+          vm.getOwner().getDirectory(),
+          Table.labels(vm.getOptions().getLabelsMap()));
+    }
+    return table;
+  }
+
+  private static Object expiry(Vm vm) {
+    long left = vm.getExpiresAt() - Clock.systemUTC().instant().getEpochSecond();
+    return vm.getExpiresAt() == 0 || vm.getState().equals("deleted")
+        ? ""
+        : new Table.Worded(
+            "in " + Table.span(Duration.ofSeconds(left)), Table.time(vm.getExpiresAt()));
+  }
+
+  private static Table.Worded size(long bytes) {
+    return new Table.Worded(Table.size(bytes), String.valueOf(bytes));
+  }
+
+  static Table details(Vm vm) {
+    VmOptions options = vm.getOptions();
+    Table table = new Table("FIELD", "VALUE");
+    table.add("name", vm.getName());
+    table.add("state", vm.getState());
+    table.add("owner", vm.hasOwner() ? VmText.owner(vm.getOwner()) : "");
+    table.add("created", Table.time(vm.getCreatedAt()));
+    table.add("labels", Table.labels(options.getLabelsMap()));
+    table.add("keep", options.getKeep());
+    table.add(
+        "ttl",
+        options.getTtlSeconds() == 0
+            ? ""
+            : Table.span(Duration.ofSeconds(options.getTtlSeconds())));
+    table.add("expires", expiry(vm));
+    table.add("monitor", options.getMonitor());
+    table.add("requires", Table.labels(options.getRequiresMap()));
+    table.add("stored", size(vm.getStoredBytes()));
+    for (PendingSave save : vm.getPendingList()) {
+      table.add(
+          save.getLost() ? "lost" : "pending",
+          VmText.pending(save) + (save.getProblem().isEmpty() ? "" : ": " + save.getProblem()));
+    }
+    return table;
+  }
+
+  /** Ids stay whole, because they stand in the place of a checkpoint's text. */
+  static Table saves(Vm vm) {
+    Table table =
+        new Table("SAVE", "AGE", "ACTION", "FULL", "STORED", "CHECKPOINT").wideOnly("FULL");
+    for (Save save : vm.getSavesList()) {
+      table.add(
+          save.getId(),
+          Table.age(save.getCreatedAt()),
+          save.getDamaged() ? "damaged" : save.getResume() ? "resume" : "boot",
+          size(save.getFullBytes()),
+          size(save.getStoredBytes()),
+          save.getCheckpoint());
+    }
+    return table;
+  }
+}
