@@ -3,6 +3,7 @@ package dev.assetmanagerd.server;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
+import com.google.common.collect.Iterables;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.rootfs.Ext4Writer;
 import dev.assetmanagerd.s3server.ScratchFileSystem;
@@ -10,9 +11,12 @@ import java.io.IOException;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** A caller's mistake never costs a VM its last good snapshot. */
 @Tag("slow")
@@ -98,6 +102,21 @@ class MistakenPausesTest extends SnapshotFixture {
     dirty(agent, memory, 1);
     assertThat(store(agent, "back3", "'omit': ['disk'], " + DIFF)).contains("prepared here again");
     assertThat(resume(agent, "back3")).isEqualTo(memory);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void resumeDoesNotTakeABadBitFromTheCache(boolean restart) throws Exception {
+    String name = "bit-" + restart;
+    TestAgent agent = agent(name);
+    store(agent, name, save(agent, name, 1));
+    Path file =
+        Iterables.getOnlyElement(TestNode.filesOfSize(agent.directory.resolve("cache"), MIB));
+    FileTime modified = Files.getLastModifiedTime(file);
+    assertThat(file.toFile().setWritable(true)).isTrue();
+    write(file, PAGE, new byte[8]);
+    Files.setLastModifiedTime(file, modified);
+    assertThat(resume(restart ? agent.start() : agent, "vm:" + name)).isEqualTo(memoryAt(1));
   }
 
   @Test

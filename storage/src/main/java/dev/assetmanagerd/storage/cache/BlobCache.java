@@ -296,6 +296,18 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     }
   }
 
+  @Override
+  public void glance(Sha256 digest) throws IOException {
+    Optional<CacheEntry> there = contents.hold(digest, true);
+    if (there.isPresent()) {
+      try {
+        verifier.glance(there.get());
+      } finally {
+        contents.release(there.get());
+      }
+    }
+  }
+
   /** Result of verifying a file again. */
   public enum Recheck {
     /** It has the bytes of its digest. */

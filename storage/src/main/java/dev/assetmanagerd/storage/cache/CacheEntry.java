@@ -1,6 +1,8 @@
 package dev.assetmanagerd.storage.cache;
 
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.file.SparseCrc;
+import java.util.OptionalInt;
 
 /** A file of a cache. Its {@link CacheContents} guards the fields that change. */
 final class CacheEntry {
@@ -21,6 +23,12 @@ final class CacheEntry {
 
   /** What it was verified by; empty for its SHA-256. */
   volatile String sparseDigest = "";
+
+  /** The {@link SparseCrc} of its verified bytes, if that is known. */
+  volatile OptionalInt crc = OptionalInt.empty();
+
+  /** Before this time, a glance trusts the last one. This entry's own lock guards it. */
+  long nextGlanceNanos = System.nanoTime();
 
   long lastUseMillis;
 

@@ -3,11 +3,13 @@ package dev.assetmanagerd.storage.cache;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.file.SparseCrc;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.OptionalInt;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
 
@@ -102,6 +104,7 @@ public final class CacheRoom implements AutoCloseable {
    */
   public synchronized LocalBlob adopt(Path file, Sha256 name, String sparseDigest, boolean secret)
       throws IOException {
+    int crc = SparseCrc.of(file);
     Path link = files.newPartial();
     Files.delete(link);
     Reservation none = contents.exchange(List.of(), 0);
@@ -114,6 +117,7 @@ public final class CacheRoom implements AutoCloseable {
       DurableFiles.discard(link);
       throw e;
     }
+    entry.crc = OptionalInt.of(crc);
     resize(Math.max(0, bytes() - entry.usedBytes));
     return holder.apply(entry);
   }

@@ -58,6 +58,12 @@ public interface LocalBlobs {
    */
   boolean verify(Sha256 digest) throws IOException;
 
+  /**
+   * Like {@link #verify}, but quick enough for a VM to wait: it compares a CRC if it has one, and
+   * skips a large file that it has just read.
+   */
+  void glance(Sha256 digest) throws IOException;
+
   /** Whether the blob was here at the last check. Makes no I/O, and does not count as a use. */
   boolean has(Sha256 digest);
 

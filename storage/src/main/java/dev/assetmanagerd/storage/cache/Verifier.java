@@ -2,6 +2,7 @@ package dev.assetmanagerd.storage.cache;
 
 import dev.assetmanagerd.storage.cache.BlobCache.Recheck;
 import dev.assetmanagerd.storage.file.ByteSink;
+import dev.assetmanagerd.storage.file.SparseCrc;
 import dev.assetmanagerd.storage.file.SparseReader;
 import dev.assetmanagerd.storage.stream.Digests;
 import java.io.IOException;
@@ -9,6 +10,8 @@ import java.nio.channels.ClosedByInterruptException;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.util.Locale;
+import java.util.OptionalInt;
+import java.util.concurrent.TimeUnit;
 import java.util.function.LongConsumer;
 
 /**
@@ -16,6 +19,9 @@ import java.util.function.LongConsumer;
  * again. Thread-safe.
  */
 final class Verifier {
+  /** Limits what the clones of one snapshot spend on reading it again. */
+  private static final long GLANCE_BYTES_PER_SECOND = 16 << 20;
+
   private final CacheFiles files;
   private final CacheContents contents;
 
@@ -54,6 +60,30 @@ final class Verifier {
       problem = "cannot be read (" + e + ")";
     }
     return contents.quarantine(entry, problem) ? Recheck.WRONG : Recheck.GONE;
+  }
+
+  /** See {@link LocalBlobs#glance}. */
+  void glance(CacheEntry entry) throws IOException {
+    synchronized (entry) {
+      if (System.nanoTime() - entry.nextGlanceNanos < 0) {
+        return;
+      }
+      OptionalInt crc = crcOf(entry);
+      if ((crc.isPresent() && crc.equals(entry.crc))
+          || verify(entry, bytes -> {}) == Recheck.RIGHT) {
+        entry.crc = crc;
+        entry.nextGlanceNanos =
+            System.nanoTime() + TimeUnit.SECONDS.toNanos(entry.usedBytes / GLANCE_BYTES_PER_SECOND);
+      }
+    }
+  }
+
+  private OptionalInt crcOf(CacheEntry entry) {
+    try {
+      return OptionalInt.of(SparseCrc.of(files.path(entry.digest)));
+    } catch (IOException e) {
+      return OptionalInt.empty(); // the verification finds out why
+    }
   }
 
   private boolean hasItsBytes(CacheEntry entry, String sparseDigest, LongConsumer pace)

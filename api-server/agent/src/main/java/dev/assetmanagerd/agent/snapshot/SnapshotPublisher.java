@@ -22,6 +22,7 @@ import dev.assetmanagerd.manifest.HostFacts;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SetContent;
 import dev.assetmanagerd.manifest.SnapshotRequests;
+import dev.assetmanagerd.packing.Packs;
 import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.Manifest;
@@ -325,12 +326,10 @@ public final class SnapshotPublisher {
     CheckSnapshotResponse verdict;
     boolean mayNotFit = false;
     try {
-      // Records and their headers make a pack of random bytes slightly larger than its data.
+
       verdict =
           cluster.check(
-              entry,
-              ClusterCheck.announced(
-                  entry, name -> copy.dataBytes(name) + copy.dataBytes(name) / 32 + 4096));
+              entry, ClusterCheck.announced(entry, name -> Packs.maxBytes(copy.dataBytes(name))));
     } catch (StatusRuntimeException e) {
       if (!UploadAttempt.isPacked(entry)) {
         throw e;

@@ -48,6 +48,16 @@ public record SetFiles(AssetFiles files) {
     return file.hasPack() && files.cache().filter(cache -> cache.has(nameOf(file))).isPresent();
   }
 
+  /**
+   * Sets a damaged copy aside. The VM's next snapshot would take over a bad bit, and replace the
+   * good one.
+   */
+  public void checkBeforeResume(SetFile file) throws IOException {
+    if (file.getSecret() && !file.getChecksum().isEmpty() && files.cache().isPresent()) {
+      files.cache().get().glance(file.hasPack() ? nameOf(file) : new Sha256(file.getChecksum()));
+    }
+  }
+
   /** Returns the plain bytes of a file if the cache has them. */
   public Optional<LocalBlob> cached(SetFile file) throws IOException {
     Optional<LocalBlobs> cache = files.cache();

@@ -250,6 +250,7 @@ final class AssetPlacer {
     if (named.pending().isPresent()) {
       return named.pending().get().hold(file.getName());
     }
+    new SetFiles(files).checkBeforeResume(file);
     if (file.hasPack()) {
       return new SetFiles(files).hold(file, checksum -> named.member(file, checksum), timeout);
     }
