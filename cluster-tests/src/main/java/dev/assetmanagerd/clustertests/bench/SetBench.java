@@ -7,7 +7,6 @@ import dev.assetmanagerd.clustertests.ChildProcess;
 import dev.assetmanagerd.clustertests.ClusterOptions;
 import dev.assetmanagerd.clustertests.Encryption;
 import dev.assetmanagerd.clustertests.TestCluster;
-import dev.assetmanagerd.clustertests.bench.Metald.Wait;
 import dev.assetmanagerd.clustertests.client.RandomContent;
 import java.io.IOException;
 import java.nio.file.FileStore;
@@ -29,6 +28,8 @@ record SetBench(Report report, Path directory) {
   private static final String LAUNCHER = System.getProperty("bench.launcher.new");
   private static final int VMS = 100;
   private static final int ROUNDS = 5;
+  private static final String PREPARE_SET = "/asset.v1.AssetManagerService/PrepareAssets";
+  private static final String SET = "\"assetIds\": [\"vm\"]";
 
   @SuppressWarnings("try")
   void run() throws Exception {
@@ -50,6 +51,7 @@ record SetBench(Report report, Path directory) {
               + agents.jails(agents.first()).resolve("first")
               + at);
       bursts(agents, files.resolve("base"));
+      claims(agents);
     }
   }
 
@@ -59,17 +61,17 @@ record SetBench(Report report, Path directory) {
     List<Double> mib = new ArrayList<>();
     FileStore disk = Files.getFileStore(directory);
     ExecutorService threads = Threads.pool("vm-%d", VMS);
-    Callable<Wait> vm =
+    Callable<Double> vm =
         () -> {
           try (LightHttp agent = new LightHttp(agents.first().apiAddress())) {
-            return prepare(agents, agent);
+            return prepare(agents, agent, PREPARE_SET, SET);
           }
         };
     for (int round = 0; round < ROUNDS; round++) {
       time("sync");
       long free = disk.getUnallocatedSpace();
       Stopwatch watch = Stopwatch.createStarted();
-      for (Future<Wait> call : threads.invokeAll(Collections.nCopies(VMS, vm))) {
+      for (Future<Double> call : threads.invokeAll(Collections.nCopies(VMS, vm))) {
         var unused = call.get();
       }
       bursts.add(watch.elapsed().toMillis() / 1e3);
@@ -87,17 +89,45 @@ record SetBench(Report report, Path directory) {
         new Spread(bursts).over(new Spread(copies)).text("%.2f"));
   }
 
-  private static Wait prepare(Agents agents, LightHttp agent) throws IOException {
+  /** Prepares the set and a VM of it in turns. The first round warms the processes. */
+  private void claims(Agents agents) throws IOException {
+    String service = "/assetmanagerd.vm.v1.VmService/";
+    List<Double> ofSet = new ArrayList<>();
+    List<Double> ofVm = new ArrayList<>();
+    try (LightHttp agent = new LightHttp(agents.first().apiAddress())) {
+      for (int i = -VMS; i < 2 * VMS; i++) {
+        var unused =
+            agent.post(service + "CreateVm", "{\"name\": \"vm%d\", \"from\": \"vm\"}".formatted(i));
+      }
+      for (int i = -VMS; i < 2 * VMS; i++) {
+        double set = prepare(agents, agent, PREPARE_SET, SET);
+        double vm = prepare(agents, agent, service + "PrepareVm", "\"name\": \"vm" + i + '"');
+        if (i >= 0) {
+          ofSet.add(set);
+          ofVm.add(vm);
+        }
+      }
+    }
+    report.line(
+        "One at a time, the set takes %s ms, and PrepareVm %s ms. That is %s times as long.",
+        new Spread(ofSet).text("%.1f"),
+        new Spread(ofVm).text("%.1f"),
+        new Spread(ofVm).over(new Spread(ofSet)).text("%.2f"));
+  }
+
+  /** Returns the milliseconds that it took. */
+  private static double prepare(Agents agents, LightHttp agent, String method, String field)
+      throws IOException {
     String request =
-        "{\"assetIds\": [\"vm\"], \"targetPath\": \"%s/%s\"}"
-            .formatted(agents.jails(agents.first()), UUID.randomUUID());
+        "{%s, \"targetPath\": \"%s/%s\"}"
+            .formatted(field, agents.jails(agents.first()), UUID.randomUUID());
     long begin = System.nanoTime();
-    String answer = agent.post("/asset.v1.AssetManagerService/PrepareAssets", request);
+    String answer = agent.post(method, request);
     double millis = (System.nanoTime() - begin) / 1e6;
     if (!answer.contains("scratch")) {
       throw new IOException(answer);
     }
-    return new Wait(0, millis, millis);
+    return millis;
   }
 
   @CanIgnoreReturnValue
