@@ -82,6 +82,7 @@ public final class FormatLevels {
         || set.getClaim() != 0
         || set.getSaveNumber() != 0
         || set.hasHead()
+        || command.getReserveQuota().hasSave()
         || set.getSnapshot().hasNote()
         || !set.getSnapshot().getPublication().isEmpty()) {
       kind = Math.max(kind, Feature.VMS.level());

@@ -9,6 +9,7 @@ import dev.assetmanagerd.log.v1.ImportAssets;
 import dev.assetmanagerd.log.v1.ImportLeases;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.PullOrder;
+import dev.assetmanagerd.log.v1.RegisterSetOrBuilder;
 import dev.assetmanagerd.model.AssetQuery;
 import dev.assetmanagerd.quota.v1.Quota;
 import dev.assetmanagerd.registry.audit.AuditPolicy;
@@ -146,9 +147,9 @@ public final class RegistryView {
   }
 
   /** The rejection that new assets would get for lack of room in a quota, if any. */
-  public Optional<Outcome> quotaRefusal(Map<Asset, String> owners) {
+  public Optional<Outcome> quotaRefusal(Map<Asset, String> owners, RegisterSetOrBuilder set) {
     EntryTime now = new EntryTime(0, clusterTimeMillis(), 0, formatLevel(), "", "");
-    return Optional.ofNullable(new QuotaBook(context().sql()).refusal(owners, "", now));
+    return Optional.ofNullable(new QuotaBook(context().sql()).refusal(owners, set, now));
   }
 
   public StoreRows store() {

@@ -68,6 +68,10 @@ final class ModelAssets {
   }
 
   String register(RegisterAsset command, String caller) {
+    return register(command, caller, true);
+  }
+
+  String register(RegisterAsset command, String caller, boolean alone) {
     Asset wanted = command.getAsset();
     if (wanted.getId().isEmpty()) {
       return Model.no(Rule.RULE_INVALID, "asset.id");
@@ -96,7 +100,7 @@ final class ModelAssets {
             : refused(wanted, command.getReservationId(), reservation);
     String room =
         command.getUploadId().isEmpty() ? command.getQuotaReservationId() : command.getUploadId();
-    if (refused == null && holder == null && !model.quotas.fits(wanted, caller, room)) {
+    if (refused == null && holder == null && alone && !model.quotas.fits(wanted, caller, room)) {
       refused = ModelQuotas.exceeded();
     }
     List<ByteString> carried =

@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -101,7 +102,7 @@ final class ModelDeleted {
     }
     all.add(entry);
     if (!model.quotas.fits(
-        all.stream().collect(Collectors.toMap(Entry::asset, Entry::owner)), "")) {
+        all.stream().collect(Collectors.toMap(Entry::asset, Entry::owner)), "", Set.of())) {
       return ModelQuotas.exceeded();
     }
     all.forEach(this::restore);

@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.LongSummaryStatistics;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -99,7 +100,7 @@ final class ModelQuotas {
   }
 
   /** The same for assets that come together, with their owners. */
-  boolean fits(Map<Asset, String> all, String reservation) {
+  boolean fits(Map<Asset, String> all, String reservation, Set<String> credited) {
     for (Limit limit : limits.values()) {
       LongSummaryStatistics sizes =
           all.entrySet().stream()
@@ -107,9 +108,17 @@ final class ModelQuotas {
               .mapToLong(one -> one.getKey().getSizeBytes())
               .summaryStatistics();
       long count = used(limit).size() + sizes.getCount() + reserved(limit, reservation).size();
+      LongSummaryStatistics credit =
+          used(limit).stream()
+              .filter(asset -> credited.contains(asset.getId()))
+              .mapToLong(asset -> asset.getSizeBytes())
+              .summaryStatistics();
       if (sizes.getCount() > 0
-          && (!fits(limit, reservation, sizes.getSum())
-              || (limit.assets > 0 && count > limit.assets))) {
+          && ((limit.bytes > 0
+                  && sizes.getSum() - Math.min(limit.bytes, credit.getSum())
+                      > freeBytes(limit, reservation))
+              || (limit.assets > 0
+                  && count - Math.min(limit.assets, credit.getCount()) > limit.assets))) {
         return false;
       }
     }

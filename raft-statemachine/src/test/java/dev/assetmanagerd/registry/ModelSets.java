@@ -84,14 +84,15 @@ final class ModelSets {
             .map(part -> part.getAsset().getLocation())
             .filter(model.assets.blobs::isNewToBackups)
             .toList();
-    String outcome = refused == null ? model.assets.register(c.getSet(), caller) : refused;
+    String outcome = refused == null ? model.assets.register(c.getSet(), caller, false) : refused;
     if (outcome.startsWith("no: ")) {
       return outcome;
     }
     if (isNew) {
       c.getMembersList().forEach(member -> members.put(id, member.getAssetId()));
       for (RegisterAsset file : c.getFilesList()) {
-        var unused = model.assets.register(file.toBuilder().clearReservationId().build(), caller);
+        var unused =
+            model.assets.register(file.toBuilder().clearReservationId().build(), caller, false);
         members.put(id, file.getAsset().getId());
       }
     }
@@ -136,7 +137,7 @@ final class ModelSets {
       }
       all.put(file.getAsset(), caller);
     }
-    return model.quotas.fits(all, c.getSet().getQuotaReservationId())
+    return model.quotas.fits(all, c.getSet().getQuotaReservationId(), model.vms.credited(c))
         ? null
         : ModelQuotas.exceeded();
   }

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.registry;
 
+import com.google.common.collect.Sets;
 import dev.assetmanagerd.log.v1.RegisterSet;
 import dev.assetmanagerd.log.v1.SnapshotRecord;
 import java.util.Comparator;
@@ -8,6 +9,8 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** The snapshots of VMs. */
 final class ModelVms {
@@ -18,8 +21,14 @@ final class ModelVms {
   final Set<String> unlisted = new HashSet<>();
 
   private final Map<String, Long> expiry = new HashMap<>();
-  private final Map<String, Long> revisions = new HashMap<>();
+
   private final Model model;
+
+  // Of the only name that the commands use.
+  private long revision = 1;
+  private long firstNumber;
+  private long deletedRevision;
+  private boolean deleted = true;
 
   ModelVms(Model model) {
     this.model = model;
@@ -36,7 +45,9 @@ final class ModelVms {
   }
 
   boolean keeps(String id) {
-    return records.containsKey(id) && expiry.get(id) > model.clock;
+    return records.containsKey(id)
+        && !records.get(id).getVm().isEmpty()
+        && expiry.get(id) > model.clock;
   }
 
   private List<String> kept(String vm) {
@@ -52,22 +63,66 @@ final class ModelVms {
   void add(String id, RegisterSet c) {
     String vm = c.getSnapshot().getVm();
     long last = of(vm).stream().mapToLong(other -> records.get(other).getNumber()).max().orElse(0);
-    long number = Math.max(Math.max(last, revisions.getOrDefault(vm, 1L)) + 1, model.clock);
-    revisions.put(vm, number);
-    kept(vm).stream().skip(Math.max(0, c.getKeep() - 1)).forEach(old -> expiry.put(old, 0L));
-    restore(id, c.getSnapshot().toBuilder().setNumber(number).build());
+    if (deleted) {
+      firstNumber = Math.max(revision + 1, model.clock);
+      deleted = false;
+    }
+    revision = Math.max(Math.max(last, revision) + 1, model.clock);
+    replaced(c).forEach(old -> expiry.put(old, 0L));
+    restore(id, c.getSnapshot().toBuilder().setNumber(revision).build());
+  }
+
+  private Stream<String> replaced(RegisterSet c) {
+    return kept(c.getSnapshot().getVm()).stream().skip(Math.max(0, c.getKeep() - 1));
+  }
+
+  /** The ids of the assets that quotas credit to a save. */
+  Set<String> credited(RegisterSet c) {
+    Set<String> sets =
+        Stream.concat(
+                replaced(c),
+                records.keySet().stream().filter(id -> c.hasSnapshot() && expiry.get(id) == 0))
+            .filter(this::isFree)
+            .collect(Collectors.toSet());
+    Set<String> files =
+        sets.stream()
+            .flatMap(id -> model.sets.members.get(id).stream())
+            .filter(
+                id ->
+                    ModelSets.isFile(model.assets.existing(id))
+                        && isFree(id)
+                        && sets.containsAll(model.sets.holders(id)))
+            .filter(id -> !c.getMembersList().contains(ModelSets.member(model.assets.existing(id))))
+            .collect(Collectors.toSet());
+    return Sets.union(sets, files);
+  }
+
+  private boolean isFree(String id) {
+    return model.leases.leases.values().stream().noneMatch(lease -> lease.asset.equals(id))
+        && !model.channels.keeps(id, true);
   }
 
   void restore(String id, SnapshotRecord record) {
     records.put(id, record);
     expiry.put(id, Long.MAX_VALUE);
+    if (record.getVm().isEmpty() || record.getNumber() < Math.min(firstNumber, deletedRevision)) {
+      records.put(id, record.toBuilder().clearVm().build());
+      return;
+    }
+    if (deleted) {
+      deletedRevision = firstNumber;
+      deleted = false;
+    }
+    of(record.getVm()).stream().filter(old -> !keeps(old)).forEach(old -> expiry.put(old, 0L));
     List<String> kept = kept(record.getVm());
     long ttl = records.get(kept.get(0)).getTtlMillis();
     kept.forEach(one -> expiry.put(one, ttl > 0 ? model.after(ttl) : Long.MAX_VALUE));
   }
 
   String expire(String vm) {
-    of(vm).forEach(id -> expiry.put(id, 0L));
+    kept(vm).forEach(id -> expiry.put(id, -1L));
+    deleted = true;
+    deletedRevision = ++revision;
     return "VM expired " + of(vm);
   }
 }

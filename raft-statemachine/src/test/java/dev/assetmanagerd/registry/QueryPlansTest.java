@@ -24,6 +24,9 @@ import dev.assetmanagerd.log.v1.RequestBuild;
 import dev.assetmanagerd.registry.model.Idle;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.Pruning;
+import dev.assetmanagerd.registry.table.VmRows;
+import dev.assetmanagerd.vm.v1.HostState;
+import dev.assetmanagerd.vm.v1.ListVmsRequest;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -120,6 +123,46 @@ class QueryPlansTest {
     Pruning.prune(sql, Long.MAX_VALUE, applier.formatLevel());
 
     assertLookUps(sql, 25);
+  }
+
+  @Test
+  void vmCommandsNeverScanATable() {
+    apply(Commands.raiseFormatLevel(FormatLevels.HIGHEST));
+    List<String> migration = sql.prepared();
+    apply(QuotaTestCommands.set(QuotaTestCommands.label("team", "a"), 0, 99));
+    apply(VmTestCommands.pause("a", "", set -> {}), VmTestCommands.pause("b", "a", set -> {}));
+    apply(
+        VmTestCommands.sync(HostState.Step.STEP_CLAIM, 1),
+        VmTestCommands.pause("c", "b", set -> set.setClaim(1).setSaveNumber(1)));
+    apply(
+        VmTestCommands.sync(HostState.Step.STEP_RELEASE, 1),
+        VmTestCommands.DELETE,
+        VmTestCommands.collect("a", "c"),
+        VmTestCommands.UNDELETE);
+    VmRows vms = new VmRows(sql, FormatLevels.HIGHEST, 0);
+    ListVmsRequest.Builder filter = ListVmsRequest.newBuilder();
+    assertThat(vms.names(filter.build(), 9)).hasSize(1);
+    assertThat(vms.names(filter.putLabels("team", "a").build(), 9)).hasSize(1);
+    assertThat(vms.names(filter.clear().setPending(true).build(), 9)).isEmpty();
+    assertThat(vms.snapshots().deletable(9)).isEmpty();
+
+    assertThat(
+            sql.prepared().stream()
+                .filter(
+                    text ->
+                        !migration.contains(text)
+                            && text.matches(
+                                "(?s).*(vms|vm_labels|snapshot|set_members|channel_assets).*")))
+        .hasSizeGreaterThan(20)
+        .allSatisfy(
+            statement -> {
+              assertThat(walked(sql, statement)).isEmpty();
+              // Nearly all snapshots expire in the future, so that range is a scan, too.
+              if (statement.contains("vm = ?")) {
+                assertThat(sql.list("EXPLAIN QUERY PLAN " + statement, row -> row.text(4)))
+                    .noneMatch(step -> step.contains("snapshots_by_expiry"));
+              }
+            });
   }
 
   @Test

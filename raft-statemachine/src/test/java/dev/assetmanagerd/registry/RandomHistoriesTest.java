@@ -117,11 +117,12 @@ class RandomHistoriesTest {
     }
   }
 
-  /** A rule that no history uses would be untested. */
+  /** A rule that no history uses would be untested. VmHistoriesTest has those of VmService. */
   private void assertEverythingWasMet() {
     assertThat(outcomes.keySet())
         .containsExactlyInAnyOrderElementsOf(
-            EnumSet.complementOf(EnumSet.of(Outcome.KindCase.KIND_NOT_SET)));
+            EnumSet.complementOf(
+                EnumSet.of(Outcome.KindCase.KIND_NOT_SET, Outcome.KindCase.VM_CHANGED)));
     assertThat(details.keySet()).contains("replayed");
     for (Rule rule :
         EnumSet.complementOf(
@@ -129,6 +130,9 @@ class RandomHistoriesTest {
                 Rule.RULE_UNSPECIFIED,
                 Rule.UNRECOGNIZED,
                 Rule.RULE_SESSION_FULL,
+                Rule.RULE_VM_NOT_FOUND,
+                Rule.RULE_VM_EXISTS,
+                Rule.RULE_VM_STATE,
                 Rule.RULE_TOO_MANY_UPLOADS,
                 Rule.RULE_TOO_MANY_BACKUPS,
                 Rule.RULE_TOO_MANY_CHANNELS,

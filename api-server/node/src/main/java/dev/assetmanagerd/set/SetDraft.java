@@ -27,6 +27,7 @@ import dev.assetmanagerd.log.v1.NewHead;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.PromiseLease;
 import dev.assetmanagerd.log.v1.RegisterSet;
+import dev.assetmanagerd.log.v1.ReserveQuota;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SetContent;
 import dev.assetmanagerd.manifest.SnapshotRequests;
@@ -168,7 +169,13 @@ final class SetDraft implements AutoCloseable {
             ? node.ids().get()
             : Manifests.checksum(
                 ByteString.copyFromUtf8(scope.callerName() + " " + request.getPublication()));
-    room = node.uploads().openRoom(scope, wanted.toBuilder().setSizeBytes(newBytes()).build(), id);
+    ReserveQuota.Builder draft = ReserveQuota.newBuilder().setReservationId(id);
+    if (request.hasVm() && node.registry().<Boolean>readLocal(view -> view.has(Feature.VMS))) {
+      draft.setSave(command.clone().clearAncestors());
+    }
+    room =
+        node.uploads()
+            .openRoom(scope, wanted.toBuilder().setSizeBytes(newBytes()).build(), draft.build());
     return this;
   }
 
@@ -193,7 +200,8 @@ final class SetDraft implements AutoCloseable {
             view -> {
               Optional<Asset> existing = view.asset(set.getId());
               if (existing.isEmpty()) {
-                view.quotaRefusal(owners)
+                view.quotaRefusal(
+                        owners, SnapshotFields.withLikelyBases(view, command.build(), newFiles()))
                     .ifPresent(
                         refusal -> {
                           var unused = RegistryAccess.accepted(refusal);

@@ -7,12 +7,14 @@ import dev.assetmanagerd.log.v1.RegisterSet;
 import dev.assetmanagerd.log.v1.RegisterSetOrBuilder;
 import dev.assetmanagerd.log.v1.SnapshotRecord;
 import dev.assetmanagerd.log.v1.VmRecord;
+import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SnapshotRequests;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.table.VmRows;
 import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
+import dev.assetmanagerd.set.v1.SetFile;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -51,6 +53,28 @@ final class SnapshotFields {
       command.setKeep(view.snapshots().kept(vm).size() + 1);
     }
     return command.build();
+  }
+
+  /**
+   * An agent first asks with the largest sizes that its packs can have, and without their digests
+   * and bases. A quota must not credit what may become a base.
+   */
+  static RegisterSet withLikelyBases(RegistryView view, RegisterSet command, List<SetFile> files) {
+    List<String> estimated =
+        files.stream()
+            .filter(
+                file ->
+                    file.getPack().getSizeBytes() > 0
+                        && file.getPack().getSparseDigest().equals("0".repeat(64)))
+            .map(SetFile::getName)
+            .toList();
+    RegisterSet.Builder save = command.toBuilder();
+    view.snapshots().newest(command.getSnapshot().getVm()).stream()
+        .flatMap(
+            head -> Manifests.files(SetService.describe(view, "vm", head).getManifest()).stream())
+        .filter(file -> estimated.contains(file.getName()))
+        .forEach(file -> save.addMembersBuilder().setAssetId(Manifests.nextBase(file).getBaseId()));
+    return save.build();
   }
 
   /** The labels of a save are those that its VM has now. */

@@ -82,15 +82,18 @@ final class QuotaReservations {
    *     reserved as the bytes arrive
    */
   QuotaReservation open(CallScope scope, Asset wanted) {
-    return open(scope, wanted, ids.next(clock.millis()));
+    return open(
+        scope,
+        wanted,
+        ReserveQuota.newBuilder().setReservationId(ids.next(clock.millis())).build());
   }
 
-  QuotaReservation open(CallScope scope, Asset wanted, String id) {
+  QuotaReservation open(CallScope scope, Asset wanted, ReserveQuota draft) {
     Optional<QuotaClaim> claim = claim(scope, wanted, wanted.getSizeBytes());
     if (claim.isEmpty()) {
       return QuotaReservation.UNLIMITED;
     }
-    Reserved room = new Reserved(scope, claim.get(), wanted.getId(), id);
+    Reserved room = new Reserved(scope, claim.get(), wanted.getId(), draft);
     try {
       room.extendTo(wanted.getSizeBytes());
       return room;
@@ -131,6 +134,7 @@ final class QuotaReservations {
     private final QuotaClaim claim;
     private final String assetId;
     private final String id;
+    private final ReserveQuota draft;
     private volatile long bytes;
     private @Nullable ScheduledFuture<?> renewal;
     private boolean needed = true;
@@ -138,8 +142,9 @@ final class QuotaReservations {
     /** Whether the registry has the reservation, or may have it. */
     private boolean held;
 
-    Reserved(CallScope scope, QuotaClaim claim, String assetId, String id) {
-      this.id = id;
+    Reserved(CallScope scope, QuotaClaim claim, String assetId, ReserveQuota draft) {
+      this.id = draft.getReservationId();
+      this.draft = draft;
       this.scope = scope;
       this.claim = claim;
       this.assetId = assetId;
@@ -186,8 +191,7 @@ final class QuotaReservations {
     private Command.Builder reservation(long leastBytes, long wantedBytes) {
       return Command.newBuilder()
           .setReserveQuota(
-              ReserveQuota.newBuilder()
-                  .setReservationId(id)
+              draft.toBuilder()
                   .setClaim(claim.toBuilder().setSizeBytes(leastBytes))
                   .setWantedBytes(wantedBytes)
                   .setTtlMillis(TTL.toMillis()));

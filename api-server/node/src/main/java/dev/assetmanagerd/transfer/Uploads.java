@@ -12,6 +12,7 @@ import dev.assetmanagerd.asset.AssetSettings;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.host.files.SignatureCheck;
+import dev.assetmanagerd.log.v1.ReserveQuota;
 import dev.assetmanagerd.storage.blob.BlobWriter;
 import dev.assetmanagerd.storage.blob.Spool;
 import dev.assetmanagerd.storage.blob.SpooledFile;
@@ -84,9 +85,9 @@ public final class Uploads implements AutoCloseable {
     return quotas.open(scope, wanted);
   }
 
-  /** The same under an id. A reservation with that id is taken over. */
-  public QuotaReservation openRoom(CallScope scope, Asset wanted, String id) {
-    return quotas.open(scope, wanted, id);
+  /** The same with the id and the save of a draft. A reservation with that id is taken over. */
+  public QuotaReservation openRoom(CallScope scope, Asset wanted, ReserveQuota draft) {
+    return quotas.open(scope, wanted, draft);
   }
 
   public Spool openSpool() throws IOException {

@@ -114,6 +114,15 @@ final class AssetHandler {
   }
 
   Outcome register(RegisterAsset command, EntryTime time) {
+    return admit(command, true, time);
+  }
+
+  /** Registers a set or one of its files. The quotas have allowed them together. */
+  Outcome registerPart(RegisterAsset command, EntryTime time) {
+    return admit(command, false, time);
+  }
+
+  private Outcome admit(RegisterAsset command, boolean alone, EntryTime time) {
     Asset wanted = command.getAsset();
     Outcome malformed = AssetFields.malformed(wanted, time.formatLevel());
     if (malformed != null) {
@@ -146,7 +155,7 @@ final class AssetHandler {
       outcome =
           idTaken(command, holder.get(), reservation.filter(r -> r.live(time.clockMillis())), time);
     } else {
-      outcome = registerNew(command, reservation, time.caller(), time);
+      outcome = registerNew(command, reservation, alone, time);
     }
     if (outcome.hasAssetRegistered()) {
       blobs.unreserve(reservationId);
@@ -225,13 +234,15 @@ final class AssetHandler {
   }
 
   private Outcome registerNew(
-      RegisterAsset command, Optional<Reservation> reservation, String caller, EntryTime time) {
+      RegisterAsset command, Optional<Reservation> reservation, boolean alone, EntryTime time) {
+    String caller = time.caller();
     Asset wanted = command.getAsset();
     Outcome unprotected = unprotected(command, reservation, time);
     if (unprotected != null) {
       return unprotected;
     }
-    Outcome exceeded = quotas.refusal(wanted, caller, quotaReservation(command), time);
+    Outcome exceeded =
+        alone ? quotas.refusal(wanted, caller, quotaReservation(command), time) : null;
     if (exceeded != null) {
       return exceeded;
     }

@@ -117,10 +117,16 @@ final class OwnerHandler {
 
   private static void release(VmRows vms, HostState state) {
     String name = state.getName();
-    VmRecord.Builder vm = vms.find(name).map(VmRecord::toBuilder).orElse(null);
-    if (vm == null) {
-      return;
-    }
+    // Without a tombstone, a late copy of the claim could own a VM that is created meanwhile.
+    VmRecord.Builder vm =
+        vms.find(name)
+            .map(VmRecord::toBuilder)
+            .orElseGet(
+                () ->
+                    vms.begin(name, 0)
+                        .clearFirstNumber()
+                        .setDeleted(true)
+                        .setEndsAt(vms.clockMillis()));
     if (vm.getClaim() != state.getClaim()) {
       VmRows.endClaim(vm, state.getClaim());
       vms.put(name, vm);
@@ -148,11 +154,11 @@ final class OwnerHandler {
                         .filter(landed -> landed.getPublication().equals(save.getPublication()))
                         .isEmpty())
             .toList();
-    if (old.getDeleted() || (own.isEmpty() && vms.find(name).isEmpty())) {
+    boolean isNew = vms.find(name).isEmpty() || (old.getDeleted() && old.getDeletedRevision() == 0);
+    if (isNew ? own.isEmpty() : old.getDeleted()) {
       return;
     }
-    VmRecord.Builder vm =
-        vms.find(name).isPresent() ? old.toBuilder() : vms.begin(name, time.wallSeconds());
+    VmRecord.Builder vm = isNew ? vms.begin(name, time.wallSeconds()) : old.toBuilder();
     Stream<ReportedSave> others =
         old.getPendingList().stream()
             .filter(save -> !save.getSave().getHost().equals(state.getOwner().getHost()));

@@ -13,7 +13,6 @@ import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.ReleaseQuota;
 import dev.assetmanagerd.log.v1.ReserveQuota;
 import dev.assetmanagerd.log.v1.SetQuota;
-import dev.assetmanagerd.model.AssetLimits;
 import dev.assetmanagerd.quota.v1.Subject;
 import dev.assetmanagerd.registry.audit.Audit;
 import dev.assetmanagerd.registry.model.AssetSize;
@@ -250,13 +249,7 @@ public final class QuotaHandler {
     if (tooLarge != null) {
       return tooLarge;
     }
-    QuotaBook.Reservation reservation =
-        book.reserve(
-            command.getReservationId(),
-            command.getClaim(),
-            Math.min(command.getWantedBytes(), AssetLimits.MAX_BYTES),
-            time.after(command.getTtlMillis()),
-            time);
+    QuotaBook.Reservation reservation = book.reserve(command, time);
     Outcome refusal = reservation.refusal();
     return refusal != null
         ? refusal

@@ -95,7 +95,7 @@ final class SetHandler {
                 .filter(part -> kept.isNewToBackups(part, time))
                 .toList();
     // The set goes first, because only it can still be rejected.
-    Outcome outcome = refusal == null ? assets.register(command.getSet(), time) : refusal;
+    Outcome outcome = refusal == null ? assets.registerPart(command.getSet(), time) : refusal;
     if (!outcome.hasAssetRegistered()) {
       return outcome;
     }
@@ -159,7 +159,7 @@ final class SetHandler {
     command.getMembersList().forEach(member -> sets.add(id, member.getAssetId()));
     for (RegisterAsset file : command.getFilesList()) {
       var unused =
-          assets.register(
+          assets.registerPart(
               RegisterAsset.newBuilder()
                   .setAsset(file.getAsset())
                   .setSparseDigest(file.getSparseDigest())
@@ -225,7 +225,7 @@ final class SetHandler {
       }
       owners.put(asset, time.caller());
     }
-    return new QuotaBook(sql).refusal(owners, command.getSet().getQuotaReservationId(), time);
+    return new QuotaBook(sql).refusal(owners, command, time);
   }
 
   /** Whether an asset that has a member's id can stand for it. */

@@ -12,6 +12,7 @@ import dev.assetmanagerd.log.v1.DeletedRecord;
 import dev.assetmanagerd.log.v1.MarkDeleting;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.PurgeDeleted;
+import dev.assetmanagerd.log.v1.RegisterSet;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.SetMember;
 import dev.assetmanagerd.log.v1.SnapshotRecord;
@@ -199,7 +200,7 @@ final class UndeleteHandler {
     all.add(deletion);
     Map<Asset, String> owners = new LinkedHashMap<>();
     all.forEach(one -> owners.put(one.record().getAsset(), one.record().getOwner()));
-    Outcome refusal = quotas.refusal(owners, "", time);
+    Outcome refusal = quotas.refusal(owners, RegisterSet.getDefaultInstance(), time);
     if (refusal != null) {
       return refusal;
     }

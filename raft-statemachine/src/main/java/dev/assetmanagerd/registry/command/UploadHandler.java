@@ -9,6 +9,7 @@ import dev.assetmanagerd.log.v1.OpenUpload;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.log.v1.ReserveQuota;
 import dev.assetmanagerd.log.v1.UploadAppended;
 import dev.assetmanagerd.log.v1.UploadClosed;
 import dev.assetmanagerd.log.v1.UploadOpened;
@@ -127,7 +128,13 @@ public final class UploadHandler {
     Outcome exceeded =
         command.hasQuota()
             ? quotas
-                .reserve(command.getUploadId(), command.getQuota(), 0, expiresAt, time)
+                .reserve(
+                    ReserveQuota.newBuilder()
+                        .setReservationId(command.getUploadId())
+                        .setClaim(command.getQuota())
+                        .setTtlMillis(command.getTtlMillis())
+                        .build(),
+                    time)
                 .refusal()
             : null;
     if (exceeded != null) {

@@ -36,6 +36,10 @@ record VmHeads(Sql sql, EntryTime time) {
       if (busy.isPresent()) {
         return Outcomes.rejected(Rule.RULE_VM_STATE, "name", busy.get());
       }
+      if (vms.snapshots().newest(name).isEmpty()) {
+        return Outcomes.rejected(
+            Rule.RULE_CHANGED, "name", "another VM has got the name \"" + name + "\" meanwhile");
+      }
     }
     return vms.snapshots()
         .conflict(command)

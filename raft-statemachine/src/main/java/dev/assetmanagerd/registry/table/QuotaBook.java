@@ -1,11 +1,15 @@
 package dev.assetmanagerd.registry.table;
 
+import com.google.common.collect.Maps;
 import com.google.errorprone.annotations.CheckReturnValue;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.QuotaClaim;
+import dev.assetmanagerd.log.v1.RegisterSetOrBuilder;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.log.v1.ReserveQuota;
+import dev.assetmanagerd.model.AssetLimits;
 import dev.assetmanagerd.registry.model.EntryTime;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.model.Outcomes;
@@ -21,7 +25,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Accepted commands never bring used and reserved amounts together above a limit. Registering an
  * asset checks the limits again, even with a reservation. A quota is only exceeded if an operator
- * sets it below the present use, or by imports, which ignore quotas.
+ * sets it below the present use, by imports, which ignore quotas, or by the snapshots that saves
+ * have replaced.
  */
 public final class QuotaBook {
   private static final String COUNT =
@@ -82,26 +87,43 @@ public final class QuotaBook {
     return null;
   }
 
-  /** The same for several assets that come together, with their owners. */
+  /**
+   * The same for several assets that come together, with their owners.
+   *
+   * @param set the command that registers them, if they are a set
+   */
   public @Nullable Outcome refusal(
-      Map<Asset, String> owners, String reservationId, EntryTime time) {
-    Map<QuotaRow, QuotaRow.Amount> growth = new LinkedHashMap<>();
-    owners.forEach(
-        (asset, owner) ->
-            rows.about(owner, asset.getLabelsMap(), time.formatLevel())
-                .forEach(
-                    quota ->
-                        growth.merge(
-                            quota,
-                            new QuotaRow.Amount(asset.getSizeBytes(), 1),
-                            QuotaRow.Amount::plus)));
+      Map<Asset, String> owners, RegisterSetOrBuilder set, EntryTime time) {
+    Map<QuotaRow, QuotaRow.Amount> growth = amounts(owners, time);
+    Map<QuotaRow, QuotaRow.Amount> credit = growth.isEmpty() ? Map.of() : credit(set, time);
     for (var entry : growth.entrySet()) {
-      Outcome refusal = refusal(entry.getKey(), reservationId, entry.getValue(), time);
+      Outcome refusal =
+          refusal(
+              entry.getKey().less(credit.get(entry.getKey())),
+              set.getSet().getQuotaReservationId(),
+              entry.getValue(),
+              time);
       if (refusal != null) {
         return refusal;
       }
     }
     return null;
+  }
+
+  private Map<QuotaRow, QuotaRow.Amount> credit(RegisterSetOrBuilder save, EntryTime time) {
+    return amounts(
+        Maps.toMap(new ReplacedAssets(sql, time).after(save), asset -> owner(asset.getId())), time);
+  }
+
+  private Map<QuotaRow, QuotaRow.Amount> amounts(Map<Asset, String> owners, EntryTime time) {
+    Map<QuotaRow, QuotaRow.Amount> sums = new LinkedHashMap<>();
+    owners.forEach(
+        (asset, owner) -> {
+          for (QuotaRow quota : rows.about(owner, asset.getLabelsMap(), time.formatLevel())) {
+            sums.merge(quota, new QuotaRow.Amount(asset.getSizeBytes(), 1), QuotaRow.Amount::plus);
+          }
+        });
+    return sums;
   }
 
   /** Counts a new asset. */
@@ -189,14 +211,13 @@ public final class QuotaBook {
    * extends the reservation and never reduces it, because two commands of one upload may be applied
    * in the wrong order.
    *
-   * @param wantedBytes reserves up to this many bytes, but at least those of the claim
-   * @param expiresAt on the cluster clock
+   * <p>A save reserves only what it needs beyond the snapshots that it replaces.
    */
   @CheckReturnValue
-  public Reservation reserve(
-      String id, QuotaClaim claim, long wantedBytes, long expiresAt, EntryTime time) {
+  public Reservation reserve(ReserveQuota command, EntryTime time) {
+    QuotaClaim claim = command.getClaim();
     List<QuotaRow> quotas = rows.about(claim.getCaller(), claim.getLabelsMap(), time.formatLevel());
-    return reserve(id, quotas, claim.getSizeBytes(), wantedBytes, expiresAt, time);
+    return reserve(command, quotas, time.after(command.getTtlMillis()), time);
   }
 
   /**
@@ -211,19 +232,27 @@ public final class QuotaBook {
     if (quotas.isEmpty()) {
       return null;
     }
-    return reserve(id, quotas, sizeBytes, 0, expiresAt, time).refusal();
+    return reserve(
+            ReserveQuota.newBuilder()
+                .setReservationId(id)
+                .setClaim(QuotaClaim.newBuilder().setSizeBytes(sizeBytes))
+                .build(),
+            quotas,
+            expiresAt,
+            time)
+        .refusal();
   }
 
   private Reservation reserve(
-      String id,
-      List<QuotaRow> quotas,
-      long neededBytes,
-      long wantedBytes,
-      long expiresAt,
-      EntryTime time) {
-    long least = Math.max(neededBytes, sql.integer(RESERVED_BYTES, id, time.clockMillis()));
-    long bytes = Math.max(least, wantedBytes);
-    for (QuotaRow quota : quotas) {
+      ReserveQuota command, List<QuotaRow> quotas, long expiresAt, EntryTime time) {
+    String id = command.getReservationId();
+    Map<QuotaRow, QuotaRow.Amount> credit = credit(command.getSave(), time);
+    long least =
+        Math.max(
+            command.getClaim().getSizeBytes(), sql.integer(RESERVED_BYTES, id, time.clockMillis()));
+    long bytes = Math.max(least, Math.min(command.getWantedBytes(), AssetLimits.MAX_BYTES));
+    for (QuotaRow stored : quotas) {
+      QuotaRow quota = stored.less(credit.get(stored));
       Outcome refusal = refusal(quota, id, new QuotaRow.Amount(least, 1), time);
       if (refusal != null) {
         return new Reservation(0, refusal);
@@ -236,7 +265,15 @@ public final class QuotaBook {
     sql.update(RELEASE, id);
     for (QuotaRow quota : quotas) {
       QuotaRow.Key key = quota.key();
-      sql.updateOne(RESERVE, key.kind(), key.name(), key.value(), id, bytes, expiresAt);
+      long credited = quota.usedBytes() - quota.less(credit.get(quota)).usedBytes();
+      sql.updateOne(
+          RESERVE,
+          key.kind(),
+          key.name(),
+          key.value(),
+          id,
+          Math.max(0, bytes - credited),
+          expiresAt);
     }
     return new Reservation(bytes, null);
   }

@@ -4,6 +4,7 @@ import dev.assetmanagerd.quota.v1.Label;
 import dev.assetmanagerd.quota.v1.Quota;
 import dev.assetmanagerd.quota.v1.Subject;
 import dev.assetmanagerd.registry.sql.Row;
+import org.jspecify.annotations.Nullable;
 
 /** A quota, without its reservations. */
 public record QuotaRow(Key key, long maxBytes, long maxAssets, long usedBytes, long usedAssets) {
@@ -66,6 +67,18 @@ public record QuotaRow(Key key, long maxBytes, long maxAssets, long usedBytes, l
         row.integer(5),
         row.integer(6),
         row.integer(7));
+  }
+
+  /** Leaves out what is about to go, but no more than the limits: a lease can still keep it. */
+  QuotaRow less(@Nullable Amount credit) {
+    return credit == null
+        ? this
+        : new QuotaRow(
+            key,
+            maxBytes,
+            maxAssets,
+            usedBytes - Math.min(maxBytes, credit.bytes()),
+            usedAssets - Math.min(maxAssets, credit.assets()));
   }
 
   Quota message(Amount reserved) {

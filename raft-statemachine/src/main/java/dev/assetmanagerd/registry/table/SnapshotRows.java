@@ -196,7 +196,7 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
           "only its owner can save the VM \"%s\", with \"vm save\"; \"asset prepare\" gives a clone"
               .formatted(vm));
     }
-    if (command.getSeenRevision() != 0 && command.getSeenRevision() < record.getDeletedRevision()) {
+    if (isOfDeleted(command, record)) {
       return Optional.of("this snapshot comes from a VM \"%s\" that was deleted".formatted(vm));
     }
     List<String> ancestors = command.getAncestorsList();
@@ -217,6 +217,21 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
             "the VM \"%s\" was paused as \"%s\" meanwhile, and this snapshot does not come from that"
                 .formatted(vm, record.getLast(0)))
         : Optional.empty();
+  }
+
+  /**
+   * A pause from an outage may have seen no revision. Then only the VM's last snapshot can tell.
+   */
+  private static boolean isOfDeleted(RegisterSetOrBuilder command, VmRecord vm) {
+    if (command.getSeenRevision() != 0) {
+      return command.getSeenRevision() < vm.getDeletedRevision();
+    }
+    String itself =
+        command.getSet().getAsset().getId() + "@" + command.getSnapshot().getPublication();
+    return vm.getDeleted()
+        && vm.getLastList().stream()
+            .skip(1)
+            .anyMatch(last -> last.equals(itself) || command.getAncestorsList().contains(last));
   }
 
   /** The names by which an ancestor can mean a snapshot. */
@@ -311,7 +326,16 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
     if (!vm.getManaged()) {
       applyTtl(name);
       if (Feature.VMS.isIn(formatLevel) && !name.isEmpty()) {
-        vms().put(name, VmRows.undeleted(vm));
+        // Otherwise a later "vm undelete" would take one of them for the head.
+        endedWith(name).forEach(ended -> setKept(ended, false));
+        VmRecord.Builder back = VmRows.undeleted(vm);
+        if (vm.getOptions().getKeep() == 0) { // it was deleted before VMs had records
+          back.getOptionsBuilder()
+              .setKeep(1)
+              .setTtlSeconds(record.getTtlMillis() / 1000)
+              .putAllLabels(AssetRows.find(sql, id).orElseThrow().getLabelsMap());
+        }
+        vms().put(name, back);
       }
     } else if (!vm.getDeleted()) {
       keepUntil(name, vm.getEndsAt());

@@ -93,7 +93,8 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
       options.setTtlSeconds(snapshot.getTtlMillis() / 1000);
       vm.setRevision(snapshot.getNumber());
       if (vm.getCreatedAt() == 0) {
-        vm.setCreatedAt(AssetRows.find(sql, id).orElseThrow().getCreatedAt());
+        // A deletion removes the asset before its snapshot.
+        AssetRows.find(sql, id).ifPresent(set -> vm.setCreatedAt(set.getCreatedAt()));
       }
     }
   }

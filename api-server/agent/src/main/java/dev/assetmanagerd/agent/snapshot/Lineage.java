@@ -104,11 +104,27 @@ public record Lineage(SnapshotJournal journal) {
     return entry.getContent().getMarksList().stream()
         .flatMap(mark -> journal.find(mark).stream())
         .filter(one -> isOfSameVm(one.getSet(), entry.getSet()))
-        
-// A damaged one may only have been overtaken by its own descendants.
-.filter(one -> !one.getDamaged() || one.getToken().equals(entry.getToken())).map(Publication::getLost)
+
+        // A damaged one may only have been overtaken by its own descendants.
+        .filter(one -> !one.getDamaged() || one.getToken().equals(entry.getToken()))
+        .map(Publication::getLost)
         .filter(why -> !why.isEmpty())
         .findFirst();
+  }
+
+  /** Notes in a new entry what the cluster has said of its VM, and returns its conflict. */
+  Optional<String> place(
+      Publication.Builder entry, KnownSet parent, CheckSnapshotResponse verdict) {
+    Optional<String> conflict = conflict(entry, verdict);
+    if (entry.getSet().getSeenRevision() == 0 && verdict.getRevision() != 0) {
+      // A loser has seen nothing of the winner.
+      entry.getSetBuilder().setSeenRevision(conflict.isPresent() ? 1 : verdict.getRevision());
+    }
+    entry
+        .setConflict(conflict.isPresent())
+        .getContentBuilder()
+        .setInfo(info(entry.getSet(), parent));
+    return conflict;
   }
 
   /** Why a new snapshot is not expected to become its VM's newest. */

@@ -316,7 +316,6 @@ public final class SnapshotPublisher {
     } else if (!history.findings.doubts().isEmpty()) {
       throw ApiErrors.failedPrecondition("files: " + history.findings.doubts().get(0).getReason());
     }
-    Lineage lineage = new Lineage(journal);
     entry
         .getSetBuilder()
         .setSeenRevision(Lineage.seen(history.parent, entry.getSet().getVm().getName()))
@@ -337,16 +336,9 @@ public final class SnapshotPublisher {
       verdict = cluster.check(entry, ClusterCheck.announced(entry, name -> 0));
       mayNotFit = true;
     }
-    Optional<String> conflict = lineage.conflict(entry, verdict);
-    conflict.ifPresent(text -> history.findings.remark(text + ", so it stays pending"));
-    if (entry.getSet().getSeenRevision() == 0 && verdict.getRevision() != 0) {
-      // A loser has seen nothing of the winner.
-      entry.getSetBuilder().setSeenRevision(conflict.isPresent() ? 1 : verdict.getRevision());
-    }
-    entry
-        .setConflict(conflict.isPresent())
-        .getContentBuilder()
-        .setInfo(Lineage.info(entry.getSet(), history.parent));
+    new Lineage(journal)
+        .place(entry, history.parent, verdict)
+        .ifPresent(text -> history.findings.remark(text + ", so it stays pending"));
     copy.copy();
     // Close to a limit, only the packs themselves can tell. Their base must be durable for that.
     if (mayNotFit && journal.pending(history.parent.getId()).isEmpty()) {

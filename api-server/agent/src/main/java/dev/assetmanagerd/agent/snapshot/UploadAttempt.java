@@ -93,6 +93,10 @@ final class UploadAttempt implements AutoCloseable {
     CreateSetRequest.Builder set =
         entry.getSet().toBuilder()
             .addAllAncestors(new Lineage(journal).ancestry(entry.getParent()));
+    if (set.hasVm() && set.getSeenRevision() == 0) {
+      // Its parent may have become durable since, and so knows which VM of this name it is.
+      set.setSeenRevision(Lineage.seen(journal.current(entry.getParent()), set.getVm().getName()));
+    }
     set.getManifestBuilder().addVariants(variant).addAllProofs(entry.getContent().getProofsList());
     return (entry.getLeaseReleased() ? set.clearLease() : set).build();
   }
@@ -312,7 +316,7 @@ final class UploadAttempt implements AutoCloseable {
           "snapshot {} is durable, but does not stay in the cache: {}", set.getId(), e.toString());
     }
     files.room.saveIndex();
-assets.offline().save();
+    assets.offline().save();
     SnapshotDetails info = entry.getContent().getInfo();
     return entry.getContent().toBuilder()
         .clearPublication()

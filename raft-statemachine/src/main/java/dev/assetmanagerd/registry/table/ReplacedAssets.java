@@ -1,0 +1,62 @@
+package dev.assetmanagerd.registry.table;
+
+import com.google.common.collect.LinkedHashMultiset;
+import com.google.common.collect.Multiset;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.log.v1.RegisterSetOrBuilder;
+import dev.assetmanagerd.registry.model.EntryTime;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.sql.Sql;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/** Finds the assets that the leader will delete once a VM has its next save. */
+record ReplacedAssets(Sql sql, EntryTime time) {
+  /** Bounds the work of one command while the leader is behind. */
+  private static final int MAX_WAITING = 256;
+
+  /**
+   * Includes what earlier saves of any VM have replaced, because the VMs of a quota pause together.
+   */
+  List<Asset> after(RegisterSetOrBuilder save) {
+    if (!time.has(Feature.VMS) || save.getSnapshot().getVm().isEmpty()) {
+      return List.of();
+    }
+    Set<String> ids = new LinkedHashSet<>(new SnapshotRows(sql, time).replacedBy(save));
+    ids.addAll(
+        sql.list(
+            "SELECT id FROM snapshots CROSS JOIN assets USING (id) WHERE expires_at = 0 AND lease_count = 0 ORDER BY id LIMIT ?",
+            row -> row.text(1),
+            MAX_WAITING));
+    List<Asset> going =
+        ids.stream()
+            .map(id -> AssetRows.find(sql, id).orElseThrow().build())
+            .filter(this::isFree)
+            .collect(Collectors.toCollection(ArrayList::new));
+    SetRows sets = new SetRows(sql, time.formatLevel());
+    Multiset<Asset> files = LinkedHashMultiset.create();
+    going.forEach(set -> files.addAll(sets.files(set)));
+    files.forEachEntry(
+        (file, holders) -> {
+          if (isFree(file)
+              && sets.holders(file.getId(), holders + 1).size() == holders
+              && save.getMembersList().stream()
+                  .noneMatch(member -> member.getAssetId().equals(file.getId()))) {
+            going.add(file);
+          }
+        });
+    return going;
+  }
+
+  private boolean isFree(Asset asset) {
+    return asset.getReferenceCount() == 0
+        && sql.first(
+                "SELECT 1 FROM channel_assets WHERE asset_id = ? LIMIT 1",
+                row -> true,
+                asset.getId())
+            .isEmpty();
+  }
+}
