@@ -81,7 +81,7 @@ export const pairs = (look, values) =>
     Object.entries(values).map(([name, value]) => h("div", {}, h("dt", {}, name), h("dd", {}, value))),
   );
 
-/** @type {(all?: Labels, linkedTo?: "assets" | "hosts") => HTMLElement[]} */
+/** @type {(all?: Labels, linkedTo?: "assets" | "hosts" | "vms") => HTMLElement[]} */
 export const labels = (all = {}, linkedTo) =>
   Object.keys(all)
     .sort()
@@ -130,6 +130,9 @@ export const address = (page, query) => `#${page}?${new URLSearchParams(query)}`
 
 /** @type {(id: string, text?: string) => HTMLElement} */
 export const assetLink = (id, text = id) => h("a", { href: address("asset", { id }), title: id }, text);
+
+/** @param {string} name */
+export const vmLink = (name) => h("a", { href: address("vm", { name }) }, name);
 
 /** @type {(names: string[], special?: (name: string) => HTMLElement | undefined) => HTMLElement} */
 export const tableHead = (names, special) =>

@@ -54,6 +54,13 @@ export function lasting(seconds) {
 /** @param {Int} value */
 export const assetCount = (value) => `${count(value)} asset${number(value) === 1 ? "" : "s"}`;
 
+/** The list of assets leaves the files of sets out, so they are counted apart. @param {Sample} [sample] */
+export const totals = (sample) => ({
+  Assets: count(number(sample?.assets) - number(sample?.setFiles)),
+  ...(number(sample?.setFiles) > 0 && { "Files of sets": count(sample?.setFiles) }),
+  Size: size(sample?.assetBytes),
+});
+
 /** A label as the fields take it. @type {(key: string, value: string) => string} */
 export const labelText = (key, value) => `${key}=${/[,;\s"]/.test(value) ? JSON.stringify(value) : value}`;
 

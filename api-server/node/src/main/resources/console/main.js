@@ -16,6 +16,7 @@ import { hosts } from "./pages/hosts.js";
 import { leases } from "./pages/leases.js";
 import { overview } from "./pages/overview.js";
 import { storage } from "./pages/storage.js";
+import { vm, vms } from "./pages/vms.js";
 
 /** @param {string} id */
 const element = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
@@ -53,6 +54,7 @@ function show() {
   const pages = new Map(
     Object.entries({
       overview,
+      vms,
       assets,
       channels,
       hosts,
@@ -65,15 +67,15 @@ function show() {
     }),
   );
   const [name, query] = (location.hash.slice(1) || "overview").split("?");
-  const [page, current] =
-    name === "asset" ? [asset, "assets"] : name === "channel" ? [channel, "channels"] : [pages.get(name), name];
+  const detail = new Map(Object.entries({ asset, channel, vm })).get(name);
+  const [page, current] = detail ? [detail, `${name}s`] : [pages.get(name), name];
   replace(
     element("pages"),
     [...pages.keys()].map((each) =>
       h(
         "a",
         { href: `#${each}`, ...(each === current && { "aria-current": "page" }) },
-        each[0].toUpperCase() + each.slice(1),
+        each === "vms" ? "VMs" : each[0].toUpperCase() + each.slice(1),
       ),
     ),
   );

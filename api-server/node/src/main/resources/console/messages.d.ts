@@ -44,6 +44,7 @@ interface Sample {
   timeMillis: Int;
   leaderId?: string;
   assets: Int;
+  setFiles: Int;
   assetBytes: Int;
   leases: Int;
   callsPerSecond: Int;
@@ -130,6 +131,7 @@ interface Deleted {
   number: Int;
   deletedAt: Int;
   deletedBy?: string;
+  expiredSnapshot?: boolean;
   collected?: boolean;
   collection: Int;
   expiresInSeconds: Int;
@@ -142,6 +144,49 @@ interface Quota {
   usedBytes: Int;
   usedAssets: Int;
   deletedBytes: Int;
+}
+
+interface Build {
+  dockerImage: string;
+  status: string;
+  assetId?: string;
+  errorMessage?: string;
+  currentStep?: string;
+  progressPercent: Int;
+  requestedAt: Int;
+  changedAt: Int;
+  labels?: Labels;
+}
+
+interface Save {
+  id: string;
+  createdAt: Int;
+  resume?: boolean;
+  checkpoint?: string;
+  damaged?: boolean;
+  fullBytes: Int;
+  storedBytes: Int;
+}
+
+interface PendingSave {
+  id: string;
+  host: string;
+  acceptedAt: Int;
+  problem?: string;
+  lost?: boolean;
+}
+
+interface Vm {
+  name: string;
+  state: string;
+  options?: { labels?: Labels; keep: Int; ttlSeconds: Int; monitor?: string };
+  owner?: { host: string; directory: string; since: Int };
+  head?: Save;
+  saves?: Save[];
+  pending?: PendingSave[];
+  createdAt: Int;
+  expiresAt: Int;
+  storedBytes: Int;
 }
 
 /** What a running action gets from its dialog. */
@@ -165,17 +210,7 @@ interface Responses {
     hasPlace?: boolean;
     backups?: { id: string; state: string; location?: string; begunAt: Int; sizeBytes: Int }[];
   };
-  "build/ListBuilds": Paged<{
-    builds?: {
-      dockerImage: string;
-      status: string;
-      assetId?: string;
-      errorMessage?: string;
-      currentStep?: string;
-      progressPercent: Int;
-      requestedAt: Int;
-    }[];
-  }>;
+  "build/ListBuilds": Paged<{ builds?: Build[] }>;
   "channel/DeleteChannel": object;
   "channel/GetChannel": { channel: Channel; history?: Move[] };
   "channel/ListChannels": { channels?: Channel[] };
@@ -222,4 +257,6 @@ interface Responses {
   "transfer/GetUpload": Uploaded;
   "transfer/CompleteUpload": { asset: Asset };
   "transfer/AbortUpload": unknown;
+  "vm/GetVm": { vm: Vm };
+  "vm/ListVms": Paged<{ vms?: Vm[] }>;
 }

@@ -2,7 +2,7 @@ import { call } from "../api.js";
 import { may } from "../caller.js";
 import { leaders, overTime } from "../charts.js";
 import { card, columns, command, h, message, note, pairs, state, table, title } from "../dom.js";
-import { count, number, size } from "../format.js";
+import { count, number, totals } from "../format.js";
 import { action } from "../forms.js";
 import { live } from "../live.js";
 
@@ -51,8 +51,7 @@ export const cluster = () => [
     const now = (await call("console/GetOverview")).samples.at(-1);
     return pairs("figures", {
       Leader: now?.leaderId || "none",
-      Assets: count(now?.assets),
-      Size: size(now?.assetBytes),
+      ...totals(now),
       Leases: count(now?.leases),
     });
   }),

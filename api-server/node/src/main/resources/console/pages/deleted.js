@@ -142,7 +142,7 @@ async function collected(collection) {
   const all = [];
   let pageToken = "";
   do {
-    const page = await call("garbage/ListDeletedAssets", { pageSize: 1000, pageToken });
+    const page = await call("garbage/ListDeletedAssets", { pageSize: 1000, pageToken, hideExpiredSnapshots: true });
     all.push(...(page.assets ?? []).filter((deleted) => deleted.collection === collection));
     pageToken = page.nextPageToken ?? "";
   } while (pageToken);
@@ -175,7 +175,7 @@ const purge = (asset) =>
     asset?.name ?? "deleted assets",
     () => [
       note(
-        `After this, ${asset ? `no deleted asset with the id ${asset.id}` : "no asset that was deleted until now"} can be undeleted. The bytes are freed unless another asset or a backup needs them.`,
+        `After this, ${asset ? `no deleted asset with the id ${asset.id}` : "no asset, snapshot or VM that was deleted until now"} can be undeleted. The bytes are freed unless another asset or a backup needs them.`,
       ),
       command(`asset purge ${asset ? quoted(asset.id) : "--all"}`),
     ],
@@ -195,8 +195,11 @@ export function deletedCard(query) {
       const { assets = [], nextPageToken } = await call("garbage/ListDeletedAssets", {
         pageSize: 50,
         pageToken: query.page,
+        hideExpiredSnapshots: !query.snapshots,
       });
-      const collections = [...new Set(assets.map(({ collection }) => collection))].filter(number);
+      const collections = [...new Set(assets.map((each) => (each.expiredSnapshot ? 0 : each.collection)))].filter(
+        number,
+      );
       return [
         collections.map((collection) =>
           h(
@@ -206,7 +209,7 @@ export function deletedCard(query) {
             undo(collection),
           ),
         ),
-        table("deleted assets", assets, {
+        table(assets.length || !nextPageToken ? "deleted assets" : "deleted assets on this page", assets, {
           Name: (deleted) =>
             h(
               "div",

@@ -62,6 +62,7 @@ export const garbage = (query) => [
       ["", `${lasting(settings.maxAgeSeconds)} (as configured)`],
       ...[...new Set([...AGES, query.age])].filter(Boolean).map((seconds) => [seconds, lasting(seconds)]),
     ]),
+    choice("Replaced and expired snapshots", "snapshots", [["", "hidden"], ["shown"]]),
   ),
   live([], () => dryRun(query)),
   deletedCard(query),

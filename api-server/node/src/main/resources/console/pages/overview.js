@@ -1,12 +1,13 @@
 import { call } from "../api.js";
 import { may } from "../caller.js";
 import { address, card, command, h, message, note, pairs, state, table, title } from "../dom.js";
-import { age, count, number, size, word } from "../format.js";
+import { age, count, number, totals, word } from "../format.js";
 import { live } from "../live.js";
 import { named } from "../names.js";
 import { latestBuilds } from "./builds.js";
 import { isBehind } from "./cluster.js";
 import { isFull, subject } from "./storage.js";
+import { ifUpgraded, whyStuck } from "./vms.js";
 
 const DAY_SECONDS = 86_400;
 const SHOWN_MAX = 5;
@@ -45,8 +46,35 @@ async function quotas() {
   );
 }
 
+async function saves() {
+  const stuck = [];
+  let pageToken = "";
+  do {
+    const page = await ifUpgraded(call("vm/ListVms", { pending: true, pageSize: 1000, pageToken }));
+    for (const { name, pending } of page?.vms ?? []) {
+      const save = pending?.find(whyStuck);
+      if (save) stuck.push({ name, save });
+    }
+    pageToken = page?.nextPageToken ?? "";
+  } while (pageToken);
+  return some(stuck, "VMs have stuck saves", address("vms", { only: "pending" }), ({ name, save }) =>
+    finding("bad", `A save of ${name} is stuck on host ${save.host}`, address("vm", { name }), whyStuck(save)),
+  );
+}
+
+/** A pull with corrected options has a record of its own, so the failed one stays. @type {(later: Build, failed: Build) => boolean} */
+const makesUpFor = (later, failed) =>
+  later.status === "completed" &&
+  later.dockerImage === failed.dockerImage &&
+  number(later.changedAt) >= number(failed.changedAt) &&
+  Object.entries(failed.labels ?? {}).every(([key, value]) => later.labels?.[key] === value);
+
 async function builds() {
-  const failed = (await latestBuilds()).filter((build) => build.status === "failed" && isRecent(build.requestedAt));
+  const all = await latestBuilds();
+  const failed = all.filter(
+    (build) =>
+      build.status === "failed" && isRecent(build.requestedAt) && !all.some((later) => makesUpFor(later, build)),
+  );
   return some(failed, "builds have failed", "#builds", (build) =>
     finding("bad", `The build of ${build.dockerImage} has failed`, "#builds", build.errorMessage),
   );
@@ -68,7 +96,7 @@ async function damage() {
 
 /** Without a leader, most questions fail. The members' answer then says why. */
 async function attention() {
-  const questions = Object.entries({ members, hosts, quotas, builds, moves, assets: damage });
+  const questions = Object.entries({ members, hosts, saves, quotas, builds, moves, assets: damage });
   const answers = await Promise.allSettled(questions.map(([, ask]) => ask()));
   if (answers[0].status === "rejected") throw answers[0].reason;
   const unknown = questions.filter((_, i) => answers[i].status === "rejected").map(([name]) => name);
@@ -80,7 +108,7 @@ async function attention() {
   );
   return list.childElementCount
     ? list
-    : state("Nothing is wrong with members, hosts, quotas, builds or moves.", "good");
+    : state("Nothing is wrong with members, hosts, saves, quotas, builds or moves.", "good");
 }
 
 /** @param {Warming} warming */
@@ -141,8 +169,7 @@ async function figures() {
   return pairs("figures", {
     "Members ready": `${nodes.filter((node) => node.ready).length} of ${nodes.length}`,
     "Hosts connected": `${count(agents.filter((agent) => agent.connected).length)} of ${count(agents.length)}`,
-    Assets: count(samples.at(-1)?.assets),
-    Size: size(samples.at(-1)?.assetBytes),
+    ...totals(samples.at(-1)),
     Leases: count(samples.at(-1)?.leases),
   });
 }

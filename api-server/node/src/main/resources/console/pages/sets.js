@@ -1,6 +1,6 @@
 // The list of sets, and what the page of an asset shows about sets.
 import { call, ifFound } from "../api.js";
-import { assetLink, card, command, h, labels, nextPage, note, quoted, state, table, title } from "../dom.js";
+import { assetLink, card, command, h, labels, nextPage, note, quoted, state, table, title, vmLink } from "../dom.js";
 import { number, size, time } from "../format.js";
 import { live } from "../live.js";
 
@@ -14,9 +14,8 @@ export const sets = (query) => [
       const stored = (page.sets ?? []).reduce((sum, set) => sum + number(set.storedBytes), 0);
       return [
         table("sets", page.sets, {
-          Id: (set) => assetLink(set.asset.id),
-          VM: (set) => set.vm ?? "",
-          Parent: (set) => set.parent ?? "",
+          Id: (set) => [h("p", { class: "name" }, assetLink(set.asset.id)), set.parent && note(`from ${set.parent}`)],
+          VM: (set) => set.vm && h("p", {}, vmLink(set.vm)),
           Created: (set) => time(set.asset.createdAt),
           State: (set) => state(set.state, set.state === "error" ? "bad" : set.state === "expired" ? "warn" : "good"),
           "Full size": (set) => size(set.fullBytes),

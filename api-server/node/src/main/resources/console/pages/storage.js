@@ -2,7 +2,7 @@ import { call } from "../api.js";
 import { may } from "../caller.js";
 import { bars, overTime } from "../charts.js";
 import { card, columns, command, h, note, pairs, state, table, title } from "../dom.js";
-import { TYPES, count, number, size } from "../format.js";
+import { TYPES, count, number, size, totals } from "../format.js";
 import { live } from "../live.js";
 
 async function space() {
@@ -11,8 +11,7 @@ async function space() {
   const asked = number(now?.cacheHits) + number(now?.cacheFetches);
   return [
     pairs("figures", {
-      Assets: count(now?.assets),
-      Size: size(now?.assetBytes),
+      ...totals(now),
       [`Cache hits at ${nodeId}`]: asked
         ? `${count((100 * number(now?.cacheHits)) / asked)} % of ${count(asked)}`
         : "not used",

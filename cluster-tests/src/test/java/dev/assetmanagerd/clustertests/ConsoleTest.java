@@ -686,6 +686,7 @@ class ConsoleTest {
         List.of(
             "overview",
             "cluster",
+            "vms",
             "assets",
             "asset?id=ubuntu-24.04-x86_64",
             "asset?id=retired",

@@ -6,6 +6,7 @@ import dev.assetmanagerd.console.v1.Sample;
 import dev.assetmanagerd.node.v1.NodeServiceGrpc;
 import dev.assetmanagerd.raft.RaftNode;
 import dev.assetmanagerd.registry.RegistryTotals;
+import dev.assetmanagerd.registry.table.SetRows;
 import dev.assetmanagerd.telemetry.Metrics;
 import java.time.Clock;
 import java.time.Duration;
@@ -82,6 +83,11 @@ public final class LastHour implements AutoCloseable {
       sample
           .setLeases(totals.leases())
           .setAssets(kept.stream().mapToLong(RegistryTotals.Assets::count).sum())
+          .setSetFiles(
+              kept.stream()
+                  .filter(some -> SetRows.isFile(some.type()))
+                  .mapToLong(RegistryTotals.Assets::count)
+                  .sum())
           .setAssetBytes(kept.stream().mapToLong(RegistryTotals.Assets::bytes).sum());
     } catch (RuntimeException e) {
       log.debug("cannot read the totals of the registry", e);

@@ -43,6 +43,9 @@ final class DeletedAssets {
    */
   private static final int READ_AT_ONCE = 100;
 
+  /** A page ends after this many hidden assets, so that it does not hold the registry for long. */
+  private static final int MAX_HIDDEN = 50_000;
+
   private final RegistryAccess registry;
   private final Supplier<StorageBackend> backend;
   private final BlobReader store;
@@ -66,7 +69,10 @@ final class DeletedAssets {
       CallScope scope, ListDeletedAssetsRequest request) {
     int size = Pages.size(request.getPageSize());
     long below = request.getPageToken().isEmpty() ? Long.MAX_VALUE : number(request.getPageToken());
-    return registry.read(scope, registry.deadline(), view -> page(view.deleted(), below, size));
+    return registry.read(
+        scope,
+        registry.deadline(),
+        view -> page(view.deleted(), below, size, request.getHideExpiredSnapshots()));
   }
 
   private static long number(String token) {
@@ -79,16 +85,23 @@ final class DeletedAssets {
     return number;
   }
 
-  private static ListDeletedAssetsResponse page(DeletedRows rows, long below, int size) {
+  private static ListDeletedAssetsResponse page(
+      DeletedRows rows, long below, int size, boolean hideExpired) {
     ListDeletedAssetsResponse.Builder page = ListDeletedAssetsResponse.newBuilder();
     long last = below;
     long bytes = 0;
+    int hidden = 0;
     for (List<DeletedAsset> some = rows.page(last, READ_AT_ONCE);
         !some.isEmpty();
         some = rows.page(last, READ_AT_ONCE)) {
       for (DeletedAsset asset : some) {
+        if (hideExpired && asset.getExpiredSnapshot() && ++hidden <= MAX_HIDDEN) {
+
+          last = asset.getNumber();
+          continue;
+        }
         bytes += asset.getSerializedSize();
-        if (page.getAssetsCount() == size || bytes > Pages.MAX_BYTES) {
+        if (page.getAssetsCount() == size || bytes > Pages.MAX_BYTES || hidden > MAX_HIDDEN) {
           return page.setNextPageToken(
                   PageToken.encode(
                       Long.toString(last), ListDeletedAssetsRequest.getDefaultInstance()))

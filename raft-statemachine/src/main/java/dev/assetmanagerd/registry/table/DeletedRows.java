@@ -222,9 +222,12 @@ public final class DeletedRows {
 
   private DeletedAsset message(Deletion deletion) {
     DeletedRecord record = deletion.record();
-    boolean belowLevel5 = record.getCollected() && record.getCollection() == 0;
+    // Expired snapshots have no collection, like all that was collected below level 5.
+    boolean unnumbered = record.getCollected() && record.getCollection() == 0;
     return DeletedAsset.newBuilder()
-        .setCollection(belowLevel5 ? record.getDeletedAt() * 1000 : record.getCollection())
+        .setExpiredSnapshot(
+            unnumbered && (record.hasSnapshot() || SetRows.isFile(record.getAsset())))
+        .setCollection(unnumbered ? record.getDeletedAt() * 1000 : record.getCollection())
         .setAsset(record.getAsset().toBuilder().setStatus(AssetStatus.ASSET_STATUS_DELETING))
         .setNumber(deletion.number())
         .setDeletedAt(record.getDeletedAt())

@@ -27,8 +27,11 @@ public record SetRows(Sql sql, int formatLevel) {
 
   /** Whether an asset was uploaded for a set. */
   public static boolean isFile(AssetOrBuilder asset) {
-    return asset.getType() == AssetType.ASSET_TYPE_SET_FILE
-        || asset.getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE;
+    return isFile(asset.getType());
+  }
+
+  public static boolean isFile(AssetType type) {
+    return type == AssetType.ASSET_TYPE_SET_FILE || type == AssetType.ASSET_TYPE_SNAPSHOT_FILE;
   }
 
   /** Sorted by id; empty if the asset is no set. */

@@ -1,0 +1,269 @@
+package dev.assetmanagerd.clustertests;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.sun.net.httpserver.HttpServer;
+import dev.assetmanagerd.clustertests.chaos.agent.AgentProcess;
+import dev.assetmanagerd.vm.v1.AwaitVmRequest;
+import dev.assetmanagerd.vm.v1.CreateVmRequest;
+import dev.assetmanagerd.vm.v1.DeleteVmRequest;
+import dev.assetmanagerd.vm.v1.HostState;
+import dev.assetmanagerd.vm.v1.OwnerServiceGrpc;
+import dev.assetmanagerd.vm.v1.PendingSave;
+import dev.assetmanagerd.vm.v1.PrepareVmRequest;
+import dev.assetmanagerd.vm.v1.SaveVmRequest;
+import dev.assetmanagerd.vm.v1.VmServiceGrpc;
+import io.grpc.ManagedChannelBuilder;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.openqa.selenium.Keys;
+
+/** The console on a node with more VMs than fit on a page. */
+@Tag("slow")
+@Tag("console")
+class ConsoleVmsTest {
+  @RegisterExtension static final Clusters CLUSTERS = new Clusters();
+
+  private static final String MARKUP = "<img src=x onerror=alert('x')>";
+  private static final String HOST = "ip-10-120-33-207.eu-central-1.compute.internal";
+  private static final String SAVED = name(0);
+  private static final String REFUSED = name(1);
+
+  @TempDir private static Path directory;
+  @AutoClose private static Browser browser;
+  private static HttpServer origin;
+  private static Node node;
+
+  @BeforeAll
+  static void start() throws IOException {
+    browser = new Browser();
+    origin = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+    origin.start();
+    TestCluster cluster =
+        CLUSTERS.start(
+            1,
+            options ->
+                options
+                    .with("UNDELETE_WINDOW", "2h")
+                    .with("GC_ENABLED", "true")
+                    .with("HTTP_SOURCE_HOSTS", originHost())
+                    .with("HTTP_SOURCE_ALLOW_PRIVATE", "true")
+                    .with("HTTP_SOURCE_ALLOW_PLAIN", "true"));
+    node = cluster.leader();
+    Path files = Files.createDirectory(directory.resolve("files"));
+    Files.writeString(files.resolve("disk"), "new");
+    Cli.ok(List.of(node), "set upload --id image " + files);
+    Cli.ok(List.of(node), "set upload --id mistake " + files);
+    Cli.ok(List.of(node), "asset delete mistake");
+    var vms = VmServiceGrpc.newBlockingStub(node.channel());
+    for (int i = 0; i < 52; i++) {
+      vms.createVm(
+          CreateVmRequest.newBuilder()
+              .setName(name(i))
+              .setFrom("image")
+              .setKeep(1)
+              .setTtlSeconds(7200)
+              .putLabels("customer", name(i / 2))
+              .putLabels("note", MARKUP)
+              .build());
+    }
+    vms.deleteVm(DeleteVmRequest.newBuilder().setName(name(51)).build());
+    saveThreeTimes(cluster);
+    long now = Instant.now().getEpochSecond();
+    report(REFUSED, PendingSave.newBuilder().setAcceptedAt(now).setProblem(MARKUP));
+    report(name(2), PendingSave.newBuilder().setAcceptedAt(now - 3600));
+    report(name(3), PendingSave.newBuilder().setAcceptedAt(now).setLost(true));
+    report(name(4), PendingSave.newBuilder().setAcceptedAt(now));
+  }
+
+  @AfterAll
+  static void stopOrigin() {
+    if (origin != null) {
+      origin.stop(0);
+    }
+  }
+
+  private static String originHost() {
+    return "127.0.0.1:" + origin.getAddress().getPort();
+  }
+
+  private static String name(int number) {
+    return "c0de00%02d-8d4b-4a60-b9d8-04ad6b0c8e9d".formatted(number);
+  }
+
+  private static void saveThreeTimes(TestCluster cluster) throws IOException {
+    try (AgentProcess agent = AgentProcess.unsupervised(cluster, directory.resolve("host-1"))) {
+      agent.awaitListening();
+      var channel =
+          ManagedChannelBuilder.forTarget(agent.uri().getAuthority()).usePlaintext().build();
+      try {
+        var vms = VmServiceGrpc.newBlockingStub(channel);
+        Path target = cluster.jailerDirectory().resolve(MARKUP);
+        vms.prepareVm(
+            PrepareVmRequest.newBuilder().setName(SAVED).setTargetPath(target.toString()).build());
+        for (int i = 0; i < 3; i++) {
+          Files.writeString(target.resolve("disk"), "no" + i);
+          vms.saveVm(
+              SaveVmRequest.newBuilder()
+                  .setName(SAVED)
+                  .setCheckpoint(i == 0 ? MARKUP : "")
+                  .build());
+          vms.awaitVm(AwaitVmRequest.newBuilder().setName(SAVED).build());
+        }
+      } finally {
+        channel.shutdownNow();
+      }
+    }
+  }
+
+  /** Claims a VM and reports a save, as an agent does. */
+  private static void report(String name, PendingSave.Builder save) {
+    var owners = OwnerServiceGrpc.newBlockingStub(node.channel());
+    var state = HostState.newBuilder().setName(name).setClaim(1);
+    state.getOwnerBuilder().setHost(HOST).setDirectory("/srv/jailer/firecracker/" + name + "/root");
+    owners.syncVm(state.setStep(HostState.Step.STEP_CLAIM).build());
+    state.addPendingBuilder().setClaim(1).setSave(save.setId(name + ".1").setHost(HOST));
+    owners.syncVm(state.setStep(HostState.Step.STEP_REPORT).build());
+  }
+
+  @ParameterizedTest
+  @CsvSource({"1366, light", "390, dark"})
+  void pagesFitTheScreenWithUuidsAsNames(int width, String colours) throws IOException {
+    browser.screen(width, colours);
+    for (String page :
+        List.of(
+            "vms?text=c0de000",
+            "vm?name=" + SAVED,
+            "vm?name=" + REFUSED,
+            "sets",
+            "overview",
+            "garbage?snapshots=shown")) {
+      browser.open(node, page);
+      browser.picture("uuids-" + page.replaceAll("\\W", "-") + "-" + width);
+
+      assertThat(browser.texts("[role=alert], main img")).as(page).isEmpty();
+      assertThat(
+              browser.driver.executeScript(
+                  "return [...document.querySelectorAll('html, .scroll')].some(e => e.scrollWidth > e.clientWidth)"))
+          .as("%s scrolls sideways", page)
+          .isEqualTo(false);
+      if (page.startsWith("vm")) {
+        assertThat(browser.violations()).as(page).isEmpty();
+      }
+    }
+  }
+
+  @Test
+  void vmsComeInPagesAndAreFoundByNameAndLabel() {
+    browser.open(node, "vms");
+    assertThat(browser.texts(".name")).hasSize(50);
+    browser.type("a[href*='page=']", Keys.ENTER);
+    browser.awaitText("tr:only-child .name", name(50));
+
+    browser.type("[name=labels]", "customer=" + name(3), Keys.ENTER);
+    browser.awaitText(".name", name(6));
+    assertThat(browser.texts(".name")).containsExactly(name(6), name(7));
+    assertThat(browser.texts("[data-name=Expires]")).allMatch(text -> text.startsWith("20"));
+    browser.type("[name=text]", "0007-", Keys.ENTER);
+    browser.awaitText("tr:only-child .name", name(7));
+    browser.awaitText(".command", "vm list --label=customer=" + name(3) + " 0007-");
+
+    browser.open(node, "vms?only=deleted");
+    browser.type(".name a", Keys.ENTER);
+    browser.awaitText(".command", "vm undelete " + name(51));
+  }
+
+  @Test
+  void vmShowsItsOwnerAndHistoryAsTyped() {
+    browser.open(node, "vm?name=" + SAVED);
+
+    assertThat(browser.texts(".facts").toString())
+        .contains("host-1, since", "/" + MARKUP, "note=" + MARKUP, "2 hours", "not while owned");
+    assertThat(browser.texts("[data-name=Checkpoint]")).containsExactly("", MARKUP);
+  }
+
+  @Test
+  void overviewShowsRefusedOldAndLostSavesButNoFreshOne() {
+    browser.open(node, "overview");
+
+    assertThat(browser.texts(".findings li:has([href^='#vm']) .message"))
+        .satisfiesExactly(
+            why -> assertThat(why).isEqualTo(MARKUP),
+            why -> assertThat(why).contains("waited for 1 h"),
+            why -> assertThat(why).contains("never become the head"));
+    browser.type(".findings [href^='#vm']", Keys.ENTER);
+    browser.awaitText("[aria-label='pending saves']", HOST);
+  }
+
+  @Test
+  void overviewDropsAFailedPullWhenItsSourceSucceeds() {
+    String source = "http://" + originHost() + "/late.img";
+    String pull = "asset pull " + source + " --type disk-image --name ";
+    assertThat(Cli.run(List.of(node), (pull + "first").split(" ", -1)).exitCode()).isNotZero();
+    browser.open(node, "overview");
+    assertThat(browser.texts(".findings").toString()).contains(source);
+
+    origin.createContext(
+        "/late.img",
+        exchange -> {
+          try (exchange) {
+            exchange.sendResponseHeaders(200, 4096);
+            exchange.getResponseBody().write(new byte[4096]);
+          }
+        });
+    Cli.ok(List.of(node), pull + "second");
+
+    browser.open(node, "overview");
+    assertThat(browser.texts(".findings").toString()).doesNotContain(source);
+  }
+
+  @Test
+  void replacedSnapshotsAreHiddenAndTotalsAgreeWithTheList() {
+    // Three snapshots have expired, one of them with a file. The set "mistake" has a file, too.
+    browser.open(node, "garbage?snapshots=shown");
+    browser.awaitText("[aria-label='deleted assets'] tr:nth-child(6)", "mistake");
+    assertThat(browser.texts("[aria-label^=Undo]")).isEmpty();
+    browser.open(node, "garbage");
+    assertThat(browser.texts("[aria-label='deleted assets'] tbody tr")).hasSize(2);
+
+    browser.open(node, "assets");
+    String found = browser.texts("h2").get(0).replace(" found", "");
+    for (String page : List.of("overview", "storage", "cluster")) {
+      browser.open(node, page);
+      assertThat(browser.texts(".figures div"))
+          .as(page)
+          .contains("Assets" + found, "Files of sets3");
+    }
+  }
+
+  @Test
+  void pagesWorkWhenVmsAreRefusedAsBelowTheirFormatLevel() {
+    browser.open(node, "hosts");
+    browser.driver.executeScript(
+        """
+        const real = fetch;
+        window.fetch = async (url, options) => url.includes("VmService")
+          ? Response.json({code: "failed_precondition"}, {status: 400}) : real(url, options);
+        """);
+
+    browser.type("nav [href='#vms']", Keys.ENTER);
+    browser.awaitText("main", "after \"cluster upgrade\"");
+    browser.type("nav [href='#overview']", Keys.ENTER);
+    browser.awaitText("section:first-of-type .state", "");
+    assertThat(browser.texts("main").toString()).doesNotContain("Could not check");
+  }
+}
