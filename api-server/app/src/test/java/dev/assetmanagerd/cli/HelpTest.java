@@ -41,7 +41,7 @@ class HelpTest {
 
     assertThat(help)
         .containsSubsequence(
-            "Images and VMs:\n  asset ", "The cluster:", "This host:", "  config ", "Other:");
+            "Images and VMs:\n  vm ", "The cluster:", "This host:", "  config ", "Other:");
     PROGRAM
         .getSubcommands()
         .keySet()

@@ -165,7 +165,7 @@ class AgentTlsTest {
   }
 
   @Test
-  void snapshotterPublishesNothingElseAndAReaderCannotDownloadIt() throws Exception {
+  void snapshotterHasOnlySnapshotsAndVmsAndAReaderCannotTouchThem() throws Exception {
     TestNode node = new TestNode(directory.resolve("node"));
     String policy =
         AGENT
@@ -215,9 +215,45 @@ class AgentTlsTest {
 
       run(agent.api, "/mine", "set", "publish", vm, "memory", "--id=named", "--vm=mine");
       assertThat(run(agent.api, "/mine", "set", "delete-vm", "mine")).contains("named");
+      onlySnapshotterLeadsAVmThroughItsLife(agent, node);
       assertThatThrownBy(() -> run(agent.api, "/mine", "asset", "delete", "s"))
           .hasMessageContaining("permission_denied");
     }
+  }
+
+  private void onlySnapshotterLeadsAVmThroughItsLife(TestAgent agent, TestNode node)
+      throws Exception {
+    Path source = Files.createDirectories(agent.lastVm().resolveSibling("source"));
+    Files.writeString(source.resolve("disk"), "a disk");
+    run(agent.api, "/mine", "set", "publish", source.toString(), "disk", "--id=disks");
+    String prepare = "prepare life --target=" + source.resolveSibling("life");
+    Path export = directory.resolve("export");
+    for (String line :
+        List.of(
+            "create life --from=disks",
+            prepare,
+            "save life --checkpoint=first",
+            "release life",
+            "wait life",
+            "restore life first",
+            "update life --keep=3",
+            "create fork --from=vm:life",
+            "export life --to=" + export,
+            prepare + "2",
+            "release life --force",
+            "delete life",
+            "undelete life")) {
+      String[] words = ("vm " + line).split(" ");
+      assertThatThrownBy(() -> run(agent.api, "/viewer", words), "%s", line)
+          .hasMessageContaining("permission_denied");
+      run(agent.api, "/mine", words);
+    }
+    assertThat(run(agent.api, "/viewer", "vm", "list")).contains("life", "fork");
+    assertThat(run(agent.api, "/viewer", "vm", "get", "life")).contains("first");
+    assertThatThrownBy(() -> run(node, "/mine", "vm", "import", export.toString(), "--name=copy"))
+        .hasMessageContaining("permission_denied");
+    assertThat(run(node, "/viewer", "asset", "list", "--type=set", "-o=json"))
+        .doesNotContain("import of");
   }
 
   private WorkloadApiServer workloadApi(String folder, String name) throws Exception {

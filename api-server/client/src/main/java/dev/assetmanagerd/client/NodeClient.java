@@ -91,6 +91,11 @@ public final class NodeClient implements AutoCloseable {
     return new NodeClient(others, after(timeout).minimum(deadline), security);
   }
 
+  /** Returns a client for the same nodes, for cleaning up after this client's deadline. */
+  public NodeClient withNewDeadline(Duration timeout) {
+    return new NodeClient(endpoints, timeout, security);
+  }
+
   /** Makes the next call start with another endpoint, if there is one. */
   public void preferAnother() {
     first = (first + 1) % endpoints.size();

@@ -8,6 +8,7 @@ import com.google.protobuf.util.JsonFormat;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 
 /**
  * Reads and writes messages as proto3 JSON. Reads field names in lowerCamelCase and as in the
@@ -32,7 +33,7 @@ final class JsonCodec implements MessageCodec {
   private final JsonFormat.Parser parser;
   private final JsonFormat.Parser strictParser;
   private final JsonFormat.Printer printer;
-  private final JsonInspector inspector;
+  private final TypeRegistry types;
 
   /**
    * @param types the messages that an {@code Any} may hold
@@ -41,7 +42,7 @@ final class JsonCodec implements MessageCodec {
     this.parser = JsonFormat.parser().ignoringUnknownFields().usingTypeRegistry(types);
     this.strictParser = JsonFormat.parser().usingTypeRegistry(types);
     this.printer = JsonFormat.printer().omittingInsignificantWhitespace().usingTypeRegistry(types);
-    this.inspector = new JsonInspector(types);
+    this.types = types;
   }
 
   @Override
@@ -79,7 +80,7 @@ final class JsonCodec implements MessageCodec {
     }
     String json = new String(bytes, StandardCharsets.UTF_8);
     // The parser accepts more than JSON, and silently drops unknown names of enum values.
-    inspector.inspect(json, prototype.getDescriptorForType());
+    JsonInspector.inspect(types, json, prototype.getDescriptorForType());
     refuseLoneSurrogates(json);
     Message.Builder message = prototype.newBuilderForType();
     try {
@@ -120,6 +121,12 @@ final class JsonCodec implements MessageCodec {
 
   private static char unitAt(String json, int escape) {
     return (char) Integer.parseInt(json, escape + 2, escape + ESCAPED_UNIT_CHARS, 16);
+  }
+
+  /** The paths of the first unknown fields of a text that {@link #decode} has accepted. */
+  List<String> unknownFields(Message prototype, byte[] bytes) throws StatusException {
+    return JsonInspector.inspect(
+        types, new String(bytes, StandardCharsets.UTF_8), prototype.getDescriptorForType());
   }
 
   /** For a text that {@link #decode} has accepted. */

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.connect;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.gson.Gson;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
@@ -19,30 +20,44 @@ import io.grpc.StatusException;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.StringReader;
+import java.util.ArrayList;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Finds two mistakes in a JSON text that protobuf's parser accepts: text that is not strict JSON
  * (single quotes, comments, bare words, trailing text), and unknown names of enum values, which the
- * parser drops like unknown fields. Thread-safe.
+ * parser drops like unknown fields. It also lists the unknown fields.
  */
 final class JsonInspector {
   private static final int MAX_QUOTED_CHARS = 64;
+  private static final int MAX_UNKNOWN = 16;
   private static final String WELL_KNOWN_PACKAGE = "google.protobuf";
 
-  private final TypeRegistry types;
-  private final TypeAdapter<JsonElement> trees = new Gson().getAdapter(JsonElement.class);
+  private static final TypeAdapter<JsonElement> TREES = new Gson().getAdapter(JsonElement.class);
 
-  JsonInspector(TypeRegistry types) {
+  private final TypeRegistry types;
+  private final List<String> unknown = new ArrayList<>();
+
+  private JsonInspector(TypeRegistry types) {
     this.types = types;
   }
 
   /**
    * Refuses malformed JSON and unknown names of enum values.
    *
+   * @return the paths of the first unknown fields
    * @throws StatusException {@code invalid_argument}, with the position or the field's path
    */
-  void inspect(String json, Descriptor type) throws StatusException {
+  @CanIgnoreReturnValue
+  static List<String> inspect(TypeRegistry types, String json, Descriptor type)
+      throws StatusException {
+    JsonInspector inspector = new JsonInspector(types);
+    inspector.document(json, type);
+    return inspector.unknown;
+  }
+
+  private void document(String json, Descriptor type) throws StatusException {
     try (JsonReader reader = new JsonReader(new StringReader(json))) {
       reader.setStrictness(Strictness.STRICT);
       message(reader, type);
@@ -70,6 +85,9 @@ final class JsonInspector {
     while (reader.hasNext()) {
       FieldDescriptor field = findField(type, reader.nextName());
       if (field == null) {
+        if (unknown.size() < MAX_UNKNOWN) {
+          unknown.add(shortened(reader.getPath().substring("$.".length())));
+        }
         reader.skipValue();
       } else if (field.isMapField()) {
         map(reader, field.getMessageType().findFieldByNumber(2));
@@ -138,7 +156,7 @@ final class JsonInspector {
   }
 
   private void any(JsonReader reader) throws IOException, StatusException {
-    JsonElement tree = trees.read(reader);
+    JsonElement tree = TREES.read(reader);
     JsonElement url = tree instanceof JsonObject object ? object.get("@type") : null;
     if (url == null || !url.isJsonPrimitive()) {
       return; // the parser refuses it
@@ -146,7 +164,8 @@ final class JsonInspector {
     try {
       Descriptor type = types.getDescriptorForTypeUrl(url.getAsString());
       if (type != null) {
-        inspect(tree.toString(), type);
+        tree.getAsJsonObject().remove("@type");
+        document(tree.toString(), type);
       }
     } catch (InvalidProtocolBufferException unknownType) {
       return; // the parser refuses it and names the type

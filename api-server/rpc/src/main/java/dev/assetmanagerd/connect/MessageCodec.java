@@ -5,7 +5,7 @@ import io.grpc.StatusException;
 
 /** Encodes and decodes messages, as protobuf or JSON. Thread-safe. */
 sealed interface MessageCodec
-    permits ForwardedJson.Sender, ForwardedJson.Receiver, ProtoCodec, JsonCodec {
+    permits ForwardedJson.Sender, ForwardedJson.Receiver, ProtoCodec, JsonCodec, WarningCodec {
 
   /**
    * Estimates the most memory that decoding needs, in addition to the bytes. Allocates almost

@@ -78,8 +78,12 @@ record RequestForm(WireFormat format, MessageCodec codec, String contentType) {
           method.keepsUnknownFields()
               ? PROTO_WITH_UNKNOWN
               : new ForwardedJson.Receiver(PROTO, json);
-      case "json", "json; charset=utf-8" ->
-          method.keepsUnknownFields() ? new ForwardedJson.Sender(json) : json;
+      case "json", "json; charset=utf-8" -> {
+        MessageCodec codec = method.keepsUnknownFields() ? new ForwardedJson.Sender(json) : json;
+        yield WarningCodec.appliesTo(method.schema().getService())
+            ? new WarningCodec(codec, json)
+            : codec;
+      }
       default -> null;
     };
   }

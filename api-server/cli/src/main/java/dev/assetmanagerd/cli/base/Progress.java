@@ -1,8 +1,17 @@
 package dev.assetmanagerd.cli.base;
 
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.client.CallFailedException;
+import dev.assetmanagerd.manifest.SetUpload;
+import dev.assetmanagerd.storage.file.ByteSink;
 import dev.assetmanagerd.storage.index.ByteCounts;
+import dev.assetmanagerd.text.FileText;
+import io.grpc.Channel;
+import io.grpc.Status;
+import java.io.IOException;
 import java.io.PrintWriter;
 import java.util.Locale;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 import picocli.CommandLine.Option;
 
@@ -160,6 +169,20 @@ public final class Progress implements AutoCloseable {
   }
 
   /** Ends the line of the bar, and adds what did not fit into it. */
+  /** Makes one attempt to upload a set, and shows its progress. */
+  public Asset follow(SetUpload upload, Channel channel) {
+    restart(0);
+    try {
+      // One step behind, because bytes are seen before they are counted as moved or reused.
+      AtomicLong last = new AtomicLong();
+      Asset set = upload.send(channel, ByteSink.counting(seen -> sent(last.getAndSet(seen))));
+      sent(last.get());
+      return set;
+    } catch (IOException e) {
+      throw new CallFailedException(Status.Code.INTERNAL, FileText.describe(e));
+    }
+  }
+
   @Override
   public void close() {
     if (drawnChars > 0) {

@@ -12,15 +12,17 @@ import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.DynamicMessage;
 import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.Message;
 import com.google.protobuf.util.JsonFormat;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.set.v1.Manifest;
 import io.grpc.StatusRuntimeException;
+import java.io.IOException;
 import java.io.StringReader;
 
-/** Reads a set.json that a person may have written, and says where it is wrong. */
-final class ManifestFile {
+/** Reads a set.json or a vm.json that a person may have written, and says where it is wrong. */
+public final class ManifestFile {
   private ManifestFile() {}
 
   static Manifest read(String json) {
@@ -32,12 +34,24 @@ final class ManifestFile {
     }
   }
 
+  /** Throws INVALID_ARGUMENT, also for unknown fields. */
+  public static void merge(String json, Message.Builder message) {
+    check("", parse(json), message.getDescriptorForType());
+    try {
+      JsonFormat.parser().merge(json, message);
+    } catch (InvalidProtocolBufferException e) {
+      throw ApiErrors.invalid("its content", String.valueOf(e.getMessage()));
+    }
+  }
+
   private static JsonElement parse(String json) {
     JsonReader reader = new JsonReader(new StringReader(json));
     reader.setStrictness(Strictness.STRICT);
     try {
-      return JsonParser.parseReader(reader);
-    } catch (JsonParseException e) {
+      JsonElement tree = JsonParser.parseReader(reader);
+      var unused = tree.isJsonNull() || reader.hasNext(); // refuses text after the end
+      return tree;
+    } catch (JsonParseException | IOException e) {
       throw ApiErrors.invalid(
           reader.toString().replaceFirst("(?s).*?(line \\d+) (column \\d+).*", "$1, $2"),
           "this is not JSON; look before this place for a comma too many, or a missing comma, quote or bracket");

@@ -4,7 +4,6 @@ import com.google.common.collect.Iterables;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.cli.asset.UploadedFile;
 import dev.assetmanagerd.cli.base.Progress;
-import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.image.FileKind;
 import dev.assetmanagerd.manifest.Manifests;
@@ -17,10 +16,8 @@ import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.set.v1.Variant;
-import dev.assetmanagerd.storage.file.ByteSink;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.text.FileText;
-import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -36,7 +33,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -232,20 +228,7 @@ final class SetUploadCommand extends NewSetCommand {
     try (Progress shown = progress.start(directory.toString(), bytes, err())) {
       return changeOnce(
           client,
-          channel -> {
-            shown.restart(0);
-            try {
-              // One step behind, because bytes are seen before they are counted as moved or reused.
-              AtomicLong last = new AtomicLong();
-              Asset set =
-                  new SetUpload(method, request, files, shown.counts())
-                      .send(channel, ByteSink.counting(seen -> shown.sent(last.getAndSet(seen))));
-              shown.sent(last.get());
-              return set;
-            } catch (IOException e) {
-              throw new CallFailedException(Status.Code.INTERNAL, FileText.describe(e));
-            }
-          });
+          channel -> shown.follow(new SetUpload(method, request, files, shown.counts()), channel));
     }
   }
 

@@ -42,7 +42,9 @@ import picocli.CommandLine.Parameters;
       VmCommands.ListCommand.class,
       VmCommands.GetCommand.class,
       VmDeleteCommand.class,
-      VmCommands.UndeleteCommand.class
+      VmCommands.UndeleteCommand.class,
+      VmExportCommand.class,
+      VmImportCommand.class
     })
 public final class VmCommands {
   static VmResponse get(NodeClient client, String name) {
