@@ -108,7 +108,8 @@ final class CarelessCaller {
 
   private Answer offer(PublishSnapshotRequest.Builder request) throws IOException {
     Answer answer = vm.offer(random.nextInt(3) == 0 ? request.clearMonitor() : request);
-    if (!answer.isClean()) {
+    // A warning about a dropped option leaves the snapshot good, and excuses nothing.
+    if (!vm.good().id().equals(request.getId())) {
       vm.excuseDiffs();
     }
     return answer.allow(PauseRun.BY_NAME, Code.FAILED_PRECONDITION, Code.INVALID_ARGUMENT);

@@ -147,6 +147,10 @@ final class CheckedVm {
     Answer resumed =
         tryResume(other, named ? "vm:" + name : newest.id(), newest).allow(PauseRun.KEPT);
     (newest.equals(good) ? resumed : tryResume(other, good.id(), good)).assertClean(PauseRun.KEPT);
+    if (!newest.equals(good) && !other.isDoubtful(newest.id())) {
+      throw new BrokenPromise(
+          PauseRun.CAREFUL, newest.id() + " has no doubts, but has resumed with a warning");
+    }
     if (named && !other.isKept(name, good.id())) {
       throw new BrokenPromise(PauseRun.KEPT, good.id() + " has expired");
     }

@@ -1,5 +1,7 @@
 package dev.assetmanagerd.clustertests.chaos.agent;
 
+import static org.awaitility.Awaitility.await;
+
 import com.google.common.util.concurrent.Uninterruptibles;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
@@ -9,11 +11,14 @@ import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.set.v1.AwaitSnapshotRequest;
 import dev.assetmanagerd.set.v1.DeleteVmRequest;
 import dev.assetmanagerd.set.v1.DiscardSnapshotRequest;
+import dev.assetmanagerd.set.v1.GetSetRequest;
 import dev.assetmanagerd.set.v1.ListPendingSnapshotsRequest;
 import dev.assetmanagerd.set.v1.ListSetsRequest;
 import dev.assetmanagerd.set.v1.PublishSnapshotRequest;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.set.v1.SnapshotFile;
+import dev.assetmanagerd.vm.v1.ListVmsRequest;
+import dev.assetmanagerd.vm.v1.VmServiceGrpc;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientInterceptors;
@@ -105,6 +110,26 @@ record PauseHost(Channel agent, PauseCounts counts) {
     call(
         SetServiceGrpc.getDiscardSnapshotMethod(),
         DiscardSnapshotRequest.newBuilder().setId(id).build());
+    // Until the cluster hears of this, a prepare rightly warns that it passes over a pause.
+    await("the cluster forgets the discarded " + id).atMost(PATIENCE).until(() -> !isReported(id));
+  }
+
+  private boolean isReported(String id) {
+    return call(
+            VmServiceGrpc.getListVmsMethod(), ListVmsRequest.newBuilder().setPending(true).build())
+        .getVmsList()
+        .stream()
+        .flatMap(vm -> vm.getPendingList().stream())
+        .anyMatch(save -> save.getId().equals(id));
+  }
+
+  /** Whether a durable snapshot has doubts. No other warning excuses wrong bytes. */
+  boolean isDoubtful(String id) {
+    return call(SetServiceGrpc.getGetSetMethod(), GetSetRequest.newBuilder().setId(id).build())
+            .getSnapshot()
+            .getNote()
+            .getDoubtsCount()
+        > 0;
   }
 
   void delete(String id) {
