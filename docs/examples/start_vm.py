@@ -1,30 +1,27 @@
 #!/usr/bin/env python3
-"""Makes an orchestrator's calls for one VM, and prints the id of its snapshot.
+"""Runs a VM until its next pause, and prints the id of that save.
 
-usage: start_vm.py AGENT_URL CHANNEL DIRECTORY COMMAND...
+usage: start_vm.py AGENT_URL NAME CHANNEL DIRECTORY COMMAND...
 
-CHANNEL points to a set.
-COMMAND stands for your monitor. It runs in DIRECTORY, and leaves the files memory, state and disk of a paused VM.
+A new VM is made of the set that CHANNEL points to.
+COMMAND stands for your monitor. It runs in DIRECTORY, gets "boot" or "resume" as its last argument, and leaves the
+files memory.new and state. If it fails, DIRECTORY stays the VM's owner, because its disks are not saved.
 """
 
 import http.client
 import json
 import subprocess
 import sys
-import threading
 import time
 import urllib.error
 import urllib.request
 import uuid
 
-ASSETS = "/asset.v1.AssetManagerService/"
-LEASES = "/assetmanagerd.lease.v1.LeaseService/"
-SETS = "/assetmanagerd.set.v1.SetService/"
-
 
 class CallError(Exception):
     def __init__(self, code, message, retry_after=0):
         super().__init__(f"{code}: {message}")
+        self.code = code
         self.retry_after = retry_after
         self.temporary = retry_after > 0 or code in ("unavailable", "deadline_exceeded")
 
@@ -42,59 +39,40 @@ def post(url, message, headers, seconds):
         raise CallError("unavailable", error) from None
 
 
-def call(url, message, headers=None):
+def call(agent, method, message):
     """Repeats a request with one idempotency key, so the change is made once."""
-    headers = {"Idempotency-Key": str(uuid.uuid4()), **(headers or {})}
+    headers = {"Idempotency-Key": str(uuid.uuid4())}
     give_up = time.monotonic() + 600
     while True:
         try:
-            return post(url, message, headers, 120)
+            answer = post(f"{agent}/assetmanagerd.vm.v1.VmService/{method}", message, headers, 120)
+            for warning in answer.get("warnings", []):
+                print(warning, file=sys.stderr)
+            return answer
         except CallError as error:
             if not error.temporary or time.monotonic() > give_up:
                 raise
             time.sleep(max(error.retry_after, 1))
 
 
-def keep_alive(agent, session):
-    while True:
-        try:
-            post(agent + LEASES + "KeepSession", {"sessionId": session}, {}, 10)
-        except CallError as error:
-            print(error, file=sys.stderr)  # after not_found, open a session and take the leases again
-        time.sleep(10)
-
-
-def run(agent, channel, directory, *command):
-    vm = f"vm-{uuid.uuid4()}"
-    session = call(agent + LEASES + "OpenSession", {"host": "example", "ttlSeconds": 30})["session"]["id"]
-    threading.Thread(target=keep_alive, args=(agent, session), daemon=True).start()
+def run(agent, name, channel, directory, *command):
     try:
-        call(
-            agent + ASSETS + "PrepareAssets",
-            {"assetIds": [channel], "targetPath": directory, "preparedFor": vm},
-            {"Assetmanager-Session": session},
-        )
-        subprocess.run(command, cwd=directory, check=True)
-        snapshot = call(
-            agent + SETS + "PublishSnapshot",
-            {
-                "directory": directory,
-                "vm": {"name": vm},  # keeps the snapshot until DeleteVm
-                "files": [{"name": "memory", "shared": True}, {"name": "state"}, {"name": "disk"}],
-            },
-        )
-        for warning in snapshot.get("warnings", []):
-            print(warning, file=sys.stderr)
-        call(agent + SETS + "AwaitSnapshot", {"id": snapshot["id"]})
-        print(snapshot["id"])
-    finally:
-        call(agent + LEASES + "ReleaseHolder", {"acquiredBy": vm})
+        call(agent, "CreateVm", {"name": name, "from": channel})
+    except CallError as error:
+        if error.code != "already_exists":
+            raise
+    prepared = call(agent, "PrepareVm", {"name": name, "targetPath": directory})
+    subprocess.run([*command, prepared["action"]], cwd=directory, check=True)
+    files = [{"name": "memory", "source": "memory.new"}, {"name": "state"}]
+    saved = call(agent, "SaveVm", {"name": name, "files": files, "release": True})
+    call(agent, "AwaitVm", {"name": name})
+    print(saved["saveId"])
 
 
 if __name__ == "__main__":
-    if len(sys.argv) < 5:
+    if len(sys.argv) < 6:
         sys.exit(__doc__)
     try:
         run(*sys.argv[1:])
-    except CallError as failure:
+    except (CallError, subprocess.CalledProcessError) as failure:
         sys.exit(str(failure))

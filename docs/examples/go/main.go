@@ -1,9 +1,10 @@
-// Startvm makes an orchestrator's calls for one VM, and prints the id of its snapshot.
+// Startvm runs a VM until its next pause, and prints the id of that save.
 //
-//	startvm AGENT_URL CHANNEL DIRECTORY COMMAND...
+//	startvm AGENT_URL NAME CHANNEL DIRECTORY COMMAND...
 //
-// CHANNEL points to a set.
-// COMMAND stands for your monitor. It runs in DIRECTORY, and leaves the files memory, state and disk of a paused VM.
+// A new VM is made of the set that CHANNEL points to.
+// COMMAND stands for your monitor. It runs in DIRECTORY, gets "boot" or "resume" as its last argument, and leaves the
+// files memory.new and state. If it fails, DIRECTORY stays the VM's owner, because its disks are not saved.
 package main
 
 import (
@@ -20,22 +21,23 @@ import (
 
 	"connectrpc.com/connect"
 
-	assetv1 "example/startvm/gen/asset/v1"
-	"example/startvm/gen/asset/v1/assetv1connect"
-	leasev1 "example/startvm/gen/assetmanagerd/lease/v1"
-	"example/startvm/gen/assetmanagerd/lease/v1/leasev1connect"
 	setv1 "example/startvm/gen/assetmanagerd/set/v1"
-	"example/startvm/gen/assetmanagerd/set/v1/setv1connect"
+	vmv1 "example/startvm/gen/assetmanagerd/vm/v1"
+	"example/startvm/gen/assetmanagerd/vm/v1/vmv1connect"
 )
 
 // call repeats a request with one idempotency key, so the change is made once.
-func call[Q, S any](method func(context.Context, *connect.Request[Q]) (*connect.Response[S], error), request *connect.Request[Q]) (*S, error) {
+func call[Q, S any](method func(context.Context, *connect.Request[Q]) (*connect.Response[S], error), message *Q) (*S, error) {
+	request := connect.NewRequest(message)
 	request.Header().Set("Idempotency-Key", rand.Text())
 	for giveUp := time.Now().Add(10 * time.Minute); ; {
 		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 		response, err := method(ctx, request)
 		cancel()
 		if err == nil {
+			for _, warning := range any(response.Msg).(interface{ GetWarnings() []string }).GetWarnings() {
+				log.Print(warning)
+			}
 			return response.Msg, nil
 		}
 		var failure *connect.Error
@@ -50,68 +52,40 @@ func call[Q, S any](method func(context.Context, *connect.Request[Q]) (*connect.
 	}
 }
 
-func keepAlive(leases leasev1connect.LeaseServiceClient, session string) {
-	for ; ; time.Sleep(10 * time.Second) {
-		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-		_, err := leases.KeepSession(ctx, connect.NewRequest(&leasev1.KeepSessionRequest{SessionId: session}))
-		cancel()
-		if err != nil {
-			log.Print(err) // after not_found, open a session and take the leases again
-		}
+func run(url, name, channel, directory string, command []string) error {
+	vms := vmv1connect.NewVmServiceClient(http.DefaultClient, url)
+	_, err := call(vms.CreateVm, &vmv1.CreateVmRequest{Name: name, From: channel})
+	if err != nil && connect.CodeOf(err) != connect.CodeAlreadyExists {
+		return err
 	}
-}
-
-func run(url, channel, directory string, command []string) (err error) {
-	assets := assetv1connect.NewAssetManagerServiceClient(http.DefaultClient, url)
-	leases := leasev1connect.NewLeaseServiceClient(http.DefaultClient, url)
-	sets := setv1connect.NewSetServiceClient(http.DefaultClient, url)
-	vm := "vm-" + rand.Text()
-
-	opened, err := call(leases.OpenSession, connect.NewRequest(&leasev1.OpenSessionRequest{Host: "example", TtlSeconds: 30}))
+	prepared, err := call(vms.PrepareVm, &vmv1.PrepareVmRequest{Name: name, TargetPath: directory})
 	if err != nil {
 		return err
 	}
-	go keepAlive(leases, opened.Session.Id)
-	defer func() {
-		_, failure := call(leases.ReleaseHolder, connect.NewRequest(&leasev1.ReleaseHolderRequest{AcquiredBy: vm}))
-		err = errors.Join(err, failure)
-	}()
 
-	prepare := connect.NewRequest(&assetv1.PrepareAssetsRequest{AssetIds: []string{channel}, TargetPath: directory, PreparedFor: vm})
-	prepare.Header().Set("Assetmanager-Session", opened.Session.Id)
-	if _, err := call(assets.PrepareAssets, prepare); err != nil {
-		return err
-	}
-
-	monitor := exec.Command(command[0], command[1:]...)
-	monitor.Dir = directory
+	monitor := exec.Command(command[0], append(command[1:], prepared.Action)...)
+	monitor.Dir, monitor.Stderr = directory, os.Stderr
 	if err := monitor.Run(); err != nil {
 		return err
 	}
 
-	snapshot, err := call(sets.PublishSnapshot, connect.NewRequest(&setv1.PublishSnapshotRequest{
-		Directory: directory,
-		Vm:        &setv1.Vm{Name: vm}, // keeps the snapshot until DeleteVm
-		Files:     []*setv1.SnapshotFile{{Name: "memory", Shared: true}, {Name: "state"}, {Name: "disk"}},
-	}))
+	files := []*setv1.SnapshotFile{{Name: "memory", Source: "memory.new"}, {Name: "state"}}
+	saved, err := call(vms.SaveVm, &vmv1.SaveVmRequest{Name: name, Files: files, Release: true})
 	if err != nil {
 		return err
 	}
-	for _, warning := range snapshot.Warnings {
-		fmt.Fprintln(os.Stderr, warning)
-	}
-	if _, err := call(sets.AwaitSnapshot, connect.NewRequest(&setv1.AwaitSnapshotRequest{Id: snapshot.Id})); err != nil {
+	if _, err := call(vms.AwaitVm, &vmv1.AwaitVmRequest{Name: name}); err != nil {
 		return err
 	}
-	fmt.Println(snapshot.Id)
+	fmt.Println(saved.SaveId)
 	return nil
 }
 
 func main() {
-	if len(os.Args) < 5 {
-		log.Fatal("usage: startvm AGENT_URL CHANNEL DIRECTORY COMMAND...")
+	if len(os.Args) < 6 {
+		log.Fatal("usage: startvm AGENT_URL NAME CHANNEL DIRECTORY COMMAND...")
 	}
-	if err := run(os.Args[1], os.Args[2], os.Args[3], os.Args[4:]); err != nil {
+	if err := run(os.Args[1], os.Args[2], os.Args[3], os.Args[4], os.Args[5:]); err != nil {
 		log.Fatal(err)
 	}
 }

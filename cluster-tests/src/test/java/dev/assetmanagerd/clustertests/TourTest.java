@@ -19,6 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 @Timeout(900)
 final class TourTest {
+  private static final String OWN_PROGRAM = "docs/api/own-program.md";
   private static final List<String> PAGES =
       List.of(
           "README.md",
@@ -26,7 +27,8 @@ final class TourTest {
           "docs/api/leases.md",
           "docs/operations/garbage-collection.md",
           "docs/operations/backup.md",
-          "docs/api/tour.md");
+          "docs/api/tour.md",
+          OWN_PROGRAM);
   private static final Duration TOUR_MAX = Duration.ofMinutes(4);
   private static final Duration STOP_MAX = Duration.ofMinutes(1);
 
@@ -34,6 +36,13 @@ final class TourTest {
       List.of(8083, 8183, 8283, 8084, 8184, 8284, 9467, 9567, 9667, 8093, 8193, 8583, 8584, 8593);
 
   @TempDir Path work;
+
+  @Test
+  void sixCallsTakeAVmFromCreateToDelete() throws IOException {
+    assertThat(Guide.of(OWN_PROGRAM).script().lines().filter(line -> line.startsWith("call ")))
+        .map(line -> line.split(" ", 4)[2])
+        .containsExactly("CreateVm", "PrepareVm", "SaveVm", "PrepareVm", "ReleaseVm", "DeleteVm");
+  }
 
   @Test
   void toursRunAsWritten() throws IOException {

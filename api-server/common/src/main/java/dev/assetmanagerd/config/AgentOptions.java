@@ -26,7 +26,7 @@ public final class AgentOptions {
               "Where other agents read this one's cache, such as `0.0.0.0:8094`. Not set: it sends no bytes to others.");
   public static final Option<Path> AGENT_DIR =
       ALL.add("AGENT_DIR", OptionTypes.PATH, "/var/lib/assetmanagerd-agent")
-          .help("Directory for what the agent knows of the cluster.");
+          .help("Directory for what the agent knows of the cluster, and for its claims of VMs.");
   public static final Option<Duration> OFFLINE_STARTS =
       ALL.add("OFFLINE_STARTS", OptionTypes.DURATION_OR_ZERO, "1h")
           .help(
