@@ -41,11 +41,12 @@ export function whyStuck({ lost, problem, acceptedAt }) {
 }
 
 /** @param {Vm} vm */
-const condition = ({ state: text, head, pending }) =>
+const condition = ({ state: text, head, pending = [] }) =>
   [
     state(text, text === "deleted" ? "bad" : text === "releasing" ? "warn" : "good"),
     head?.damaged && state("damaged", "bad"),
-    pending?.length ? state(`${count(pending.length)} pending`, pending.some(whyStuck) ? "bad" : "warn") : undefined,
+    pending.length > 0 && state(`${count(pending.length)} pending`, "warn"),
+    pending.some(whyStuck) && state("stuck", "bad"),
   ].map((each) => each && h("div", {}, each));
 
 /** @param {Vm} vm */
@@ -130,7 +131,7 @@ async function details(name) {
         Labels: labels(options?.labels, "vms"),
         Monitor: options?.monitor || "not set",
         Keep: `${count(options?.keep)}, and all checkpoints`,
-        Ttl: number(options?.ttlSeconds) ? `${lasting(options?.ttlSeconds)} without an owner` : "none",
+        TTL: number(options?.ttlSeconds) ? `${lasting(options?.ttlSeconds)} without an owner` : "none",
         Expires: expiry(vm),
         Created: time(vm.createdAt),
         Stored: size(vm.storedBytes),

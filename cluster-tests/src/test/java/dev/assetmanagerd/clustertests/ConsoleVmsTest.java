@@ -87,7 +87,6 @@ class ConsoleVmsTest {
     report(REFUSED, PendingSave.newBuilder().setAcceptedAt(now).setProblem(MARKUP));
     report(name(2), PendingSave.newBuilder().setAcceptedAt(now - 3600));
     report(name(3), PendingSave.newBuilder().setAcceptedAt(now).setLost(true));
-    report(name(4), PendingSave.newBuilder().setAcceptedAt(now));
   }
 
   @AfterAll
@@ -198,6 +197,7 @@ class ConsoleVmsTest {
 
   @Test
   void overviewShowsRefusedOldAndLostSavesButNoFreshOne() {
+    report(name(4), PendingSave.newBuilder().setAcceptedAt(Instant.now().getEpochSecond()));
     browser.open(node, "overview");
 
     assertThat(browser.texts(".findings li:has([href^='#vm']) .message"))
