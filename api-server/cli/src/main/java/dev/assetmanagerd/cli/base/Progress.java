@@ -12,6 +12,7 @@ import java.io.IOException;
 import java.io.PrintWriter;
 import java.util.Locale;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
 import picocli.CommandLine.Option;
 
@@ -170,12 +171,15 @@ public final class Progress implements AutoCloseable {
 
   /** Ends the line of the bar, and adds what did not fit into it. */
   /** Makes one attempt to upload a set, and shows its progress. */
-  public Asset follow(SetUpload upload, Channel channel) {
+  public Asset follow(Function<ByteCounts, SetUpload> upload, Channel channel) {
     restart(0);
     try {
       // One step behind, because bytes are seen before they are counted as moved or reused.
       AtomicLong last = new AtomicLong();
-      Asset set = upload.send(channel, ByteSink.counting(seen -> sent(last.getAndSet(seen))));
+      Asset set =
+          upload
+              .apply(counts())
+              .send(channel, ByteSink.counting(seen -> sent(last.getAndSet(seen))));
       sent(last.get());
       return set;
     } catch (IOException e) {

@@ -228,7 +228,8 @@ final class SetUploadCommand extends NewSetCommand {
     try (Progress shown = progress.start(directory.toString(), bytes, err())) {
       return changeOnce(
           client,
-          channel -> shown.follow(new SetUpload(method, request, files, shown.counts()), channel));
+          channel ->
+              shown.follow(counts -> new SetUpload(method, request, files, counts), channel));
     }
   }
 

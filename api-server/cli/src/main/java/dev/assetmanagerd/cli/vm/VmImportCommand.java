@@ -247,7 +247,7 @@ final class VmImportCommand extends RemoteCommand {
           client.changeOnce(
               request.getId(),
               channel ->
-                  shown.follow(new SetUpload(method, request, files, shown.counts()), channel));
+                  shown.follow(counts -> new SetUpload(method, request, files, counts), channel));
     }
   }
 
