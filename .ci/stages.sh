@@ -27,7 +27,7 @@ stage_lint() {
   deploy/prometheus/check
   deploy/grafana/check
   deploy/ansible/check
-  shellcheck -x .ci/* proto/generate-* cluster-tests/clients/run-examples.sh cluster-tests/pull/{fetch-debian,fetch-postgres,make-programs} \
+  shellcheck -x .ci/* proto/generate-* cluster-tests/clients/run-examples.sh cluster-tests/pull/{fetch-debian,fetch-postgres,make-programs,postgres-life} \
     api-server/host/src/main/resources/dev/assetmanagerd/rootfs/init.sh docs/examples/{upload-debian-kernel,qemu-vm,firecracker-tour}
   flake8 --max-line-length 120 docs/examples deploy/ansible/roles
   gofmt -d cluster-tests/pull/probe docs/examples/go | diff /dev/null -

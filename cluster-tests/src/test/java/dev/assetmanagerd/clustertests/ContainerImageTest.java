@@ -17,8 +17,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
@@ -202,7 +200,7 @@ final class ContainerImageTest {
             """
       image=%s && vm=$PWD/home/.dev/a1/jails/$image
       assetmanagerd asset pull $registry/$image --init --overlay none --free-space 0 --id $image --endpoint $agent
-      assetmanagerd asset prepare kernel initrd $image --file-name initrd=initrd --target $vm --endpoint $agent
+      assetmanagerd asset prepare kernel initrd $image --file-name initrd=initrd --extend rootfs.ext4=1GiB --target $vm --endpoint $agent
       cd $vm
       { timeout 120 sh -c 'until grep -Eqs "probe:|exit status" console; do sleep 0.1; done'; echo sendkey ctrl-alt-delete || true; } |
         timeout 150 qemu-system-x86_64 -m 256 -no-reboot -display none -serial file:console -monitor stdio -kernel vmlinux %s >/dev/null || true
@@ -233,6 +231,9 @@ final class ContainerImageTest {
                      "QUOTES='one' \\"two\\"", "a.b-c=`id` $(id) \\\\n é"],
        "directory": "/it's here", "ids": [1234, 5678, 5678], "resolv.conf": "", "ignoresSIGINT": false}
       """));
+    assertThat(run("e2fsck -fn home/.dev/a1/jails/scratch/rootfs.ext4"))
+        .as("the extended root has grown")
+        .contains("/262144 blocks");
   }
 
   @Test
@@ -399,42 +400,30 @@ final class ContainerImageTest {
   @Test
   @Order(7)
   @Tag("images")
-  void postgresKeepsEveryCommittedRowWhenItsVmIsKilled() throws Exception {
+  void postgresHasExactlyItsRowsAfterAMoveARestoreAForkAKillAndAnUpdate() throws Exception {
     assumeThat(System.getenv("ASSETMANAGERD_TEST_POSTGRES")).isNotNull();
-    Files.writeString(
-        work.resolve("commit"),
-        """
-      /usr/lib/postgresql/*/bin/pg_ctl -D /etc/postgresql/*/main -o '-k /tmp -c ssl=off -c shared_buffers=16MB' -t 180 start
-      psql() { /usr/lib/postgresql/*/bin/psql -h /tmp -qAt "$@"; }
-      psql -c 'create table if not exists t (n int)' -c "select 'found ' || count(distinct n) from t"
-      for n in $(seq 500 500 1000000); do
-        echo "insert into t select generate_series($n - 499, $n); select 'committed $n.';"
-      done | psql
-      """);
 
-    // The root's overlay is new in the second boot, so only the mounted disk can have the rows.
-    String output =
-        run(
-            MICROVM
-                + """
-      umoci new --image programs:postgres && umoci raw add-layer --image programs:postgres $ASSETMANAGERD_TEST_POSTGRES
-      umoci config --image programs:postgres --config.cmd bash
-      skopeo copy --quiet --insecure-policy --dest-tls-verify=false oci:programs:postgres docker://$registry/postgres
-      assetmanagerd asset pull $registry/postgres --init --overlay none --id postgres
-      for line in 'committed 20000' 'committed 500'; do
-        prepare db postgres --empty data.img=2GiB -v data.img:/var/lib/postgresql -u postgres --command bash -ec "$(<commit)"
-        qemu-vm boot $jails/db 7065
-        await_line db "$line"; cat $jails/db/console
-        pid=$(<$jails/db/pid) && kill -9 $pid && tail --pid=$pid -s 0.1 -f /dev/null
-        cat $jails/db/console >>consoles && rm $jails/db/{pid,disk,console}
-      done
-      """);
-
-    Matcher rows =
-        Pattern.compile("(?s).*committed (\\d+)\\..*found (\\d+)")
-            .matcher(Files.readString(work.resolve("consoles")));
-    assertThat(rows.lookingAt()).as(output).isTrue();
-    assertThat(Long.parseLong(rows.group(1))).isBetween(20_000L, Long.parseLong(rows.group(2)));
+    assertThat(
+            run(
+                "$project/cluster-tests/pull/postgres-life home/.dev $registry $agent 127.0.0.1:7193"))
+        .isEqualTo(
+            """
+            new: boot
+            release 1, 0 GiB for data, 1 GiB for the root
+            moved: resume
+            first 5000, second 5000
+            restored: resume
+            first 5000
+            fork: resume
+            first 5000, forked 5000, fourth 5000
+            original: resume
+            first 5000, fourth 5000
+            updated: boot
+            first 5000, fourth 5000, killed 5000
+            release 2, 63 GiB for data, 4 GiB for the root
+            first 5000, fourth 5000, grown 5000, killed 5000
+            {"labels":{"team":"data"},"keep":3,"ttlSeconds":"2592000","monitor":"qemu"}
+            """);
   }
 
   @Test

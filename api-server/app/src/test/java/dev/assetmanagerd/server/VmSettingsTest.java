@@ -191,16 +191,44 @@ class VmSettingsTest extends SnapshotFixture {
     assertThat(run("set", "upload", vm.toString())).contains("may hold secrets");
   }
 
-  @Test
-  void extendedImageGetsAWarningThatNamesTheWay() {
+  @ParameterizedTest
+  @CsvSource({"app, false", "bare, true"})
+  void extendedImageGetsAWarningUnlessItsInitGrowsIt(String image, boolean warned) {
     assertThat(
             run(
                 "asset",
                 "prepare",
-                "app",
-                "--target=" + directory.resolve("node/jails/long"),
+                image,
+                "--target=" + directory.resolve("node/jails/long-" + image),
                 "--extend=rootfs.ext4=4GiB"))
-        .contains("warning:", "--free-space");
+        .matches(said -> said.contains("warning:") == warned)
+        .matches(said -> said.contains("--free-space") == warned);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "grows, app, '', ''",
+    "own-init, bare, '', pull the image again with --init",
+    "older-init, bare, -L vm-init rootfs.ext4, pull the image again with --init",
+    "older-volume, app, -L vm-volume -O sparse_super2 data, add a larger volume",
+    "foreign, app, -L mine data, the guest must grow it"
+  })
+  void largerDiskThatWillNotGrowGetsAWarningThatNamesTheWay(
+      String name, String image, String format, String advice) throws Exception {
+    TestAgent agent = agent(name, ROOMY);
+    run("set", "create", "rootfs.ext4=" + image, "--empty=data=16MiB", "--id=" + name);
+    ok(VmFixture.call(agent, "Create", name, ", 'from': '" + name + "'"));
+    ok(VmFixture.prepareVm(agent, name, "small", ""));
+    if (!format.isEmpty()) {
+      var unused = TestShell.run(vm(agent, "small"), "/sbin/mke2fs -q -F -t ext4 " + format);
+    }
+    VmFixture.save(agent, name, VmFixture.RELEASE);
+    ok(VmFixture.call(agent, "Update", name, ", 'diskBytes': {'data': 33554432}"));
+
+    assertThat(ok(VmFixture.prepareVm(agent, name, "large", "")).toString())
+        .contains(advice)
+        .matches(said -> said.contains("is longer now") != advice.isEmpty());
+    assertThat(vm(agent, "large/data")).hasSize(32 << 20);
   }
 
   @Test

@@ -72,9 +72,9 @@ public final class Ext4Writer {
 
   /**
    * Writes an empty file system with few blocks that are not zeros, and returns its file. The init
-   * finds it by its label.
+   * finds it by its label. With meta_bg, it can grow to any size while it is mounted.
    */
-  public static Path writeEmpty(Path directory, long sizeBytes, Ext4Header header)
+  public static Path writeEmpty(Path directory, long sizeBytes, String label, UUID uuid)
       throws IOException {
     if (!canWriteEmpty()) {
       throw new IOException("mke2fs is missing; install the package e2fsprogs");
@@ -82,8 +82,8 @@ public final class Ext4Writer {
     Files.writeString(directory.resolve("mke2fs.conf"), CONFIG);
     run(
         directory,
-        "mke2fs -q -F -t ext4 -T default -b 4096 -I 256 -i 16384 -m 0 -L %s -U %s -O has_journal,^resize_inode,sparse_super2 -E lazy_itable_init=1,lazy_journal_init=1,num_backup_sb=0,root_owner=0:0,hash_seed=%<s disk %s"
-            .formatted(header.label(), header.uuid(), sizeBytes / BLOCK_BYTES),
+        "mke2fs -q -F -t ext4 -T default -b 4096 -I 256 -i 16384 -m 0 -L %s -U %s -O has_journal,^resize_inode,meta_bg -E lazy_itable_init=1,lazy_journal_init=1,root_owner=0:0,hash_seed=%<s disk %s"
+            .formatted(label, uuid, sizeBytes / BLOCK_BYTES),
         0);
     return directory.resolve("disk");
   }
@@ -118,6 +118,9 @@ public final class Ext4Writer {
     Path directory = tree.directory();
     try (Writer script = Files.newBufferedWriter(directory.resolve("script"), ISO_8859_1)) {
       new DebugfsScript(script).write(tree.root);
+      if (GuestInit.growsDisks(new GuestFiles(tree))) {
+        script.write("set_super_value minor_rev_level " + Ext4Header.GROWING_INIT_REVISION + "\n");
+      }
     }
     Files.writeString(directory.resolve("mke2fs.conf"), CONFIG);
     Path image = Files.createFile(directory.resolve("image"));

@@ -5,6 +5,7 @@ import com.google.common.base.Splitter;
 import com.google.common.base.Strings;
 import com.google.common.io.Resources;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.image.ElfFile;
 import dev.assetmanagerd.text.ShellText;
 import java.io.IOException;
 import java.util.List;
@@ -55,6 +56,10 @@ public final class GuestInit {
     return script.isPresent() && script.equals(files.file(GuestFiles.KERNEL_INIT));
   }
 
+  static boolean growsDisks(GuestFiles files) {
+    return isInstalled(files) && files.isExecutable(HOME + "/grow");
+  }
+
   private static void installScript(GuestFiles files, Program program, byte[] busybox)
       throws IOException {
     GuestUser user =
@@ -64,6 +69,10 @@ public final class GuestInit {
             files.read("/etc/group"));
     files.write(HOME + "/busybox", 0755, busybox);
     files.symlink(HOME + "/sh", "busybox");
+    Optional<byte[]> grow = ElfFile.of(busybox).map(ElfFile::architecture).flatMap(GrowProgram::of);
+    if (grow.isPresent()) {
+      files.write(HOME + "/grow", 0755, grow.get());
+    }
     files.write(
         HOME + "/init",
         0755,

@@ -88,11 +88,35 @@ find_scratch() {
   return 1
 }
 
+# Lets a mounted file system of ours fill its disk. If that fails, the VM still boots.
+grow() { # DEVICE DIRECTORY
+  local device="$1" point="$2" sectors
+  [ -x $home/grow ] && read -r sectors 2>/dev/null <"/sys/class/block/${device##*/}/size" || return 0
+  # shellcheck disable=SC2046 # word 2 of the superblock counts the blocks, and word 24 has the features
+  set -- $(bb od -An -v -tu4 -j1024 -N96 "$device" 2>/dev/null)
+  # New kernels refuse to grow a file system with sparse_super2, and old ones damage it.
+  [ $# = 24 ] && [ "$2" -lt $((sectors / 8)) ] && [ $((${24} & 0x200)) = 0 ] || return 0
+  case $(label_of "$device") in vm-init | vm-scratch | vm-volume) ;; *) return 0 ;; esac
+  # Under noinit_itable, the kernel would write all new inode tables at once. A high number makes it wait.
+  bb mount -o remount,init_itable=1000 "$point"
+  $home/grow 3<"$device" 4<"$point" || say "cannot grow the file system on $device: errno $?"
+  bb mount -o remount,noinit_itable "$point"
+  return 0
+}
+
+# /proc/mounts may call the device /dev/root.
+grow_writable_root() (
+  while read -r _ _ number _ point options _; do
+    [ "$point ${options%%,*}" = '/ rw' ] && cd -P "/sys/dev/block/$number" 2>/dev/null && grow "/dev/${PWD##*/}" /
+  done </proc/self/mountinfo
+  return 0
+)
+
 # As in Docker, an empty volume gets the files and the owner of the image's directory. They are in a directory of their
 # own, because databases refuse one with lost+found, and a kill must not leave half of them.
 mount_volume() { # DEVICE DIRECTORY ro|rw
   local top=$state/volume
-  bb mkdir -p $top && bb mount -t ext4 -o noinit_itable "$1" $top || return
+  bb mkdir -p $top && bb mount -t ext4 -o noinit_itable "$1" $top && grow "$1" $top || return
   if [ ! -d $top/data ]; then
     bb rm -rf $top/new && bb cp -a "$2/" $top/new && bb sync && bb mv $top/new $top/data && bb sync || return
   fi
@@ -100,15 +124,17 @@ mount_volume() { # DEVICE DIRECTORY ro|rw
 }
 
 mount_disks() { # DISK DIRECTORY ro|rw ...
-  local device
+  local device label
   while [ $# != 0 ]; do
     device=$(device_of "$1")
     [ -b "$device" ] || { say "the disk for $2 ($1) is not attached"; return 1; }
     bb mkdir -p "$2" || return
-    case $(label_of "$device") in
+    label=$(label_of "$device")
+    case $label in
       vm-volume) mount_volume "$device" "$2" "$3" ;;
       *) bb mount -t ext4 -o "$3,noinit_itable" "$device" "$2" 2>/dev/null || bb mount -o "$3" "$device" "$2" ;;
     esac || { say "cannot mount $device at $2"; return 1; }
+    [ "$label $3" != 'vm-scratch rw' ] || grow "$device" "$2"
     shift 3
   done
 }
@@ -147,7 +173,7 @@ overlay_root() {
   local point
   scratch=$(bb grep -qE '^[^ ]+ / [^ ]+ ro[, ]' /proc/mounts && find_scratch) || return 0
   # Otherwise the kernel writes all inode tables, and the sparse file on the host grows.
-  bb mount -t ext4 -o noinit_itable "$scratch" $mnt && bb mkdir -p $mnt/work $mnt/root || return
+  bb mount -t ext4 -o noinit_itable "$scratch" $mnt && grow "$scratch" $mnt && bb mkdir -p $mnt/work $mnt/root || return
   if [ ! -d $mnt/upper ]; then # it gives the root its mode and owner
     bb mkdir -m "$(bb stat -c %a /)" $mnt/upper && bb chown "$(bb stat -c %u:%g /)" $mnt/upper || return
   fi
@@ -280,7 +306,7 @@ run() {
 }
 
 set_up() {
-  mount_all && read_settings && overlay_root && with_mounts mount_disks || return
+  mount_all && read_settings && grow_writable_root && overlay_root && with_mounts mount_disks || return
   configure_network
   # shellcheck disable=SC3045 # busybox has it
   ulimit -n 1048576

@@ -165,7 +165,7 @@ public record HeadPlans(VmViews vms, SignaturePolicy policy) {
             SetFile.newBuilder()
                 .setName(name)
                 .setEmpty(true)
-                .setSizeBytes(file.getSizeBytes())
+                .setSizeBytes(Math.max(file.getSizeBytes(), file.getExtendToBytes()))
                 .build());
       }
     }

@@ -27,7 +27,7 @@ import java.util.UUID;
 final class EmptyDisks {
   private static final int MAX_KEPT_BYTES = 32 << 20;
 
-  private record Kind(long sizeBytes, Ext4Header header) {}
+  private record Kind(long sizeBytes, String label, UUID uuid) {}
 
   private final Map<Kind, PlacementSource.OfBlocks> formatted =
       CacheBuilder.newBuilder()
@@ -46,13 +46,12 @@ final class EmptyDisks {
    */
   PlacementItem item(String name, long sizeBytes, boolean volume) {
     Kind kind =
-        new Kind(
-            sizeBytes,
-            volume
-                ? new Ext4Header(uuidOfVolume(name), Ext4Header.VOLUME_LABEL)
-                : new Ext4Header(
-                    UUID.nameUUIDFromBytes(Longs.toByteArray(sizeBytes)),
-                    Ext4Header.SCRATCH_LABEL));
+        volume
+            ? new Kind(sizeBytes, Ext4Header.VOLUME_LABEL, uuidOfVolume(name))
+            : new Kind(
+                sizeBytes,
+                Ext4Header.SCRATCH_LABEL,
+                UUID.nameUUIDFromBytes(Longs.toByteArray(sizeBytes)));
     PlacementSource.OfBlocks disk = formatted.get(kind); // does not wait for another size
     return new PlacementItem(
         disk != null ? disk : formatted.computeIfAbsent(kind, EmptyDisks::format),
@@ -68,7 +67,8 @@ final class EmptyDisks {
     try {
       Path directory = Files.createTempDirectory("assetmanagerd-disk");
       try {
-        return read(Ext4Writer.writeEmpty(directory, sizeBytes, kind.header()), sizeBytes);
+        return read(
+            Ext4Writer.writeEmpty(directory, sizeBytes, kind.label(), kind.uuid()), sizeBytes);
       } finally {
         MoreFiles.deleteRecursively(directory, RecursiveDeleteOption.ALLOW_INSECURE);
       }

@@ -21,6 +21,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Stream;
@@ -38,22 +39,53 @@ final class GuestSetup {
   GuestSetup(PrepareAssetsRequest request, Layout layout, FetchedFiles fetched) throws IOException {
     this.request = request;
     this.layout = layout;
+    List<Layout.Entry> extended =
+        layout.entries.stream()
+            .filter(entry -> entry.file().getExtendToBytes() > entry.file().getSizeBytes())
+            .toList();
     for (int i = 0; i < layout.entries.size(); i++) {
       Layout.Entry entry = layout.entries.get(i);
       String name = entry.file().getName();
       checkKind(entry, fetched.path(i));
-      boolean extended = entry.file().getExtendToBytes() > entry.file().getSizeBytes();
-      if (extended || request.hasSettings()) {
+      if (!extended.isEmpty() || request.hasSettings()) {
         Ext4Header.of(fetched.path(i)).ifPresent(header -> headers.put(name, header));
       }
-      if (extended
-          && (hasInit(name) || !entry.asset().getBuildId().isEmpty())
-          && headers.containsKey(name)) {
-        warnings.add(
-            "%s is longer now, but its file system is not, and the init of a pulled image does not grow it; run resize2fs on the file, pull the image with --free-space, or use --shared with --empty"
-                .formatted(ApiErrors.quoted(name)));
-      }
     }
+    for (Layout.Entry entry : extended) {
+      whyNotGrown(entry)
+          .ifPresent(
+              why ->
+                  warnings.add(
+                      ApiErrors.quoted(entry.file().getName())
+                          + " is longer now, but its file system is not, and "
+                          + why));
+    }
+  }
+
+  /**
+   * Only the guest grows a file system: a tool on the host would have to trust the guest's bytes.
+   */
+  private Optional<String> whyNotGrown(Layout.Entry entry) {
+    Ext4Header header = headers.get(entry.file().getName());
+    boolean saved = entry.file().getSecret();
+    if (header == null || !header.isOurs()) {
+      if (saved) {
+        return Optional.of("the guest must grow it; for an ext4, run resize2fs in the VM");
+      }
+      // Whoever extends an image of their own has made it for that.
+      return header == null || entry.asset().getBuildId().isEmpty()
+          ? Optional.empty()
+          : Optional.of(
+              "the image lacks the init that grows it; run resize2fs in the VM, or pull the image with --init or --free-space");
+    }
+    if (!header.growsOnline()) {
+      return Optional.of(
+          "Linux cannot grow it while it is mounted, because an older agent has formatted it; add a larger volume, and copy the files in the VM");
+    }
+    return headers.values().stream().anyMatch(Ext4Header::hasGrowingInit)
+        ? Optional.empty()
+        : Optional.of(
+            "no image of this call has an init that grows it; run resize2fs in the VM, or pull the image again with --init and use that");
   }
 
   private void checkKind(Layout.Entry entry, Path bytes) throws IOException {
