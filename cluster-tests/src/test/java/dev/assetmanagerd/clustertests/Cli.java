@@ -18,7 +18,10 @@ final class Cli {
 
   /** Runs a command against the first of these nodes that answers. */
   static Ran run(List<Node> nodes, String... arguments) {
-    String endpoints = nodes.stream().map(Node::apiAddress).collect(Collectors.joining(","));
+    return run(endpoints(nodes), arguments);
+  }
+
+  static Ran run(String endpoints, String... arguments) {
     CommandLine program = new CommandLine(CommandSpec.create().name("assetmanagerd"));
     CliCommands.addTo(program);
     StringWriter printed = new StringWriter();
@@ -32,8 +35,17 @@ final class Cli {
   /** Returns the output of a command that must succeed, and whose arguments have no spaces. */
   @CanIgnoreReturnValue
   static String ok(List<Node> nodes, String line) {
-    Ran ran = run(nodes, line.split(" ", -1));
+    return ok(endpoints(nodes), line);
+  }
+
+  @CanIgnoreReturnValue
+  static String ok(String endpoints, String line) {
+    Ran ran = run(endpoints, line.split(" ", -1));
     assertThat(ran.exitCode()).as("%s: %s", line, ran.output()).isZero();
     return ran.output().strip();
+  }
+
+  static String endpoints(List<Node> nodes) {
+    return nodes.stream().map(Node::apiAddress).collect(Collectors.joining(","));
   }
 }

@@ -455,11 +455,11 @@ final class ContainerImageTest {
     step.check(run(user + " bash -e <<'.'\n" + here(step.commands()) + "."));
   }
 
-  private void resume(String clone, int port) throws Exception {
+  private void resume(String prepare, String clone, int port) throws Exception {
     run(
         here(ofSnapshots(2).commands())
-            .replace("vm:web", "web-1")
-            .replace("/clone", "/" + clone)
+            .replace("vm prepare web", prepare)
+            .replace("/second", "/" + clone)
             .replace("7082", "" + port));
   }
 
@@ -478,13 +478,14 @@ final class ContainerImageTest {
     write(7081, "/dev/shm/value", "only-in-memory");
     write(7081, "/var/tmp/value", "first");
     follow(ofSnapshots(1));
-    write(7081, "/dev/shm/value", "too-late");
 
     follow(ofSnapshots(2));
+    write(7082, "/dev/shm/value", "too-late");
     follow(ofSnapshots(3));
     run("assetmanagerd set download vm:web --to downloaded");
-    resume("one", 7071);
-    resume("two", 7072);
+    run("assetmanagerd vm create other --from vm:web");
+    resume("vm prepare copy", "one", 7071);
+    resume("vm prepare other", "two", 7072);
     String inClones = "cd home/.dev/a2/jails; ";
     assertThat(run(inClones + "grep -l only-in-memory one/{memory,state}"))
         .isEqualTo("one/memory\n");
@@ -502,11 +503,12 @@ final class ContainerImageTest {
       assertThat(run(inClone + "debugfs -R 'cat /upper/var/tmp/value' disk")).isEqualTo(clone);
     }
 
+    String save = run("assetmanagerd vm get web -o json | jq -j '(.vm // .).head.id'");
     String nodes = run("pgrep -f 'Main serve' -P " + Objects.requireNonNull(dev).pid());
     assertThat(nodes).hasLineCount(3);
     run("kill -STOP " + nodes.replace('\n', ' '));
     try {
-      resume("offline", 7073);
+      resume("asset prepare --monitor qemu " + save, "offline", 7073);
     } finally {
       run("kill -CONT " + nodes.replace('\n', ' '));
     }
@@ -514,7 +516,9 @@ final class ContainerImageTest {
     assertThat(run(inClones + "stat -c %i {one,two,offline}/memory | uniq")).hasLineCount(1);
     run("cmp downloaded/memory home/.dev/a2/jails/one/memory");
 
+    run("assetmanagerd vm release copy --endpoint 127.0.0.1:7193");
     follow(ofSnapshots(4));
+    follow(ofSnapshots(5));
   }
 
   @Test

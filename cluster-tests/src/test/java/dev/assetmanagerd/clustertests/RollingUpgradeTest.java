@@ -18,6 +18,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -33,6 +35,14 @@ final class RollingUpgradeTest {
   private static final int CONFLICT = 5;
 
   @RegisterExtension final Clusters clusters = new Clusters();
+  private @Nullable UpgradedVms vms;
+
+  @AfterEach
+  void stopAgents() {
+    if (vms != null) {
+      vms.close();
+    }
+  }
 
   @Test
   void noAcknowledgedCallIsLostAndTheNewFeaturesWorkAfterwards(@TempDir Path directory)
@@ -48,6 +58,12 @@ final class RollingUpgradeTest {
     cluster.awaitReady();
     int oldLevel = cluster.statuses(false).get(0).getFormatLevelMax();
     awaitLevel(cluster, oldLevel);
+    if (oldLevel >= UpgradedVms.FIRST_LEVEL) {
+      vms = new UpgradedVms(cluster, directory, Path.of(old));
+      vms.storeWithTheOldRelease();
+      vms.pauseOnBothReleases();
+      vms.assertVmCallsAreRefused("upgrade");
+    }
     Node leader = cluster.leader();
     List<Node> followers = nodes.stream().filter(node -> node != leader).toList();
     List<String> assets = SampleAssets.create(leader, "old", LOOPS + 3);
@@ -62,7 +78,7 @@ final class RollingUpgradeTest {
       Cli.ok(nodes, sign);
     }
     String createSet = "set create disk=" + assets.get(LOOPS);
-    // Level 8 changes rules, and has no command that level 7 refuses.
+    // UpgradedVms has the commands that level 7 refuses.
     Optional<String[]> tooNew =
         Optional.ofNullable(
                 Map.of(3, move, 4, unsign, 5, createSet, 6, "set delete-vm vm").get(oldLevel))
@@ -90,6 +106,10 @@ final class RollingUpgradeTest {
       upgrade(cluster, followers.get(1), loops);
       assertThat(Cli.ok(List.of(first), "cluster check")).contains("equal");
       upgrade(cluster, leader, loops);
+      if (vms != null) {
+        vms.pauseOnBothReleases();
+        vms.assertVmCallsAreRefused("cluster upgrade");
+      }
 
       Cli.ok(nodes, "cluster upgrade");
       awaitLevel(cluster, cluster.statuses(false).get(0).getFormatLevelMax());
@@ -106,6 +126,11 @@ final class RollingUpgradeTest {
     Cli.ok(nodes, "asset acquire os/stable --by vm");
     Cli.ok(nodes, "asset delete " + assets.get(LOOPS + 2));
     Cli.ok(nodes, "asset undelete " + assets.get(LOOPS + 2));
+    if (vms != null) {
+      vms.pauseOnBothReleases();
+      vms.goOnUnderBothApis();
+      vms.assertOldAgentLeavesClaimedVmsAlone();
+    }
     cluster.assertAllRun();
     cluster.assertReplicasEqual();
   }
