@@ -371,10 +371,12 @@ final class ContainerImageTest {
         --command sh -c 'printf %s "$SECRET" >/dev/shm/secret; echo $$ >/dev/shm/pid; exec nginx -g "daemon off;"'
       prepare job nginx/stable -e SECRET -u www-data -w '/new dir' --entrypoint bash \
         --command -c 'echo "$(id) $HOME $PWD $0 $(cat /sys/kernel/reboot/type)"; printf %s "$SECRET" | sha256sum; exit 7' @secret
+      truncate -s 4G $jails/job/disk
       qemu-vm boot $jails/server 7061; qemu-vm boot $jails/job 7062
       [ $jails/server/rootfs.ext4 -ef $jails/job/rootfs.ext4 ]
       head -c 4 $jails/job/vmlinux | grep -q ELF
       await_line job 'exit status'; cat $jails/job/console
+      dumpe2fs -h $jails/job/disk | grep '^Block count: *1048576$'
       echo "process $(get 7061/dev/shm/pid)"
       qemu-vm save $jails/server; chown nobody $jails/server/{memory,state}
       assetmanagerd set publish $jails/server memory state disk --shared memory --vm server

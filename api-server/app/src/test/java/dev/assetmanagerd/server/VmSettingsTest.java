@@ -232,6 +232,22 @@ class VmSettingsTest extends SnapshotFixture {
   }
 
   @Test
+  void enlargedOverlayKeepsItsSizeUnderNewImages() throws Exception {
+    TestAgent agent = agent("overlay", ROOMY);
+    run("set", "create", "root=app", "--shared=root", "--empty=disk=16MiB", "--id=overlaid");
+    ok(VmFixture.call(agent, "Create", "overlaid", ", 'from': 'overlaid'"));
+    ok(VmFixture.prepareVm(agent, "overlaid", "small", ""));
+    VmFixture.save(agent, "overlaid", VmFixture.RELEASE);
+    for (String change :
+        List.of("'diskBytes': {'disk': 33554432}", "'image': 'overlaid'", "'image': 'set'")) {
+      ok(VmFixture.call(agent, "Update", "overlaid", ", " + change));
+    }
+    ok(VmFixture.prepareVm(agent, "overlaid", "large", ""));
+
+    assertThat(vm(agent, "large/disk")).hasSize(32 << 20);
+  }
+
+  @Test
   void pulledImageHasItsMetadataInASetAlsoWithoutTheCluster() throws Exception {
     TestAgent agent = agent("metadata", ROOMY);
     ok(prepare(agent, "set", "online", ""));

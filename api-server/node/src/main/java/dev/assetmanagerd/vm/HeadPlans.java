@@ -148,7 +148,9 @@ public record HeadPlans(VmViews vms, SignaturePolicy policy) {
             .collect(Collectors.toSet());
     Map<String, SetFile> kept = new LinkedHashMap<>();
     for (SetFile file :
-        Iterables.filter(old.getFilesList(), file -> file.getSecret() && !file.getShared())) {
+        Iterables.filter(
+            old.getFilesList(),
+            file -> file.getEmpty() || (file.getSecret() && !file.getShared()))) {
       String name = file.getName();
       if (uses.getVolumesList().contains(name)
           || name.equals(SettingsFile.NAME)
@@ -156,17 +158,18 @@ public record HeadPlans(VmViews vms, SignaturePolicy policy) {
         kept.put(name, file);
         continue;
       }
-      warnings.add(
-          ApiErrors.quoted(name)
-              + " belongs to the old image, so the VM loses what it has written there");
-      if (!ofImage.contains(name)) {
+      if (!file.getEmpty()) {
+        warnings.add(
+            ApiErrors.quoted(name)
+                + " belongs to the old image, so the VM loses what it has written there");
+      }
+      // An empty disk of the image does not undo a growth.
+      long bytes = Math.max(file.getSizeBytes(), file.getExtendToBytes());
+      if (Manifests.files(image.manifest()).stream()
+          .filter(other -> other.getName().equals(name))
+          .allMatch(other -> other.getEmpty() && other.getSizeBytes() < bytes)) {
         kept.put(
-            name,
-            SetFile.newBuilder()
-                .setName(name)
-                .setEmpty(true)
-                .setSizeBytes(Math.max(file.getSizeBytes(), file.getExtendToBytes()))
-                .build());
+            name, SetFile.newBuilder().setName(name).setEmpty(true).setSizeBytes(bytes).build());
       }
     }
     Manifest.Builder manifest = image.manifest().toBuilder();
