@@ -105,30 +105,29 @@ final class UpgradedVms implements AutoCloseable {
     pending.get(0).resume(upgraded, "asset prepare vm:");
     stored.get(0).resume(alwaysNew, "asset prepare vm:");
     stored.get(1).resume(alwaysNew, "vm prepare ");
-    upgraded.ok("vm create running-2 --directory " + running.get(1).directory);
+    upgraded.ok("vm create running-2 --keep 3 --directory " + running.get(1).directory);
     for (List<Vm> pair : List.of(stored, pending, running)) {
       pair.get(0).publishDiff("");
       pair.get(0).resume(alwaysOld, "asset prepare vm:");
       Vm claimed = pair.get(1);
       claimed.agent.ok("vm save " + claimed.name + claimed.writeDiff() + " --release");
       claimed.resume(claimed.agent == upgraded ? alwaysNew : upgraded, "vm prepare ");
+      // Level 7 has not stored keep, so that VM keeps as many saves as it had.
       assertThat(upgraded.ok("vm get -o json " + claimed.name))
           .containsIgnoringWhitespaces(
-              "\"keep\":3", "\"team\":\"web\"", "\"ttlSeconds\":\"86400\"");
+              "\"keep\":" + (pair.equals(stored) ? 2 : 3),
+              "\"team\":\"web\"",
+              "\"ttlSeconds\":\"86400\"");
     }
   }
 
   void assertOldAgentLeavesClaimedVmsAlone() throws IOException {
     alwaysOld.refuses("vm prepare stored-1 --target " + newDirectory(), "upgrade");
     alwaysOld.refuses("vm save stored-1", "upgrade");
-    alwaysOld.refuses(
-        "asset prepare vm:stored-2 --monitor firecracker --target " + newDirectory(), "upgrade");
 
-    // This VM still runs on the old agent's host when another host claims it.
-    Vm vm = stored.get(0);
-    Path left = vm.directory;
-    vm.resume(alwaysNew, "vm prepare ");
-    vm.directory = left;
+    // As at a new agent, this is a clone that cannot save under the name.
+    Vm vm = stored.get(1);
+    vm.resume(alwaysOld, "asset prepare vm:");
     alwaysOld.refuses(vm.publish() + vm.writeDiff(), "vm save");
   }
 
@@ -268,8 +267,6 @@ final class UpgradedVms implements AutoCloseable {
 
     void refuses(String line, String advice) {
       Ran ran = Cli.run("127.0.0.1:" + port, line.split(" ", -1));
-      System.out.println("REFUSAL " + id + " " + line + " " + ran);
-      if (ran.exitCode() < 999) return; // TEMP
       assertThat(ran.output()).as(line).contains(advice);
       assertThat(ran.exitCode()).as(line).isNotZero();
     }

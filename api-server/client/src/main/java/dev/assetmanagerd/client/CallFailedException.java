@@ -45,6 +45,8 @@ public final class CallFailedException extends RuntimeException {
     String description = error.getStatus().getDescription();
     if (ErrorReason.of(error) == ErrorReason.NEEDS_TLS) {
       description = NEEDS_TLS;
+    } else if (failure.isUnknownService()) {
+      description = "the endpoint does not know this call; if it runs an older program, upgrade it";
     }
     return new CallFailedException(
         failure.isStillWorking() ? Status.Code.DEADLINE_EXCEEDED : error.getStatus().getCode(),

@@ -27,6 +27,14 @@ public record CallFailure(Status status, Metadata trailers) {
     };
   }
 
+  /** Whether the server has answered with a plain 404, as it does for a service that it lacks. */
+  public boolean isUnknownService() {
+    String type = trailers.get(Metadata.Key.of("content-type", Metadata.ASCII_STRING_MARSHALLER));
+    return status.getCode() == Status.Code.UNIMPLEMENTED
+        && type != null
+        && !type.startsWith("application/grpc");
+  }
+
   /** Whether the node does not serve this caller or method, however often it is asked. */
   public boolean isRefusal() {
     return switch (status.getCode()) {

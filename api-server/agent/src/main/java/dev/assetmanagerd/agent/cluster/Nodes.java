@@ -331,6 +331,13 @@ public final class Nodes implements AutoCloseable {
           public void onClose(Status status, Metadata trailers) {
             if (status.isOk() && message != null) {
               result.complete(new Reply<>(message, received, node));
+            } else if (CallFailure.of(status.asRuntimeException(trailers)).isUnknownService()) {
+              // The headers of that answer would garble ours.
+              result.completeExceptionally(
+                  status
+                      .withDescription(
+                          "the node runs an older program, which does not know this call; upgrade the cluster")
+                      .asRuntimeException());
             } else {
               Status failed =
                   status.isOk() ? Status.INTERNAL.withDescription("empty answer") : status;
