@@ -17,7 +17,7 @@ import java.util.Map;
 import javax.net.SocketFactory;
 
 /** Mutual TLS with a certificate from openssl. All of one directory trust each other. */
-final class SelfSignedTls implements Encryption {
+public final class SelfSignedTls implements Encryption {
   private static final String DOMAIN = "spiffe://bench/";
 
   private final File trusted;
@@ -30,13 +30,13 @@ final class SelfSignedTls implements Encryption {
   /**
    * @param name "node" first, then "client" for agents and commands
    */
-  SelfSignedTls(Path directory, String name) throws IOException {
+  public SelfSignedTls(Path directory, String name) throws IOException {
     trusted = directory.resolve("trusted.pem").toFile();
     certificate = directory.resolve(name + ".pem").toFile();
     key = directory.resolve(name + ".key").toFile();
     var unused =
         MeasuredCommand.ofLine(
-            "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=%s -out %s -keyout %s -addext subjectAltName=IP:127.0.0.1,URI:%s"
+            "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=%s -out %s -keyout %s -addext subjectAltName=IP:127.0.0.1,DNS:relay.test,URI:%s"
                 .formatted(name, certificate, key, DOMAIN + name),
             directory);
     Files.write(

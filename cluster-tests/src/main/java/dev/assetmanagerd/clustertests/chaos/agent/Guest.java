@@ -51,6 +51,14 @@ final class Guest {
     return guest;
   }
 
+  /** Boots in a directory that has the kernel and the disk of the moment. */
+  static Guest boot(Path directory, Moment moment, Random random) {
+    Guest guest =
+        new Guest(directory, random, moment.file(KERNEL), new byte[1 << 20], moment.file(DISK));
+    guest.writePages(100);
+    return guest;
+  }
+
   /** Resumes in a directory that has the files of the moment. */
   static Guest resume(Path directory, Moment moment, Random random) {
     return new Guest(

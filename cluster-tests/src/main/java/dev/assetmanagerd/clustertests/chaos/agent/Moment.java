@@ -14,6 +14,14 @@ record Moment(Map<String, ByteString> files) {
     return files.getOrDefault(name, ByteString.EMPTY);
   }
 
+  boolean hasMemory() {
+    return files.containsKey(Guest.MEMORY);
+  }
+
+  Moment withoutMemory() {
+    return new Moment(Map.of(Guest.KERNEL, file(Guest.KERNEL), Guest.DISK, file(Guest.DISK)));
+  }
+
   /** Fails unless the directory has exactly these bytes. */
   void assertIsIn(Path directory, String snapshot) throws IOException {
     Optional<String> difference = differenceTo(directory);

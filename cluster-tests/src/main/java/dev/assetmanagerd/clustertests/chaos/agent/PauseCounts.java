@@ -2,6 +2,7 @@ package dev.assetmanagerd.clustertests.chaos.agent;
 
 import com.google.common.base.Ascii;
 import com.google.common.collect.Multiset;
+import com.google.common.collect.Streams;
 import com.google.common.collect.TreeMultiset;
 import java.util.List;
 import java.util.Map;
@@ -9,7 +10,7 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Counts the accepted pauses, and how each kind of mistake and damage has ended. Thread-safe. */
+/** Counts the accepted pauses, and how each kind of event has ended. Thread-safe. */
 final class PauseCounts {
   private static final String NEXT_DIFF = "the next diff";
 
@@ -26,23 +27,27 @@ final class PauseCounts {
   }
 
   void count(Enum<?> kind, Answer answer) {
-    add(nameOf(kind), answer);
+    add(nameOf(kind), answer.word());
+  }
+
+  void count(Enum<?> kind) {
+    add(nameOf(kind), "done");
   }
 
   /** Counts a careful diff that follows a mistake or damage. */
   synchronized void countNextDiff(Answer answer) {
     anyDiffStopped |= !answer.isClean();
-    add(NEXT_DIFF, answer);
+    add(NEXT_DIFF, answer.word());
   }
 
-  private synchronized void add(String kind, Answer answer) {
-    outcomes.computeIfAbsent(kind, unused -> TreeMultiset.create()).add(answer.word());
+  private synchronized void add(String kind, String outcome) {
+    outcomes.computeIfAbsent(kind, unused -> TreeMultiset.create()).add(outcome);
   }
 
   /** Returns the cases that the run has not had, and so proves nothing about. */
-  synchronized List<String> missing() {
+  synchronized List<String> missing(Iterable<? extends Enum<?>> kinds) {
     return Stream.concat(
-            Stream.<Enum<?>>concat(Stream.of(Mistake.values()), Stream.of(Damage.values()))
+            Streams.stream(kinds)
                 .map(PauseCounts::nameOf)
                 .filter(kind -> !outcomes.containsKey(kind)),
             anyDiffStopped ? Stream.empty() : Stream.of("a diff that lacks pages"))

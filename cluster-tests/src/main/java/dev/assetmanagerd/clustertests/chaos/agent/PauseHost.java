@@ -144,7 +144,7 @@ record PauseHost(Channel agent, PauseCounts counts) {
 
   /** Retries with one idempotency key, as the manual says. */
   @CanIgnoreReturnValue
-  private <Q, S> S call(MethodDescriptor<Q, S> method, Q request) {
+  <Q, S> S call(MethodDescriptor<Q, S> method, Q request) {
     Metadata key = new Metadata();
     key.put(CallHeaders.IDEMPOTENCY_KEY, UUID.randomUUID().toString());
     Channel channel =

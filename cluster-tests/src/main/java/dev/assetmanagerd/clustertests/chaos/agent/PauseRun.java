@@ -2,7 +2,7 @@ package dev.assetmanagerd.clustertests.chaos.agent;
 
 import static org.awaitility.Awaitility.await;
 
-import com.google.common.base.Throwables;
+import com.google.common.collect.Iterables;
 import com.google.common.collect.Lists;
 import com.google.common.io.Closer;
 import com.google.common.util.concurrent.Uninterruptibles;
@@ -16,9 +16,8 @@ import dev.assetmanagerd.clustertests.FailAction;
 import dev.assetmanagerd.clustertests.Node;
 import dev.assetmanagerd.clustertests.ProductProgram;
 import dev.assetmanagerd.clustertests.TestCluster;
+import dev.assetmanagerd.clustertests.chaos.agent.BrokenPromises.Step;
 import dev.assetmanagerd.clustertests.chaos.check.CheckNames;
-import dev.assetmanagerd.clustertests.chaos.check.Verdict;
-import dev.assetmanagerd.clustertests.chaos.check.Verdict.Finding;
 import dev.assetmanagerd.clustertests.client.RandomContent;
 import dev.assetmanagerd.clustertests.client.Uploads;
 import dev.assetmanagerd.clustertests.network.Shell;
@@ -43,7 +42,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import org.awaitility.core.ConditionTimeoutException;
@@ -68,16 +66,12 @@ public final class PauseRun {
   private static final Duration PATIENCE = Duration.ofMinutes(4);
   private static final Duration FULL_FOR = Duration.ofSeconds(4);
 
-  private interface Step {
-    void run() throws Exception;
-  }
-
   private final Path directory;
   private final TestCluster nodes;
   private final Random random;
   private final List<AgentProcess> agents = new ArrayList<>();
   private final List<ManagedChannel> hosts = new ArrayList<>();
-  private final List<Verdict> broken = new CopyOnWriteArrayList<>();
+  private final BrokenPromises broken = new BrokenPromises();
   private final PauseCounts counts = new PauseCounts();
   private final List<Mistake> mistakes = Arrays.asList(Mistake.values());
   private final AtomicInteger mistakesMade = new AtomicInteger();
@@ -118,7 +112,7 @@ public final class PauseRun {
       run.startAgent(DAMAGED_HOST, planted, all);
       run.play(pauses);
       return new AgentRuns.Result(
-          run.broken,
+          run.broken.all(),
           "%d pauses, %d faults%s%s"
               .formatted(
                   run.counts.pauses(),
@@ -156,7 +150,7 @@ public final class PauseRun {
   }
 
   private void play(int wanted) throws Exception {
-    ByteString template = createTemplate();
+    ByteString template = createTemplate(nodes);
     setQuota(100 << 20);
     agents.forEach(AgentProcess::awaitListening);
     List<PauseHost> calls = hosts.stream().map(host -> new PauseHost(host, counts)).toList();
@@ -179,18 +173,21 @@ public final class PauseRun {
         all.get(faults % all.size()).run();
       }
     } catch (ConditionTimeoutException e) {
-      note("VMs go on", e.toString());
+      broken.note("VMs go on", e.toString());
     } finally {
       over = true;
       vms.forEach(Uninterruptibles::joinUninterruptibly);
     }
     if (broken.isEmpty()) {
       checkThatNothingIsLeft();
-      counts.missing().forEach(kind -> note(CheckNames.ENOUGH, "the run lacks this case: " + kind));
+      counts
+          .missing(Iterables.<Enum<?>>concat(mistakes, List.of(Damage.values())))
+          .forEach(kind -> broken.note(CheckNames.ENOUGH, "the run lacks this case: " + kind));
     }
   }
 
-  private ByteString createTemplate() throws Exception {
+  /** Makes the set that guests boot from, and returns the bytes of its kernel and disk. */
+  static ByteString createTemplate(TestCluster nodes) throws Exception {
     ByteString bytes = ByteString.readFrom(new RandomContent(1, DISK_BYTES).open());
     var metadata =
         UploadAssetMetadata.newBuilder()
@@ -215,7 +212,7 @@ public final class PauseRun {
 
   private void runCarefulVms(PauseGround ground, Random own) {
     while (!over) {
-      noteFailure(
+      broken.noteFailure(
           List.of("a careful caller"),
           () -> {
             PausedVm vm = new PausedVm(ground, own);
@@ -232,7 +229,7 @@ public final class PauseRun {
   private void runCarelessVms(PauseGround ground, Random own) {
     while (needsMistakes()) {
       List<String> story = new ArrayList<>();
-      noteFailure(
+      broken.noteFailure(
           story,
           () -> {
             CheckedVm vm = new CheckedVm(ground, ground.anyHost(own), true, own);
@@ -250,7 +247,7 @@ public final class PauseRun {
   }
 
   private boolean needsMistakes() {
-    return (!over || mistakesMade.get() < mistakes.size()) && broken.size() < mistakes.size();
+    return (!over || mistakesMade.get() < mistakes.size()) && broken.all().size() < mistakes.size();
   }
 
   private void damage(PauseGround ground, PauseHost host, Random own, int wanted) {
@@ -262,7 +259,7 @@ public final class PauseRun {
             directory.resolve("a" + DAMAGED_HOST),
             failPoints(DAMAGED_HOST),
             own);
-    noteFailure(
+    broken.noteFailure(
         List.of("the damaged host"),
         () -> {
           do {
@@ -271,24 +268,6 @@ public final class PauseRun {
             await().forever().until(() -> over || counts.pauses() >= next);
           } while (!over && counts.pauses() < wanted);
         });
-  }
-
-  /** The step may add to the story, which tells what has led to a failure. */
-  private void noteFailure(List<String> story, Step step) {
-    try {
-      step.run();
-    } catch (BrokenPromise e) {
-      note(e.check, story + "\n" + e.getMessage());
-    } catch (StatusRuntimeException e) {
-      note(CAREFUL, story + "\n" + e);
-    } catch (Exception e) {
-      note("the run itself", story + "\n" + Throwables.getStackTraceAsString(e));
-    }
-  }
-
-  private void note(String check, String failure) {
-    System.out.println(check + ": " + failure); // the recap cuts long lines
-    broken.add(Verdict.of(check, List.of(new Finding(failure, List.of())), Map.of()));
   }
 
   private List<Step> faults() {
@@ -315,7 +294,7 @@ public final class PauseRun {
     for (FailPoint point : points) {
       int agent = halts.size();
       Step halt = () -> agents.get(agent).haltAt(point, failPoints(agent));
-      halts.add(Threads.start("halt", () -> noteFailure(List.of(point.id()), halt)));
+      halts.add(Threads.start("halt", () -> broken.noteFailure(List.of(point.id()), halt)));
     }
     halts.forEach(Uninterruptibles::joinUninterruptibly);
   }

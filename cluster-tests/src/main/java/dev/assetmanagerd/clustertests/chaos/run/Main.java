@@ -3,6 +3,7 @@ package dev.assetmanagerd.clustertests.chaos.run;
 import dev.assetmanagerd.clustertests.chaos.agent.AgentRuns;
 import dev.assetmanagerd.clustertests.chaos.agent.AgentScenario;
 import dev.assetmanagerd.clustertests.chaos.agent.PauseRun;
+import dev.assetmanagerd.clustertests.chaos.agent.VmRun;
 import dev.assetmanagerd.clustertests.chaos.check.Verdict;
 import dev.assetmanagerd.clustertests.chaos.nemesis.Nemeses;
 import dev.assetmanagerd.clustertests.chaos.planted.PlantedBug;
@@ -61,7 +62,7 @@ public final class Main implements Callable<Integer> {
       description = "Ends each run after so many faults, instead of by time.")
   private int faults;
 
-  @Option(names = "--pauses", description = "The scenario 'pauses' makes at least so many.")
+  @Option(names = "--pauses", description = "'pauses' and 'vms' make at least so many.")
   private int pauses;
 
   @Option(
@@ -121,6 +122,7 @@ public final class Main implements Callable<Integer> {
       System.out.printf(
           "%-20s %s%n",
           PauseRun.ID, "pauses and resumes VMs, while agents and nodes die at every step");
+      System.out.printf("%-20s %s%n", VmRun.ID, "checks the six rules of VMs in partitions");
       return 0;
     }
     if (names.contains("ci")) {
@@ -204,6 +206,10 @@ public final class Main implements Callable<Integer> {
     for (long s : LongStream.range(first, first + seeds).toArray()) {
       if (names.contains(PauseRun.ID) || names.contains("all")) {
         runs.add(() -> pauses(s, Optional.empty()));
+      }
+      if (names.contains(VmRun.ID) || names.contains("all")) {
+        String name = VmRun.ID + ", seed " + s;
+        runs.add(() -> caught(name, () -> ended(name, VmRun.run(target(), pauses, s))));
       }
       for (Scenario scenario : scenarios()) {
         String name = "%s, %d nodes, seed %d".formatted(scenario.id(), nodes, s);
@@ -360,7 +366,7 @@ public final class Main implements Callable<Integer> {
         .flatMap(
             name ->
                 switch (name) {
-                  case PauseRun.ID -> Stream.<Scenario>empty();
+                  case PauseRun.ID, VmRun.ID -> Stream.<Scenario>empty();
                   case "all" -> Nemeses.all().stream().map(Scenario::of);
                   default ->
                       AgentScenario.named(name).isEmpty()

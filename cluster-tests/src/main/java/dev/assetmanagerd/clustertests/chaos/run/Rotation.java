@@ -2,6 +2,7 @@ package dev.assetmanagerd.clustertests.chaos.run;
 
 import dev.assetmanagerd.clustertests.chaos.agent.AgentScenario;
 import dev.assetmanagerd.clustertests.chaos.agent.PauseRun;
+import dev.assetmanagerd.clustertests.chaos.agent.VmRun;
 import dev.assetmanagerd.clustertests.chaos.nemesis.Nemeses;
 import dev.assetmanagerd.clustertests.chaos.nemesis.Nemesis;
 import java.util.ArrayList;
@@ -19,6 +20,7 @@ final class Rotation {
           "agent-kill-leader",
           "agent-offline",
           PauseRun.ID,
+          VmRun.ID,
           "kill-one+kill-all",
           "partition-leader+one-way-leader");
   private static final int MORE_WITH_AGENT = 1;

@@ -1,0 +1,304 @@
+package dev.assetmanagerd.clustertests.chaos.agent;
+
+import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.set.v1.SnapshotFile;
+import dev.assetmanagerd.vm.v1.CreateVmRequest;
+import dev.assetmanagerd.vm.v1.PendingSave;
+import dev.assetmanagerd.vm.v1.RestoreVmRequest;
+import dev.assetmanagerd.vm.v1.Save;
+import dev.assetmanagerd.vm.v1.SaveVmRequest;
+import dev.assetmanagerd.vm.v1.UpdateVmRequest;
+import dev.assetmanagerd.vm.v1.Vm;
+import dev.assetmanagerd.vm.v1.VmOptions;
+import dev.assetmanagerd.vm.v1.VmServiceGrpc;
+import io.grpc.Status.Code;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Random;
+import java.util.UUID;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Calls VmService for one VM, and compares the answers with what the VM must be. For one thread.
+ */
+final class ModelVm {
+  /** What the VMs of a run share. */
+  record Ground(List<VmHost> hosts, Path jails, Moment template, PauseCounts counts) {}
+
+  /** A save with the bytes that it must have. */
+  record Kept(String id, Moment moment) {}
+
+  final String name;
+  private final Ground ground;
+  private final Random random;
+  private final String uid;
+  private final VmOptions.Builder options;
+
+  /** The saves that count for keep, the oldest first. */
+  private final List<Kept> plain = new ArrayList<>();
+
+  private final List<Kept> checkpoints = new ArrayList<>();
+  private Kept last;
+
+  /** The owner, or else the host that gets the next call. */
+  private VmHost host;
+
+  private @Nullable Guest guest;
+
+  private ModelVm(
+      Ground ground, VmHost host, CreateVmRequest.Builder request, Moment moment, Random random) {
+    this.ground = ground;
+    this.host = host;
+    this.random = random;
+    this.name = request.getName();
+    request
+        .setKeep(random.nextInt(1, 4))
+        .setTtlSeconds(random.nextInt(100_000, 200_000))
+        .putLabels("key" + random.nextInt(1000), name);
+    this.options =
+        VmOptions.newBuilder()
+            .setKeep(request.getKeep())
+            .setTtlSeconds(request.getTtlSeconds())
+            .putAllLabels(request.getLabelsMap())
+            .setMonitor(Guest.MONITOR);
+    Vm vm = host.calls().call(VmServiceGrpc.getCreateVmMethod(), request.build()).getVm();
+    this.uid = vm.getUid();
+    this.last = new Kept(vm.getHead().getId(), moment);
+    plain.add(last);
+  }
+
+  static ModelVm create(Ground ground, VmHost host, Random random) {
+    return new ModelVm(ground, host, fromTemplate(newName(random)), ground.template(), random);
+  }
+
+  private static String newName(Random random) {
+    return "vm" + Long.toHexString(random.nextLong());
+  }
+
+  private static CreateVmRequest.Builder fromTemplate(String name) {
+    return CreateVmRequest.newBuilder()
+        .setName(name)
+        .setFrom(PauseGround.TEMPLATE)
+        .setMonitor(Guest.MONITOR);
+  }
+
+  /** Makes a new VM under the name of this deleted one. */
+  ModelVm successor() {
+    ModelVm next = new ModelVm(ground, host, fromTemplate(name), ground.template(), random);
+    VmRule.STAYS_DELETED.expect("the uid is new", true, !uid.equals(next.uid));
+    VmRule.STAYS_DELETED.expectRefusal(
+        "an undelete under a reused name", host.undelete(name), Code.ALREADY_EXISTS);
+    return next;
+  }
+
+  /** Forks a checkpoint, or the last save if the text is empty. */
+  ModelVm fork(String checkpoint, Kept expected) {
+    return new ModelVm(
+        ground,
+        host,
+        CreateVmRequest.newBuilder()
+            .setName(newName(random))
+            .setFrom("vm:" + name)
+            .setCheckpoint(checkpoint),
+        expected.moment(),
+        random);
+  }
+
+  VmHost host() {
+    return host;
+  }
+
+  VmHost otherHost() {
+    return ground.hosts().get(1 - ground.hosts().indexOf(host));
+  }
+
+  Guest guest() {
+    return Objects.requireNonNull(guest, "the VM has no owner");
+  }
+
+  Kept last() {
+    return last;
+  }
+
+  Path newDirectory() {
+    return ground.jails().resolve(name + "-" + UUID.randomUUID());
+  }
+
+  void start(VmHost on) throws IOException {
+    start(on.prepare(name, newDirectory()));
+  }
+
+  /** Starts the guest after a prepare, which must have given exactly the last save. */
+  void start(VmHost.Prepared prepared) throws IOException {
+    prepared.answer().allow(PauseRun.CAREFUL);
+    Path directory = prepared.directory();
+    Moment moment = last.moment();
+    VmRule.LAST_SAVE.expect("the prepared save", last.id(), prepared.response().getSaveId());
+    VmRule.ONE_MOMENT.expect(
+        "the action", moment.hasMemory() ? "resume" : "boot", prepared.response().getAction());
+    for (String file : List.of(Guest.MEMORY, Guest.STATE)) {
+      VmRule.ONE_MOMENT.expect(
+          file + " exists", moment.hasMemory(), Files.exists(directory.resolve(file)));
+    }
+    moment.assertIsIn(directory, last.id());
+    if (!prepared.answer().isClean()
+        && prepared.host().get(name).getPendingList().stream().noneMatch(PendingSave::getLost)) {
+      prepared.answer().assertClean(PauseRun.CAREFUL);
+    }
+    host = prepared.host();
+    guest =
+        moment.hasMemory()
+            ? Guest.resume(directory, moment, random)
+            : Guest.boot(directory, moment, random);
+  }
+
+  /** Returns a careful request. Its files are memory and state. */
+  SaveVmRequest.Builder request(boolean diff) {
+    return SaveVmRequest.newBuilder()
+        .setName(name)
+        .addFiles(
+            SnapshotFile.newBuilder()
+                .setName(Guest.MEMORY)
+                .setSource(Guest.SAVED_MEMORY)
+                .setDiff(diff))
+        .addFiles(SnapshotFile.newBuilder().setName(Guest.STATE));
+  }
+
+  /** Lets a guest run, and pauses it. */
+  SaveVmRequest.Builder pause(Guest running, boolean diff) throws IOException {
+    running.deleteSavedMemory();
+    running.run();
+    running.save(diff);
+    return request(diff);
+  }
+
+  SaveVmRequest.Builder pause() throws IOException {
+    return pause(guest(), last.moment().hasMemory() && random.nextBoolean());
+  }
+
+  void save(SaveVmRequest.Builder request) {
+    offer(request).assertClean(PauseRun.CAREFUL);
+  }
+
+  /**
+   * If the agent accepts the save, it must have the guest's present moment, whatever the warnings.
+   */
+  Answer offer(SaveVmRequest.Builder request) {
+    VmHost.Saved saved = host.save(request);
+    if (saved.answer().isAccepted()) {
+      Moment moment = guest().moment();
+      last = new Kept(saved.id(), request.getFilesCount() == 0 ? moment.withoutMemory() : moment);
+      (request.getCheckpoint().isEmpty() ? plain : checkpoints).add(last);
+      plain.subList(0, Math.max(0, plain.size() - options.getKeep())).clear();
+      if (request.getRelease()) {
+        guest = null;
+      }
+    }
+    return saved.answer();
+  }
+
+  /** Ends the guest if it runs, and waits until the VM is free. */
+  void stop() throws IOException {
+    if (guest != null) {
+      Path directory = guest.directory();
+      host.release(name, false).allow(PauseRun.CAREFUL);
+      DurableFiles.deleteRecursively(directory);
+      guest = null;
+    }
+    settle();
+  }
+
+  void move() throws IOException {
+    stop();
+    start(otherHost());
+  }
+
+  /** Notes that the VM was taken from its owner by force. The other host gets the next calls. */
+  void loseOwner() {
+    host = otherHost();
+    guest = null;
+  }
+
+  /** Waits until the last save is durable, and checks the VM's whole record. */
+  void settle() {
+    host.awaitDurable(name).allow(PauseRun.DURABLE);
+    Vm vm = host.get(name);
+    VmRule.STAYS_DELETED.expect("the uid", uid, vm.getUid());
+    VmRule.ONE_OWNER.expect("the head", last.id(), vm.getHead().getId());
+    VmRule.ONE_OWNER.expect("the owner", guest == null ? "" : host.id(), vm.getOwner().getHost());
+    VmRule.OPTIONS_STAY.expect("the options", options.build(), vm.getOptions());
+    VmRule.BYTES_STAY.expect(
+        "the saves",
+        kept().stream().map(Kept::id).sorted().toList(),
+        vm.getSavesList().stream().map(Save::getId).sorted().toList());
+  }
+
+  private List<Kept> kept() {
+    return Stream.concat(plain.stream(), checkpoints.stream()).toList();
+  }
+
+  /** Changes one option. */
+  void update() {
+    settle(); // a pending save would get the new keep
+    var request = UpdateVmRequest.newBuilder().setName(name);
+    switch (random.nextInt(3)) {
+      case 0 -> options.setKeep(request.setKeep(random.nextInt(1, 4)).getKeep());
+      case 1 ->
+          options.setTtlSeconds(request.setTtlSeconds(options.getTtlSeconds() + 1).getTtlSeconds());
+      default -> options.putAllLabels(request.putLabels("after", last.id()).getLabelsMap());
+    }
+    otherHost()
+        .answer(VmServiceGrpc.getUpdateVmMethod(), request.build())
+        .assertClean(PauseRun.CAREFUL);
+  }
+
+  /** Takes a running VM back to a checkpoint, which must fail until it has stopped. */
+  void restore(String checkpoint, Kept expected) throws IOException {
+    var request = RestoreVmRequest.newBuilder().setName(name).setCheckpoint(checkpoint).build();
+    settle();
+    VmRule.ONE_OWNER.expectRefusal(
+        "a restore of an owned VM",
+        host.answer(VmServiceGrpc.getRestoreVmMethod(), request),
+        Code.FAILED_PRECONDITION);
+    stop();
+    Vm vm = host.calls().call(VmServiceGrpc.getRestoreVmMethod(), request).getVm();
+    if (plain.remove(last)) {
+      checkpoints.add(last);
+    }
+    last = new Kept(vm.getHead().getId(), expected.moment());
+    plain.add(last);
+  }
+
+  /** Checks the bytes of a save in a clone. */
+  void checkBytes(VmHost on, Kept save) throws IOException {
+    Path directory = newDirectory();
+    on.calls().prepare(save.id(), directory, Guest.MONITOR).allow(VmRule.BYTES_STAY.check);
+    save.moment().assertIsIn(directory, save.id());
+    DurableFiles.deleteRecursively(directory);
+  }
+
+  /** Checks all saves that the VM keeps, and deletes it. */
+  void delete() throws IOException {
+    stop();
+    for (Kept save : kept()) {
+      checkBytes(otherHost(), save);
+    }
+    host.delete(name, false).allow(PauseRun.CAREFUL);
+    checkDeleted();
+    for (Path directory : DurableFiles.list(ground.jails(), name + "-*")) {
+      DurableFiles.deleteRecursively(directory);
+    }
+  }
+
+  void checkDeleted() {
+    for (VmHost on : ground.hosts()) {
+      VmRule.STAYS_DELETED.expectRefusal(
+          "a prepare of a deleted VM", on.prepare(name, newDirectory()).answer(), Code.NOT_FOUND);
+    }
+  }
+}

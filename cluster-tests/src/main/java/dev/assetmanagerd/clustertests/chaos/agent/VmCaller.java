@@ -1,0 +1,202 @@
+package dev.assetmanagerd.clustertests.chaos.agent;
+
+import com.google.common.util.concurrent.Uninterruptibles;
+import dev.assetmanagerd.base.Threads;
+import io.grpc.Status.Code;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.Stream;
+
+/** Uses a VM, whatever faults there are. It runs before and after each step. For one thread. */
+final class VmCaller {
+  /** What a careful caller does. */
+  enum Use {
+    CONTENDED_PREPARE,
+    HASTY_MOVE,
+    RESUME_IN_PLACE,
+    DISKS_ALONE,
+    UPDATE,
+    RESTORE,
+    FORK_OF_HEAD,
+    FORK_OF_CHECKPOINT,
+    UNDELETE,
+    REUSED_NAME
+  }
+
+  /** SaveVm leaves no room for the other mistakes. */
+  static final List<Mistake> MISTAKES =
+      List.of(
+          Mistake.FORGETS_DIFF,
+          Mistake.FORGETS_SOURCE,
+          Mistake.FORGETS_MEMORY,
+          Mistake.FORGETS_STATE,
+          Mistake.EMPTY_MEMORY,
+          Mistake.EMPTY_STATE,
+          Mistake.STALE_FILES,
+          Mistake.TWO_HOSTS,
+          Mistake.REPEATS_PREPARE,
+          Mistake.PREPARES_NEWER);
+
+  private final PauseCounts counts;
+  private final Random random;
+  private ModelVm vm;
+
+  VmCaller(ModelVm vm, PauseCounts counts, Random random) {
+    this.vm = vm;
+    this.counts = counts;
+    this.random = random;
+  }
+
+  void use(Use use) throws IOException {
+    switch (use) {
+      case CONTENDED_PREPARE -> contend();
+      case HASTY_MOVE -> {
+        vm.save(vm.pause());
+        vm.save(vm.pause().setRelease(true));
+        var prepared = vm.otherHost().prepare(vm.name, vm.newDirectory());
+        if (prepared.answer().code() == Code.FAILED_PRECONDITION) {
+          vm.move(); // the cluster has not heard of the release yet
+        } else {
+          vm.start(prepared);
+        }
+      }
+      case RESUME_IN_PLACE -> {
+        Path used = vm.guest().directory();
+        vm.save(vm.pause().setRelease(true));
+        vm.start(vm.host().prepare(vm.name, used));
+      }
+      case DISKS_ALONE -> {
+        vm.save(vm.pause());
+        vm.guest().run();
+        vm.save(vm.request(false).clearFiles().setRelease(true));
+        vm.move();
+      }
+      case UPDATE -> {
+        vm.update();
+        vm.save(vm.pause());
+      }
+      case RESTORE, FORK_OF_CHECKPOINT -> {
+        String text = "after " + vm.last().id();
+        vm.save(vm.pause().setCheckpoint(text));
+        ModelVm.Kept checkpoint = vm.last();
+        vm.save(vm.pause());
+        if (use == Use.RESTORE) {
+          vm.restore(text, checkpoint);
+          vm.move();
+        } else {
+          goOnWith(vm.fork(text, checkpoint));
+        }
+      }
+      case FORK_OF_HEAD -> {
+        vm.save(vm.pause());
+        goOnWith(vm.fork("", vm.last()));
+      }
+      case UNDELETE -> {
+        VmRule.ONE_OWNER.expectRefusal(
+            "a delete of an owned VM",
+            vm.otherHost().delete(vm.name, false),
+            Code.FAILED_PRECONDITION);
+        vm.delete();
+        vm.host().undelete(vm.name).assertClean(VmRule.BYTES_STAY.check);
+        vm.move();
+      }
+      case REUSED_NAME -> {
+        vm.delete();
+        vm = vm.successor();
+        vm.move();
+      }
+    }
+    vm.settle();
+    counts.count(use);
+  }
+
+  /** A fork must outlive its origin. */
+  private void goOnWith(ModelVm fork) throws IOException {
+    vm.delete();
+    vm = fork;
+    vm.move();
+  }
+
+  private void contend() throws IOException {
+    vm.stop();
+    List<VmHost.Prepared> ends = new CopyOnWriteArrayList<>();
+    Stream.of(vm.host(), vm.otherHost(), vm.host(), vm.otherHost())
+        .map(
+            host ->
+                Threads.start("prepare", () -> ends.add(host.prepare(vm.name, vm.newDirectory()))))
+        .toList()
+        .forEach(Uninterruptibles::joinUninterruptibly);
+    ends.forEach(end -> end.answer().allow(PauseRun.BY_NAME, Code.FAILED_PRECONDITION));
+    var winners = ends.stream().filter(end -> end.answer().isAccepted()).toList();
+    VmRule.ONE_OWNER.expect("the winners of " + ends, 1, winners.size());
+    vm.start(winners.get(0));
+    vm.save(vm.pause().setDirectory(vm.guest().directory().toString()));
+  }
+
+  /** Makes a mistake, and then a diff as if nothing had happened. */
+  void make(Mistake mistake) throws IOException {
+    vm.save(vm.pause().setRelease(true));
+    vm.start(vm.host());
+    Answer answer =
+        answerTo(mistake).allow(PauseRun.BY_NAME, Code.FAILED_PRECONDITION, Code.INVALID_ARGUMENT);
+    counts.count(mistake, answer);
+    vm.checkBytes(vm.host(), vm.last());
+    Answer next =
+        vm.offer(vm.pause(vm.guest(), true)).allow(PauseRun.BY_NAME, Code.FAILED_PRECONDITION);
+    counts.countNextDiff(next);
+    if (!next.isAccepted()) {
+      vm.save(vm.pause(vm.guest(), false));
+    }
+    vm.move();
+  }
+
+  private Answer answerTo(Mistake mistake) throws IOException {
+    Guest guest = vm.guest();
+    boolean diff = mistake == Mistake.FORGETS_DIFF || random.nextBoolean();
+    if (mistake == Mistake.REPEATS_PREPARE) {
+      return prepareInPlace();
+    }
+    var request = vm.pause(guest, diff);
+    switch (mistake) {
+      case FORGETS_DIFF -> request.getFilesBuilder(0).clearDiff();
+      case FORGETS_SOURCE -> request.getFilesBuilder(0).clearSource();
+      case FORGETS_MEMORY -> request.removeFiles(0);
+      case FORGETS_STATE -> request.removeFiles(1);
+      case EMPTY_MEMORY -> Files.write(guest.directory().resolve(Guest.SAVED_MEMORY), new byte[0]);
+      case EMPTY_STATE -> Files.write(guest.directory().resolve(Guest.STATE), new byte[0]);
+      case STALE_FILES -> {
+        vm.save(request);
+        guest.run();
+      }
+      case PREPARES_NEWER -> {
+        vm.save(request);
+        return prepareInPlace();
+      }
+      case TWO_HOSTS -> {
+        Answer answer = vm.otherHost().save(request).answer();
+        VmRule.ONE_OWNER.expectRefusal("a save on another host", answer, Code.FAILED_PRECONDITION);
+        vm.save(request);
+        return answer;
+      }
+      default -> throw new IllegalArgumentException("SaveVm has no mistake " + mistake);
+    }
+    return vm.offer(request);
+  }
+
+  private Answer prepareInPlace() throws IOException {
+    vm.guest().run();
+    var prepared = vm.host().prepare(vm.name, vm.guest().directory());
+    if (prepared.answer().isAccepted()) {
+      vm.start(prepared);
+    }
+    return prepared.answer();
+  }
+
+  void end() throws IOException {
+    vm.delete();
+  }
+}

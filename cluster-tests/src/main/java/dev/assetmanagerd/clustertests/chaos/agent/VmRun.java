@@ -1,0 +1,254 @@
+package dev.assetmanagerd.clustertests.chaos.agent;
+
+import com.google.common.collect.Iterables;
+import com.google.common.io.Closer;
+import com.google.common.util.concurrent.Uninterruptibles;
+import com.google.protobuf.ByteString;
+import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.clustertests.ClusterOptions;
+import dev.assetmanagerd.clustertests.Encryption;
+import dev.assetmanagerd.clustertests.Node;
+import dev.assetmanagerd.clustertests.TestCluster;
+import dev.assetmanagerd.clustertests.bench.SelfSignedTls;
+import dev.assetmanagerd.clustertests.chaos.check.CheckNames;
+import dev.assetmanagerd.process.FailPoint;
+import dev.assetmanagerd.s3server.Relay;
+import dev.assetmanagerd.s3server.S3Server;
+import dev.assetmanagerd.set.v1.ListPendingSnapshotsRequest;
+import dev.assetmanagerd.set.v1.SetServiceGrpc;
+import dev.assetmanagerd.vm.v1.ListVmsRequest;
+import dev.assetmanagerd.vm.v1.VmServiceGrpc;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
+
+/**
+ * Checks the six rules of VMs on S3 and with TLS, while hosts are cut off, and agents and nodes
+ * die.
+ */
+public final class VmRun {
+  public static final String ID = "vms";
+  private static final int CALLERS = 4;
+  private static final int STEPS_OF_A_VM = 5;
+
+  private enum Fault {
+    PARTITION,
+    KILLED_AGENT,
+    HALTED_AGENT,
+    KILLED_LEADER
+  }
+
+  private interface Action<T> {
+    void on(T subject) throws IOException;
+  }
+
+  private final TestCluster nodes;
+  private final ModelVm.Ground ground;
+  private final PauseCounts counts;
+  private final Random random;
+  private final BrokenPromises broken = new BrokenPromises();
+
+  /** The callers take these in turns, so that a short run has them all. */
+  private final List<Enum<?>> steps = new ArrayList<>(VmCaller.MISTAKES);
+
+  private final AtomicInteger stepsBegun = new AtomicInteger();
+  private volatile boolean over;
+
+  private VmRun(TestCluster nodes, ModelVm.Ground ground, long seed) {
+    this.nodes = nodes;
+    this.ground = ground;
+    this.counts = ground.counts();
+    this.random = new Random(seed);
+    steps.addAll(List.of(VmCaller.Use.values()));
+    Collections.shuffle(steps, random);
+  }
+
+  /**
+   * Runs in a new directory below the target, until it has had so many saves and each kind of
+   * event.
+   */
+  public static AgentRuns.Result run(Path target, int saves, long seed) throws Exception {
+    Path directory = Files.createTempDirectory(Files.createDirectories(target), "vms-");
+    Encryption ofNodes = new SelfSignedTls(directory, "node");
+    Encryption ofHosts = new SelfSignedTls(directory, "client");
+    S3Server store = S3Server.shared();
+    ClusterOptions options =
+        ClusterOptions.of(3, directory)
+            .withEncryption(ofNodes)
+            .with("UNDELETE_WINDOW", "24h")
+            .with("STORAGE_BACKEND", "s3")
+            .with("S3_BUCKET", store.newBucket())
+            .with("S3_ENDPOINT", store.endpoint().toString())
+            .with("S3_ACCESS_KEY_ID", S3Server.KEY)
+            .with("S3_SECRET_ACCESS_KEY", S3Server.SECRET);
+    try (TestCluster nodes = TestCluster.start(options);
+        Closer all = Closer.create()) {
+      PauseCounts counts = new PauseCounts();
+      List<VmHost> hosts =
+          List.of(
+              VmHost.start("a0", nodes, directory, ofHosts, counts, all),
+              VmHost.start("a1", nodes, directory, ofHosts, counts, all));
+      ByteString bytes = PauseRun.createTemplate(nodes);
+      Moment template = new Moment(Map.of(Guest.KERNEL, bytes, Guest.DISK, bytes));
+      hosts.forEach(host -> host.process().awaitListening());
+      VmRun run =
+          new VmRun(
+              nodes, new ModelVm.Ground(hosts, nodes.jailerDirectory(), template, counts), seed);
+      run.play(saves);
+      return new AgentRuns.Result(
+          run.broken.all(),
+          "%d saves%s%s"
+              .formatted(
+                  counts.pauses(),
+                  run.broken.isEmpty() ? "" : ", see " + directory,
+                  counts.table()));
+    }
+  }
+
+  private void play(int saves) throws IOException {
+    List<Thread> callers =
+        random
+            .longs(CALLERS)
+            .mapToObj(seed -> Threads.start("vm", () -> call(new Random(seed))))
+            .toList();
+    try {
+      do {
+        partition(ground.hosts().get(random.nextInt(2)), random.nextBoolean());
+        haltAgents();
+      } while (broken.isEmpty() && counts.pauses() < saves);
+    } finally {
+      over = true;
+      callers.forEach(Uninterruptibles::joinUninterruptibly);
+    }
+    for (VmHost host : ground.hosts()) {
+      host.process().assertNoCrash();
+    }
+    if (broken.isEmpty()) {
+      broken.noteFailure(List.of("the end"), this::checkThatNothingIsLeft);
+      counts
+          .missing(
+              Iterables.<Enum<?>>concat(
+                  steps, List.of(Fault.values()), List.of(CutOffVm.Fate.values())))
+          .forEach(kind -> broken.note(CheckNames.ENOUGH, "the run lacks this case: " + kind));
+    }
+  }
+
+  private void call(Random own) {
+    while (needsSteps()) {
+      List<String> story = new ArrayList<>();
+      broken.noteFailure(
+          story,
+          () -> {
+            ModelVm vm = ModelVm.create(ground, ground.hosts().get(own.nextInt(2)), own);
+            story.add(vm.name);
+            vm.start(vm.host());
+            vm.save(vm.pause());
+            VmCaller caller = new VmCaller(vm, counts, own);
+            for (int i = 0; i < STEPS_OF_A_VM && needsSteps(); i++) {
+              Enum<?> step = steps.get(stepsBegun.getAndIncrement() % steps.size());
+              story.add(step.name());
+              if (step instanceof Mistake mistake) {
+                caller.make(mistake);
+              } else {
+                caller.use((VmCaller.Use) step);
+              }
+            }
+            caller.end();
+          });
+    }
+  }
+
+  private boolean needsSteps() {
+    return (!over || stepsBegun.get() < steps.size()) && broken.all().size() < steps.size();
+  }
+
+  private void partition(VmHost host, boolean silent) throws IOException {
+    List<CutOffVm> vms = new ArrayList<>();
+    for (CutOffVm.Fate fate : CutOffVm.Fate.values()) {
+      vms.add(new CutOffVm(fate, ModelVm.create(ground, host, new Random(random.nextLong()))));
+    }
+    together(vms, CutOffVm::beforeCut);
+    for (Relay line : host.lines()) {
+      if (silent) {
+        line.pause();
+      } else {
+        line.cut();
+      }
+    }
+    counts.count(Fault.PARTITION);
+    together(vms, CutOffVm::afterCut);
+    host.process().kill();
+    counts.count(Fault.KILLED_AGENT);
+    together(vms, CutOffVm::afterRestart);
+    host.lines().forEach(Relay::heal);
+    Node leader = nodes.awaitLeader();
+    nodes.kill(leader);
+    nodes.start(leader);
+    counts.count(Fault.KILLED_LEADER);
+    together(vms, CutOffVm::afterReturn);
+    vms.forEach(vm -> counts.count(vm.fate));
+    nodes.awaitReady();
+  }
+
+  /** One agent dies within a prepare, and the other within a save or its upload. */
+  private void haltAgents() {
+    List<FailPoint> ofSaves =
+        Stream.of(FailPoint.values()).filter(point -> point.id().startsWith("publish.")).toList();
+    List<FailPoint> points =
+        Arrays.asList(FailPoint.PREPARE_AFTER_PLACE, ofSaves.get(random.nextInt(ofSaves.size())));
+    Collections.shuffle(points, random);
+    together(
+        new ArrayList<>(points),
+        point -> {
+          VmHost host = ground.hosts().get(points.indexOf(point));
+          host.process().haltAt(point, host.failPoints());
+          counts.count(Fault.HALTED_AGENT);
+        });
+  }
+
+  /** Acts on all subjects at once. Those that fail a check leave the list. */
+  private <T> void together(List<T> subjects, Action<T> action) {
+    List<T> good = new CopyOnWriteArrayList<>();
+    List<Thread> threads = new ArrayList<>();
+    for (T subject : subjects) {
+      BrokenPromises.Step step =
+          () -> {
+            action.on(subject);
+            good.add(subject);
+          };
+      threads.add(
+          Threads.start("vm", () -> broken.noteFailure(List.of(String.valueOf(subject)), step)));
+    }
+    threads.forEach(Uninterruptibles::joinUninterruptibly);
+    subjects.retainAll(good);
+  }
+
+  private void checkThatNothingIsLeft() {
+    for (VmHost host : ground.hosts()) {
+      VmRule.STAYS_DELETED.expect(
+          "the VMs",
+          List.of(),
+          host.calls()
+              .call(VmServiceGrpc.getListVmsMethod(), ListVmsRequest.getDefaultInstance())
+              .getVmsList());
+      VmRule.BYTES_STAY.expect(
+          "the pending saves of " + host,
+          List.of(),
+          host.calls()
+              .call(
+                  SetServiceGrpc.getListPendingSnapshotsMethod(),
+                  ListPendingSnapshotsRequest.getDefaultInstance())
+              .getSnapshotsList());
+    }
+    nodes.assertReplicasEqual();
+  }
+}
