@@ -1,6 +1,7 @@
 package dev.assetmanagerd.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
 import com.google.common.collect.Iterables;
@@ -71,6 +72,9 @@ class MistakenPausesTest extends SnapshotFixture {
 
     store(agent, "sound-again", save(agent, "doubt", 4));
     soon(() -> assertThat(ids("doubt")).containsExactly("sound-again"));
+    assertThatThrownBy(() -> node.run("asset", "undelete", "--collection=last", "--dry-run"))
+        .as("replacing a snapshot is no collection")
+        .hasMessageContaining("no deleted asset matches");
   }
 
   @Test

@@ -81,6 +81,13 @@ class VmsTest extends VmFixture {
     network.heal();
     assertThat(call(agent, "Await", "lost", "").body()).contains("aborted");
     soon(() -> assertThat(get(agent, "lost").toString()).contains(late, "\"lost\":true"));
+    soon(
+        () ->
+            assertThat(
+                    ok(call(agent, "Release", "lost", ", 'force': true"))
+                        .getAsJsonObject("vm")
+                        .has("pending"))
+                .isFalse());
     assertThat(begin(agent, "lost", "two")).startsWith("boot");
 
     ok(call(agent, "Create", "found", ", 'directory': '" + vm(agent, "one") + "'"));
@@ -154,6 +161,23 @@ class VmsTest extends VmFixture {
     begin(agent, "strict", "two");
     assertThat(ok(call(agent, "Save", "strict", PAUSED + RELEASE, key))).isEqualTo(first);
     assertThat(get(agent, "strict").get("state").getAsString()).isEqualTo("owned");
+  }
+
+  @Test
+  void diffAfterASaveForTheWrongDirectoryIsRefused() throws Exception {
+    TestAgent agent = agent("astray");
+    createVm(agent, "astray", "");
+    begin(agent, "astray", "vm");
+    byte[] memory = bytes(1, 8 * PAGE);
+    memory(agent, memory);
+    save(agent, "astray", ", " + MEMORY);
+    dirty(agent, memory, 1);
+    assertThat(call(agent, "Save", "astray", ", 'directory': '/other', " + DIFF).body())
+        .contains("only its owner");
+
+    Files.delete(vm(agent, "vm/diff"));
+    dirty(agent, memory, 2);
+    assertThat(call(agent, "Save", "astray", ", " + DIFF).body()).contains("lacks pages");
   }
 
   @Test

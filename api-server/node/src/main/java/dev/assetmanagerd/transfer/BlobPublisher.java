@@ -167,6 +167,8 @@ public final class BlobPublisher {
   }
 
   /**
+   * Returns the content of a spool.
+   *
    * @param secret whether other users of a directory must not read the blob
    */
   public Content spooled(SpooledFile file, boolean secret) {
@@ -288,6 +290,8 @@ public final class BlobPublisher {
   }
 
   /**
+   * Repeats an attempt until it registers its asset.
+   *
    * @param deadline limits the pauses between attempts. The time that the store needs does not
    *     count
    */

@@ -81,6 +81,8 @@ public final class UploadChunks implements Closeable {
   }
 
   /**
+   * Reads a packed chunk.
+   *
    * @param verified whether the client has announced a digest
    */
   public Unpacker packed(PackedChunk chunk, boolean verified) throws IOException {

@@ -189,6 +189,9 @@ final class OwnerHandler {
       VmRows.endClaim(vm, old.getClaim());
       vm.getPendingBuilderList().forEach(reported -> reported.getSaveBuilder().setLost(true));
       vms.renew(name, vm);
+    } else {
+      // A host that never returns cannot take its lost saves off the list.
+      vms.put(name, old.toBuilder().clearPending());
     }
     return VmHandler.changed(givenUp(old));
   }

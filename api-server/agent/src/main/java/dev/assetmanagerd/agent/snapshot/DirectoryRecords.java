@@ -93,14 +93,15 @@ public final class DirectoryRecords {
 
   /** Records an offer, and returns the directory's record. */
   DirectoryRecord note(Offer offer) throws IOException {
-    DirectoryRecord before =
-        find(offer.directory())
-            .orElse(begin(offer.directory(), offer.request().getDirectory()).build());
-    DirectoryRecord record = offer.notedIn(before);
-    if (!record.equals(before)) {
-      put(record);
+    while (true) {
+      Optional<DirectoryRecord> before = find(offer.directory());
+      DirectoryRecord record =
+          offer.notedIn(
+              before.orElse(begin(offer.directory(), offer.request().getDirectory()).build()));
+      if (before.equals(Optional.of(record)) || putIf(record, before::equals)) {
+        return record;
+      }
     }
-    return record;
   }
 
   Collection<DirectoryRecord> all() {
@@ -228,29 +229,40 @@ public final class DirectoryRecords {
 
   /** No VM waits for a flush here: the journal has the record until {@link #flush}. */
   void put(DirectoryRecord record) {
-    records.compute(
-        record.getIdentity(),
-        (identity, before) -> {
-          if (before != null && !before.getInstance().equals(record.getInstance())) {
-            noteSecrets(before);
-          }
-          Path file = root.resolve(identity);
-          try {
-            CheckedFiles.createDirectory(root);
-            if (before == null) {
-              Files.write(file, CheckedFiles.encode(record)); // a part of it fails its checksum
-            } else {
-              Files.move(
-                  Files.write(DurableFiles.temporaryOf(file), CheckedFiles.encode(record)),
-                  file,
-                  StandardCopyOption.ATOMIC_MOVE);
-            }
-          } catch (IOException e) {
-            DurableFiles.discard(file); // an outdated record would name the wrong parent
-            log.warn("a restart would lose the history of {}: {}", record.getPath(), e.toString());
-          }
-          return record;
-        });
+    var unused = putIf(record, before -> true);
+  }
+
+  /** Returns false if another call has changed the record meanwhile. */
+  private boolean putIf(DirectoryRecord record, Predicate<Optional<DirectoryRecord>> expected) {
+    DirectoryRecord now =
+        records.compute(
+            record.getIdentity(),
+            (identity, before) -> {
+              if (!expected.test(Optional.ofNullable(before))) {
+                return before;
+              }
+              if (before != null && !before.getInstance().equals(record.getInstance())) {
+                noteSecrets(before);
+              }
+              Path file = root.resolve(identity);
+              try {
+                CheckedFiles.createDirectory(root);
+                if (before == null) {
+                  Files.write(file, CheckedFiles.encode(record)); // a part of it fails its checksum
+                } else {
+                  Files.move(
+                      Files.write(DurableFiles.temporaryOf(file), CheckedFiles.encode(record)),
+                      file,
+                      StandardCopyOption.ATOMIC_MOVE);
+                }
+              } catch (IOException e) {
+                DurableFiles.discard(file); // an outdated record would name the wrong parent
+                log.warn(
+                    "a restart would lose the history of {}: {}", record.getPath(), e.toString());
+              }
+              return record;
+            });
+    return record.equals(now);
   }
 
   /** Takes a record from the journal, unless the directory has gone on. */

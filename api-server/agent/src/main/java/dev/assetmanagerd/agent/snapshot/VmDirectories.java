@@ -6,9 +6,11 @@ import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
 import dev.assetmanagerd.manifest.FileRole;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SettingsFile;
+import dev.assetmanagerd.set.v1.PublishSnapshotRequest;
 import dev.assetmanagerd.storage.place.Placement;
 import dev.assetmanagerd.storage.place.VmFile;
 import dev.assetmanagerd.storage.place.VmFiles;
+import dev.assetmanagerd.vm.v1.SaveVmRequest;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -42,6 +44,22 @@ public record VmDirectories(DirectoryRecords records, Placement placement) {
   /** Takes back the record that a claim has kept through a power cut. */
   public void recover(DirectoryRecord owner) {
     records.recover(owner);
+  }
+
+  /** Records the pages of a save that has no owner, in each directory that it may come from. */
+  public void noteRefused(SaveVmRequest save) {
+    var request = PublishSnapshotRequest.newBuilder().addAllFiles(save.getFilesList());
+    for (DirectoryRecord record : List.copyOf(records.all())) {
+      if (record.getLast().getInfo().getVm().getName().equals(save.getName())
+          || record.getPath().equals(save.getDirectory())) {
+        try (VmFiles directory = placement.open(Path.of(record.getPath()))) {
+          var unused =
+              records.note(Offer.of(request.setDirectory(record.getPath()).build(), directory));
+        } catch (IOException e) {
+          // No diff can come from a directory that cannot be read.
+        }
+      }
+    }
   }
 
   /** The files that have changed since they were last placed or saved. */

@@ -199,12 +199,14 @@ public final class HostVms {
                   found
                       .filter(Ownership::isHeld)
                       .filter(held -> isOwner(held, request.getDirectory()));
-              return claim.isPresent()
-                  ? snapshots.publisher().save(request, claim.get(), received)
-                  : snapshots
-                      .publisher()
-                      .repeated(request)
-                      .orElseThrow(() -> notOwner(name, found));
+              if (claim.isPresent()) {
+                return snapshots.publisher().save(request, claim.get(), received);
+              }
+              host.directories().noteRefused(request);
+              return snapshots
+                  .publisher()
+                  .repeated(request)
+                  .orElseThrow(() -> notOwner(name, found));
             });
     var unused = snapshots.uploads().outcome(entry).thenCompose(durable -> reportSoon(name));
     if (request.getRelease()) {

@@ -159,7 +159,7 @@ final class UndeleteCommands {
       long wanted =
           collection.equals("last")
               ? all.stream()
-                  .filter(DeletedAsset::getCollected)
+                  .filter(deleted -> deleted.getCollected() && !deleted.getExpiredSnapshot())
                   .mapToLong(DeletedAsset::getCollection)
                   .findFirst()
                   .orElse(-1)
