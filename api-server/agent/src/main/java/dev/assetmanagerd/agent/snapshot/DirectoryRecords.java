@@ -161,8 +161,15 @@ public final class DirectoryRecords {
               : find(directory)
                   .map(before -> repeated(before, fresh, directory::isNew))
                   .orElseGet(() -> fresh.toBuilder().setDiffDoubt(LOST).build());
-      return () -> {
+      // After a crash, a VM can use its directory again only if the files there are known.
+      boolean early = directory.isNew(Placement.MANIFEST) && set.getInfo().hasVm();
+      if (early) {
         put(next);
+      }
+      return () -> {
+        if (!early) {
+          put(next);
+        }
         countUser(placed);
         return next.getDiffDoubt().isEmpty()
             ? List.of()

@@ -1,6 +1,6 @@
 package dev.assetmanagerd.clustertests.chaos.agent;
 
-import com.google.common.collect.Iterables;
+import com.google.common.collect.MoreCollectors;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.clustertests.chaos.check.CheckNames;
@@ -91,8 +91,9 @@ record DamagedHost(
     Answer published = host.publish(request);
     published.assertClean(PauseRun.CAREFUL);
     Path files =
-        Iterables.getOnlyElement(
-            Iterables.filter(DurableFiles.list(pending, "*"), one -> !before.contains(one)));
+        DurableFiles.list(pending, "*").stream()
+            .filter(one -> !before.contains(one))
+            .collect(MoreCollectors.onlyElement());
     switch (damage) {
       case PENDING_FLIPPED, PENDING_CUT ->
           changes.add(() -> damage.applyTo(anyDataIn(files), random));
