@@ -63,6 +63,10 @@ public final class PauseRun {
   private static final int DAMAGED_HOST = 2;
   private static final int PAUSES_BETWEEN_DAMAGE = 50;
   private static final int VMS_AT_ONCE = 6;
+
+  /** A long run spreads its faults, or it would spend its time on starting processes. */
+  private static final int ROUNDS = 2;
+
   private static final Duration PATIENCE = Duration.ofMinutes(4);
   private static final Duration FULL_FOR = Duration.ofSeconds(4);
 
@@ -166,10 +170,13 @@ public final class PauseRun {
     try {
       List<Step> all = faults();
       for (; broken.isEmpty() && (faults < all.size() || counts.pauses() < wanted); faults++) {
-        int enough = counts.pauses() + VMS_AT_ONCE;
-        await("VMs pause")
-            .atMost(PATIENCE)
-            .until(() -> counts.pauses() >= enough || !broken.isEmpty());
+        int enough = counts.pauses() + Math.max(VMS_AT_ONCE, wanted / (ROUNDS * all.size()));
+        while (counts.pauses() < enough && broken.isEmpty()) {
+          int next = counts.pauses() + VMS_AT_ONCE;
+          await("VMs pause")
+              .atMost(PATIENCE)
+              .until(() -> counts.pauses() >= next || !broken.isEmpty());
+        }
         all.get(faults % all.size()).run();
       }
     } catch (ConditionTimeoutException e) {
@@ -264,7 +271,7 @@ public final class PauseRun {
         () -> {
           do {
             damaged.round();
-            int next = counts.pauses() + PAUSES_BETWEEN_DAMAGE;
+            int next = counts.pauses() + Math.max(PAUSES_BETWEEN_DAMAGE, wanted / (2 * ROUNDS));
             await().forever().until(() -> over || counts.pauses() >= next);
           } while (!over && counts.pauses() < wanted);
         });
