@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
 import com.google.gson.JsonObject;
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.rootfs.Ext4Writer;
 import java.nio.file.Files;
 import java.util.List;
@@ -28,6 +29,7 @@ class VmsTest extends VmFixture {
         .contains("failed_precondition", "move-a", "jails/one");
     assertThat(prepareVm(a, "move", "two", "").body()).contains("failed_precondition", "jails/one");
 
+    assertThat(call(b, "Await", "move", "").body()).contains("failed_precondition", "move-a");
     pause(a, "one", "1");
     save(a.start(), "move", PAUSED + RELEASE);
     assertThat(get(a, "move").has("expiresAt")).isTrue();
@@ -178,6 +180,29 @@ class VmsTest extends VmFixture {
     Files.delete(vm(agent, "vm/diff"));
     dirty(agent, memory, 2);
     assertThat(call(agent, "Save", "astray", ", " + DIFF).body()).contains("lacks pages");
+  }
+
+  @Test
+  void disksThatTheCallerAddsStayWhateverTheirNames() throws Exception {
+    TestAgent agent = agent("added");
+    createVm(agent, "added", "");
+    begin(agent, "added", "one");
+    Files.writeString(vm(agent, "one/vol1"), "named once");
+    Files.writeString(vm(agent, "one/data.img"), "never named");
+    assertThat(call(agent, "Save", "added", ", 'files': [{'name': 'vol1'}]").body())
+        .contains("may be memory, state or a disk");
+    pause(agent, "one", "1");
+    save(agent, "added", PAUSED.replace("]", ", {'name': 'vol1'}]") + RELEASE);
+    begin(agent, "added", "two");
+    save(agent, "added", "");
+    Files.writeString(vm(agent, "two/disk"), "");
+    assertThat(call(agent, "Save", "added", "").body()).contains("0 bytes");
+
+    DurableFiles.deleteRecursively(vm(agent, "two"));
+    assertThat(ok(prepareVm(agent, "added", "three", "")).toString())
+        .contains("boot", "is gone or empty");
+    assertThat(vm(agent, "three/vol1")).hasContent("named once");
+    assertThat(vm(agent, "three/data.img")).hasContent("never named");
   }
 
   @Test

@@ -68,9 +68,7 @@ record Offer(PublishSnapshotRequest request, VmFiles directory, List<Offer.File>
       if (source != null) {
         FileRole role = roles.apply(wanted);
         boolean ofQemu =
-            (role == FileRole.STATE || role == FileRole.UNKNOWN)
-                && !source.hasOtherLinks()
-                && Arrays.equals(source.head(QEMU_MAGIC.length), QEMU_MAGIC);
+            (role == FileRole.STATE || role == FileRole.UNKNOWN) && isStateOfQemu(source);
         files.add(
             new File(
                 wanted,
@@ -81,6 +79,10 @@ record Offer(PublishSnapshotRequest request, VmFiles directory, List<Offer.File>
       }
     }
     return new Offer(request, directory, files);
+  }
+
+  static boolean isStateOfQemu(VmFile file) throws IOException {
+    return !file.hasOtherLinks() && Arrays.equals(file.head(QEMU_MAGIC.length), QEMU_MAGIC);
   }
 
   static String sourceOf(SnapshotFile file) {

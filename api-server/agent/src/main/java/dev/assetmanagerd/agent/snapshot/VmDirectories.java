@@ -3,6 +3,7 @@ package dev.assetmanagerd.agent.snapshot;
 import com.google.common.collect.Maps;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
+import dev.assetmanagerd.image.Ext4Header;
 import dev.assetmanagerd.manifest.FileRole;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SettingsFile;
@@ -12,6 +13,7 @@ import dev.assetmanagerd.storage.place.VmFile;
 import dev.assetmanagerd.storage.place.VmFiles;
 import dev.assetmanagerd.vm.v1.SaveVmRequest;
 import java.io.IOException;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -19,6 +21,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -27,6 +30,8 @@ import java.util.stream.Stream;
  * blocks.
  */
 public record VmDirectories(DirectoryRecords records, Placement placement) {
+  private static final Pattern DISK_ENDING = Pattern.compile("\\.(img|ext4|xfs|qcow2)$");
+
   /** The record of the VM that a directory holds; empty if it is gone, emptied or unknown. */
   public Optional<DirectoryRecord> find(String path) throws IOException {
     try (VmFiles directory = placement.open(Path.of(path))) {
@@ -130,7 +135,14 @@ public record VmDirectories(DirectoryRecords records, Placement placement) {
 
   /** The names of the VM's writable disks. */
   static Set<String> disks(VmFiles directory, DirectoryRecord record) throws IOException {
-    Set<String> names = new TreeSet<>(ownDisks(directory));
+    Set<String> names = new TreeSet<>();
+    for (String name : directory.names()) {
+      VmFile file = directory.find(name).orElse(null);
+      if (file != null
+          && (file.isOwnDisk() || (!record.containsPlaced(name) && isCallersDisk(name, file)))) {
+        names.add(name);
+      }
+    }
     names.addAll(Maps.filterValues(record.getPlacedMap(), Placed::getWritable).keySet());
     record.getLast().getVariant().getFilesList().stream()
         .filter(file -> file.getSecret() && !file.getShared())
@@ -138,6 +150,23 @@ public record VmDirectories(DirectoryRecords records, Placement placement) {
     names.removeAll(monitorFiles(record));
     names.remove(SettingsFile.NAME);
     return names;
+  }
+
+  /** Whether the caller has put a writable disk there. */
+  private static boolean isCallersDisk(String name, VmFile file) throws IOException {
+    if (!file.isWritable() || file.hasOtherLinks() || file.sizeBytes() == 0) {
+      return false;
+    }
+    FileRole role = FileRole.of(name, true);
+    if (role == FileRole.DISK && DISK_ENDING.matcher(name).find()) {
+      return true;
+    }
+    try {
+      // A guest decides what its memory begins with.
+      return role != FileRole.MEMORY && Ext4Header.of(file.head(Ext4Header.BYTES)).isPresent();
+    } catch (AccessDeniedException e) {
+      return false; // such as a log of the jailer
+    }
   }
 
   /** The names under which the VM's earlier saves have the monitor's files. */

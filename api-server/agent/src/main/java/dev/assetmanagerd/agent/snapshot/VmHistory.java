@@ -172,10 +172,17 @@ final class VmHistory {
             "files: the VM has written to %s, and cannot resume without it; add it to the files, or name it in omit",
             name);
       }
+      // Under its own name, the monitor's next save would overwrite a shared file.
+      String how =
+          name.equals("memory") || FileRole.of(name, false) != FileRole.MEMORY
+              ? ""
+              : " as the source of the memory";
       findings.doubt(
           name,
           quoting(
-              "the snapshot lacks the VM's file %s; add it to the files, or name it in omit",
+              "the snapshot lacks the VM's file %s; add it to the files"
+                  + how
+                  + ", or name it in omit",
               name));
     }
   }

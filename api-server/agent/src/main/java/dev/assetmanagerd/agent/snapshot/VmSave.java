@@ -42,7 +42,12 @@ record VmSave(SaveVmRequest request, Claim claim, Offer offer, FileUses uses) {
     FileUses.Builder uses = FileUses.newBuilder();
     Map<String, FileRole> roles = new HashMap<>();
     for (SnapshotFile file : request.getFilesList()) {
-      FileRole role = disks.contains(file.getName()) ? FileRole.DISK : roleOf(file);
+      FileRole role =
+          disks.contains(file.getName()) ? FileRole.DISK : roleOf(file, request, directory);
+      if (!Offer.sourceOf(file).equals(file.getName())
+          && !record.containsPlaced(file.getSource())) {
+        disks.remove(file.getSource());
+      }
       roles.put(file.getName(), role);
       publish.addFiles(file.toBuilder().setShared(file.getShared() || role == FileRole.MEMORY));
       if (role.isOfMonitor()) {
@@ -73,13 +78,28 @@ record VmSave(SaveVmRequest request, Claim claim, Offer offer, FileUses uses) {
         uses.build());
   }
 
-  /** A file that the caller names is the monitor's, unless its name says otherwise. */
-  private static FileRole roleOf(SnapshotFile file) {
+  /**
+   * A disk that counts as the monitor's file would be dropped with the memory, so this does not
+   * guess.
+   */
+  private static FileRole roleOf(SnapshotFile file, SaveVmRequest request, VmFiles directory)
+      throws IOException {
     FileRole role = FileRole.of(file.getName(), true);
-    if (role != FileRole.UNKNOWN) {
+    Optional<VmFile> source = directory.find(Offer.sourceOf(file));
+    if (role != FileRole.UNKNOWN || source.isEmpty()) {
       return role;
     }
-    return file.getShared() || file.getDiff() ? FileRole.MEMORY : FileRole.STATE;
+    if (Offer.isStateOfQemu(source.get())) {
+      return FileRole.STATE;
+    }
+    List<FileRole> named =
+        request.getFilesList().stream().map(one -> FileRole.of(one.getName(), true)).toList();
+    if (named.containsAll(List.of(FileRole.MEMORY, FileRole.STATE))) {
+      return FileRole.DISK;
+    }
+    return (file.getShared() || file.getDiff()) && !named.contains(FileRole.MEMORY)
+        ? FileRole.MEMORY
+        : FileRole.UNKNOWN;
   }
 
   private static boolean hasSharedInit(VmFiles directory, DirectoryRecord record)
@@ -108,6 +128,18 @@ record VmSave(SaveVmRequest request, Claim claim, Offer offer, FileUses uses) {
             .getPlacedOrDefault(Manifests.FILE_NAME, Placed.getDefaultInstance())
             .getModifiedNanos();
     for (Offer.File file : offer.files()) {
+      if (file.role() == FileRole.UNKNOWN) {
+        throw ApiErrors.invalid(
+            "files",
+            file.name(),
+            "may be memory, state or a disk; call it memory or state, with this file as its source, or end a disk's name with .img");
+      }
+      if (file.role() == FileRole.DISK
+          && file.source().sizeBytes() == 0
+          && !file.isAsIn(record.getPlacedMap())) {
+        throw Findings.refused(
+            "files: the disk %s has 0 bytes; name it in omit to give it up", file.name());
+      }
       if (file.role().isOfMonitor()
           && file.isNewTo(record)
           && file.stamp().getModifiedNanos() < prepared) {

@@ -285,7 +285,23 @@ public final class HostVms {
               + VmText.owner(response.getVm().getOwner())
               + " is under way; call again");
     }
-    return response;
+    return response.getVm().hasOwner() && ownership.with(name, Optional::isEmpty)
+        ? ownedElsewhere(response)
+        : response;
+  }
+
+  /** Only a host that has handed the VM on has something to confirm. */
+  private VmResponse ownedElsewhere(VmResponse response) {
+    Vm vm = response.getVm();
+    String why =
+        "this agent knows only its own saves, and the VM's owner is " + VmText.owner(vm.getOwner());
+    if (snapshots
+        .journal()
+        .latest(entry -> entry.getSave().getName().equals(vm.getName()))
+        .isEmpty()) {
+      throw ApiErrors.failedPrecondition("name: " + why);
+    }
+    return response.toBuilder().addWarnings(why).build();
   }
 
   public VmResponse release(ReleaseVmRequest request, Metadata received) throws IOException {

@@ -113,10 +113,16 @@ final class VmPlacement {
       target.ifPresent(
           record -> requireNoOtherVm(host.claims(), "target_path", record, claim.getName()));
       host.directories().clear(request.getTargetPath(), claim.getName());
+      if (Ownership.isHeld(claim)) {
+        response.addWarnings(
+            "the owner \""
+                + claim.getDirectory().getPath()
+                + "\" is gone or empty; what the VM wrote there after its last save is given up");
+      }
     } else if (!owner.equals(target)
         || !owner.get().getPrepared().getId().equals(claim.getLastSave())) {
       throw ApiErrors.failedPrecondition(
-          "name: the VM %s is not free: its owner is the directory %s on this host. Release it first"
+          "name: the VM %s is not free: its owner is the directory %s on this host. Run \"vm save --release\" first, or \"vm release\" to give up what it has written since its last save"
               .formatted(ApiErrors.quoted(claim.getName()), '"' + owner.get().getPath() + '"'));
     }
   }
