@@ -69,7 +69,7 @@ class SnapshotsTest extends SnapshotFixture {
     write(diff, 3 * PAGE, bytes(3, PAGE));
     String fields =
         "'parent': 'full', 'files': [{'name': 'memory', 'source': 'diff', 'diff': true}]";
-    assertThat(publish(agent, "merged", fields).body()).contains("invalid_argument", "is a diff");
+
     try (RandomAccessFile file = new RandomAccessFile(diff.toFile(), "rw")) {
       file.setLength(expected.length);
     }
@@ -81,6 +81,9 @@ class SnapshotsTest extends SnapshotFixture {
 
     ByteBuffer.wrap(expected).put(PAGE, new byte[PAGE]).put(3 * PAGE, bytes(3, PAGE));
     assertThat(resume(agent("elsewhere"), "merged")).isEqualTo(expected);
+
+    resize(diff, 4 * PAGE);
+    assertThat(publish(agent, "cut", fields).body()).contains("invalid_argument", "is a diff");
   }
 
   @Test

@@ -136,7 +136,7 @@ public final class Ownership {
       claims.remove(claim);
       return Optional.empty();
     }
-    // Before the read: a save that is durable by now must be in its answer.
+    // Before the read: a save that is durable already must be in its answer.
     Optional<Publication> pending = pendingSave(claim);
     Optional<SyncVmResponse> answer = registry.read(state(claim, HostState.Step.STEP_READ).build());
     if (answer.isEmpty()) {

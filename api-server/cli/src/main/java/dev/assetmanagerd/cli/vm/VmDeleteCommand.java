@@ -98,7 +98,7 @@ final class VmDeleteCommand extends BulkCommand {
   /** A name may have been used again while the question was open. */
   private void deleteIfSame(NodeClient client, Vm chosen) {
     if (!VmCommands.get(client, chosen.getName()).getVm().getUid().equals(chosen.getUid())) {
-      throw new CallFailedException(Status.Code.ABORTED, "another VM has this name by now");
+      throw new CallFailedException(Status.Code.ABORTED, "another VM has taken this name");
     }
     delete(client, chosen.getName());
   }
