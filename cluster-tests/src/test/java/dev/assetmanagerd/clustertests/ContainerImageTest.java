@@ -402,6 +402,7 @@ final class ContainerImageTest {
   @Test
   @Order(7)
   @Tag("images")
+  @Timeout(900)
   void postgresHasExactlyItsRowsAfterAMoveARestoreAForkAKillAndAnUpdate() throws Exception {
     assumeThat(System.getenv("ASSETMANAGERD_TEST_POSTGRES")).isNotNull();
 
