@@ -71,7 +71,7 @@ class CallLogTest {
   void streamsAndTheLongPollsOfAgentsAreNeverSlow() {
     assertThat(AgentServiceGrpc.getServiceDescriptor().getMethods())
         .filteredOn(CallLog::waitsByDesign)
-        .containsExactly(AgentServiceGrpc.getReportMethod());
+        .containsExactly(AgentServiceGrpc.getReportMethod(), AgentServiceGrpc.getHealBlobMethod());
     assertThat(CallLog.waitsByDesign(BlobServiceGrpc.getReadBlobMethod())).isTrue();
   }
 
