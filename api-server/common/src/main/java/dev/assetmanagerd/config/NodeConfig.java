@@ -212,6 +212,7 @@ public record NodeConfig(
    * @param checksums when requests carry checksums
    * @param chunkedEncoding whether bodies are signed in chunks
    * @param partBytes size of the parts in which larger blobs are transferred
+   * @param directHosts whether agents get signed requests for packs
    */
   public record S3(
       Optional<String> bucket,
@@ -222,7 +223,8 @@ public record NodeConfig(
       S3Credentials credentials,
       S3Checksums checksums,
       boolean chunkedEncoding,
-      long partBytes) {}
+      long partBytes,
+      boolean directHosts) {}
 
   /**
    * Regular checks of the stored bytes.

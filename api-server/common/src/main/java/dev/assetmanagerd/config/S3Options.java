@@ -66,6 +66,12 @@ public final class S3Options {
       ALL.add("S3_PART_SIZE", OptionTypes.size("bytes", 5 << 20, 1 << 30), "16777216")
           .help("Size in bytes of the parts in which larger blobs are stored and fetched.");
 
+  public static final Option<Boolean> S3_DIRECT_HOSTS =
+      ALL.add("S3_DIRECT_HOSTS", OptionTypes.BOOL, "false")
+          .help(
+              "Whether agents move the packs of snapshots straight to and from the bucket, with requests"
+                  + " that a node signs. An agent that cannot reach the bucket uses the nodes.");
+
   private S3Options() {}
 
   static NodeConfig.S3 read(Values values) {
@@ -78,7 +84,8 @@ public final class S3Options {
         credentials(values),
         values.get(S3_CHECKSUMS),
         values.get(S3_CHUNKED_ENCODING),
-        values.get(S3_PART_SIZE));
+        values.get(S3_PART_SIZE),
+        values.get(S3_DIRECT_HOSTS));
   }
 
   private static boolean pathStyle(Values values) {

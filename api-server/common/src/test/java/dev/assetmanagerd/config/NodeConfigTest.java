@@ -107,6 +107,7 @@ class NodeConfigTest {
     all.put("S3_CHECKSUMS", "when_required");
     all.put("S3_CHUNKED_ENCODING", "false");
     all.put("S3_PART_SIZE", "8388608");
+    all.put("S3_DIRECT_HOSTS", "true");
     all.put("HTTP_SOURCE_HOSTS", "Images.test, *.cdn.test, a.test:8443, b.test:*");
     all.put("HTTP_SOURCE_ALLOW_PRIVATE", "true");
     all.put("HTTP_SOURCE_ALLOW_PLAIN", "true");
@@ -255,7 +256,8 @@ class NodeConfigTest {
                         new S3Credentials.Key("key-id", "key-secret"),
                         S3Checksums.WHEN_REQUIRED,
                         false,
-                        8 << 20),
+                        8 << 20,
+                        true),
                     HttpSourceOptions.of(
                         List.of("images.test", "*.cdn.test", "a.test:8443", "b.test:*"),
                         true,
