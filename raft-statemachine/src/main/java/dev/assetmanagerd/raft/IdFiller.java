@@ -50,6 +50,11 @@ final class IdFiller {
         var reservation = filled.getReserveBlobBuilder();
         reservation.setReservationId(orNew.apply(reservation.getReservationId()));
       }
+      case RESERVE_UNIQUE_BLOBS ->
+          filled
+              .getReserveUniqueBlobsBuilder()
+              .getBlobsBuilderList()
+              .forEach(blob -> blob.setReservationId(orNew.apply(blob.getReservationId())));
       case OPEN_UPLOAD -> {
         var upload = filled.getOpenUploadBuilder();
         upload.setUploadId(orNew.apply(upload.getUploadId()));

@@ -125,6 +125,7 @@ final class Model {
       case PURGE_ASSETS -> assets.purge(command.getPurgeAssets());
       case NOTE_BLOBS -> assets.note(command.getNoteBlobs());
       case RESERVE_BLOB -> assets.blobs.reserve(command.getReserveBlob());
+      case RESERVE_UNIQUE_BLOBS -> assets.blobs.reserveUnique(command.getReserveUniqueBlobs());
       case CONDEMN_BLOBS -> assets.blobs.condemn(command.getCondemnBlobs());
       case FORGET_BLOBS -> assets.blobs.forget(command.getForgetBlobs());
       case REQUEST_BUILD -> builds.request(command.getRequestBuild());

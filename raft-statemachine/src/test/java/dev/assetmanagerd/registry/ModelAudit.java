@@ -69,6 +69,7 @@ final class ModelAudit {
               RECORD_DIGEST,
               PROMISE_LEASE,
               RESERVE_BLOB,
+              RESERVE_UNIQUE_BLOBS,
               APPEND_UPLOAD,
               RELEASE_QUOTA ->
               false;

@@ -7,6 +7,7 @@ import dev.assetmanagerd.log.v1.CondemnBlobs;
 import dev.assetmanagerd.log.v1.ForgetBlobs;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.ReserveBlob;
+import dev.assetmanagerd.log.v1.ReserveUniqueBlobs;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -19,6 +20,8 @@ import org.jspecify.annotations.Nullable;
 /** The blobs of one backend in plain maps, by location. */
 final class ModelBlobs {
   private static final long GONE_MILLIS = 30L * 24 * 3_600_000;
+
+  private static final int UNIQUE = 100_000_000;
 
   record Reservation(String id, String location, String checksum, long size, long until) {
     boolean isFor(Asset asset) {
@@ -52,7 +55,7 @@ final class ModelBlobs {
     return condemned.contains(location) || gone.getOrDefault(location, 0L) > model.clock;
   }
 
-  String reserve(ReserveBlob c) {
+  private static @Nullable String malformed(ReserveBlob c) {
     if (c.getReservationId().isEmpty()) {
       return Model.no(Rule.RULE_INVALID, "reservation_id");
     }
@@ -62,11 +65,31 @@ final class ModelBlobs {
     if (c.getTtlMillis() < 1) {
       return Model.no(Rule.RULE_INVALID, "ttl_millis");
     }
+    return null;
+  }
+
+  String reserveUnique(ReserveUniqueBlobs c) {
+    Set<String> ids = new TreeSet<>(reservations.keySet());
+    for (ReserveBlob blob : c.getBlobsList()) {
+      String malformed = malformed(blob);
+      if (malformed != null || !ids.add(blob.getReservationId())) {
+        return malformed != null ? malformed : Model.no(Rule.RULE_INVALID, "reservation_id");
+      }
+    }
+    return String.join(", ", c.getBlobsList().stream().map(blob -> reserve(blob, true)).toList());
+  }
+
+  String reserve(ReserveBlob c) {
+    String malformed = malformed(c);
+    return malformed != null ? malformed : reserve(c, false);
+  }
+
+  private String reserve(ReserveBlob c, boolean unique) {
     Reservation held = reservations.get(c.getReservationId());
     long until = model.clock + c.getTtlMillis();
     String location;
     if (held == null) {
-      location = choose(c);
+      location = choose(c, unique);
     } else if (!held.checksum().equals(c.getChecksum()) || held.size() != c.getSizeBytes()) {
       return Model.no(Rule.RULE_INVALID, "reservation_id");
     } else if (held.until() <= model.clock) {
@@ -110,7 +133,7 @@ final class ModelBlobs {
         .toList();
   }
 
-  private String choose(ReserveBlob c) {
+  private String choose(ReserveBlob c, boolean unique) {
     String plain = c.getChecksum().substring(0, 2) + "/" + c.getChecksum();
     for (AssetStatus status :
         List.of(AssetStatus.ASSET_STATUS_AVAILABLE, AssetStatus.ASSET_STATUS_ERROR)) {
@@ -120,11 +143,28 @@ final class ModelBlobs {
         }
       }
     }
+    if (unique) {
+      long number = UNIQUE + model.clock / 1000;
+      while (buried(plain + "." + number)) {
+        number++;
+      }
+      return reservations.values().stream()
+          .filter(
+              r ->
+                  r.checksum().equals(c.getChecksum())
+                      && r.size() == c.getSizeBytes()
+                      && r.until() > model.clock)
+          .map(Reservation::location)
+          .sorted()
+          .findFirst()
+          .orElse(plain + "." + number);
+    }
     int last = 0;
     Set<String> names = new TreeSet<>(condemned);
     names.addAll(gone.keySet());
     for (String name : names) {
-      last = buried(name) ? Math.max(last, number(name, plain)) : last;
+      last =
+          buried(name) && number(name, plain) < UNIQUE ? Math.max(last, number(name, plain)) : last;
     }
     return last == 0 ? plain : plain + "." + (last + 1);
   }
@@ -192,7 +232,13 @@ final class ModelBlobs {
     if (recorded(location) || !condemned.remove(location)) {
       return false;
     }
-    gone.put(location, model.clock + GONE_MILLIS);
+    long chosenAt =
+        location.matches(".*\\.\\d{9}")
+            ? (Long.parseLong(location.substring(location.length() - 9)) - UNIQUE) * 1000
+            : -1;
+    gone.put(
+        location,
+        chosenAt < 0 ? model.clock + GONE_MILLIS : Math.max(model.clock, chosenAt) + 60_000);
     return true;
   }
 

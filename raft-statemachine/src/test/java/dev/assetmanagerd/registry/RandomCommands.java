@@ -34,6 +34,8 @@ import dev.assetmanagerd.log.v1.ReleaseLeases;
 import dev.assetmanagerd.log.v1.RenewLeases;
 import dev.assetmanagerd.log.v1.RequestBuild;
 import dev.assetmanagerd.log.v1.ReserveBlob;
+import dev.assetmanagerd.log.v1.ReserveUniqueBlobs;
+import dev.assetmanagerd.registry.model.BlobName;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -360,6 +362,14 @@ final class RandomCommands {
   }
 
   private Command.Builder reserve() {
+    return random.nextInt(4) == 0
+        ? Command.newBuilder()
+            .setReserveUniqueBlobs(
+                ReserveUniqueBlobs.newBuilder().addBlobs(reservation()).addBlobs(reservation()))
+        : Command.newBuilder().setReserveBlob(reservation());
+  }
+
+  private ReserveBlob.Builder reservation() {
     int content = random.nextInt(CONTENTS);
     ReserveBlob.Builder reserve =
         ReserveBlob.newBuilder()
@@ -368,7 +378,7 @@ final class RandomCommands {
             .setChecksum(random.nextInt(40) == 0 ? "none" : checksum(content))
             .setSizeBytes(random.nextInt(40) == 0 ? 7 : size(content))
             .setTtlMillis(random.nextInt(20_000));
-    return Command.newBuilder().setReserveBlob(reserve);
+    return reserve;
   }
 
   private Command.Builder condemn() {
@@ -566,6 +576,9 @@ final class RandomCommands {
   private String location(int content) {
     String plain = checksum(content).substring(0, 2) + "/" + checksum(content);
     int number = random.nextInt(6);
+    if (random.nextInt(10) == 0) {
+      return plain + "." + (BlobName.FIRST_UNIQUE + 20 * number);
+    }
     return number < 4 ? plain : plain + "." + (number - 2);
   }
 

@@ -9,6 +9,7 @@ import dev.assetmanagerd.importer.v1.ImportResult;
 import dev.assetmanagerd.lease.v1.Lease;
 import dev.assetmanagerd.lease.v1.Session;
 import dev.assetmanagerd.log.v1.Backup;
+import dev.assetmanagerd.log.v1.BlobReserved;
 import dev.assetmanagerd.log.v1.Build;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
@@ -96,12 +97,11 @@ final class Summaries {
       case VM_EXPIRED -> "VM expired " + o.getVmExpired().getAssetIdsList();
       case DIGEST_RECORDED -> "digest recorded";
       case ASSETS_TOUCHED -> "touched " + o.getAssetsTouched().getCount();
-      case BLOB_RESERVED ->
-          "reserved "
-              + o.getBlobReserved().getReservationId()
-              + " "
-              + o.getBlobReserved().getLocation()
-              + (o.getBlobReserved().getStored() ? " stored" : "");
+      case BLOB_RESERVED -> reserved(o.getBlobReserved());
+      case BLOBS_RESERVED ->
+          o.getBlobsReserved().getBlobsList().stream()
+              .map(Summaries::reserved)
+              .collect(Collectors.joining(", "));
       case BLOBS_CONDEMNED -> "condemned " + o.getBlobsCondemned().getLocationsList();
       case BLOBS_FORGOTTEN -> "forgotten " + o.getBlobsForgotten().getLocationsList();
       case BLOBS_NOTED ->
@@ -310,5 +310,13 @@ final class Summaries {
   private static <T> String texts(
       List<T> items, java.util.function.Function<? super T, String> text) {
     return items.stream().map(text).collect(Collectors.joining(", ", "[", "]"));
+  }
+
+  private static String reserved(BlobReserved blob) {
+    return "reserved "
+        + blob.getReservationId()
+        + " "
+        + blob.getLocation()
+        + (blob.getStored() ? " stored" : "");
   }
 }

@@ -96,9 +96,11 @@ final class AgentApi {
   private final HostVms vms;
   private final Duration fetchTimeout;
   private final Executor waiting;
+  private final Executor pausing;
 
   /**
    * @param waiting runs the calls that wait for bytes; may refuse them
+   * @param pausing runs the calls that copy the files of a paused VM; may refuse them
    */
   AgentApi(
       ClusterAssets assets,
@@ -109,7 +111,9 @@ final class AgentApi {
       HostVms vms,
       AssetFiles files,
       Duration fetchTimeout,
-      Executor waiting) {
+      Executor waiting,
+      Executor pausing) {
+    this.pausing = pausing;
     this.assets = assets;
     this.cluster = assets.cluster();
     this.offline = assets.offline();
@@ -127,7 +131,7 @@ final class AgentApi {
   List<ServerServiceDefinition> services() {
     Map<?, ServerCallHandler<?, ?>> own =
         Map.of(
-            SetServiceGrpc.getPublishSnapshotMethod(), blocking("directory", vms::publish),
+            SetServiceGrpc.getPublishSnapshotMethod(), blocking(pausing, "directory", vms::publish),
             SetServiceGrpc.getDiscardSnapshotMethod(),
                 blocking(
                     "id",
@@ -137,7 +141,7 @@ final class AgentApi {
             VmServiceGrpc.getCreateVmMethod(), inTime(vms::create),
             VmServiceGrpc.getPrepareVmMethod(),
                 inTime((PrepareVmRequest request, Metadata headers) -> vms.prepare(request)),
-            VmServiceGrpc.getSaveVmMethod(), blocking("name", vms::save),
+            VmServiceGrpc.getSaveVmMethod(), blocking(pausing, "name", vms::save),
             VmServiceGrpc.getAwaitVmMethod(),
                 inTime((AwaitVmRequest request, Metadata headers) -> vms.await(request)),
             VmServiceGrpc.getReleaseVmMethod(), blocking("name", vms::release),
@@ -213,11 +217,16 @@ final class AgentApi {
   }
 
   private <Q, S> ServerCallHandler<Q, S> blocking(String field, Blocking<Q, S> method) {
+    return blocking(waiting, field, method);
+  }
+
+  private <Q, S> ServerCallHandler<Q, S> blocking(
+      Executor threads, String field, Blocking<Q, S> method) {
     return (call, headers) ->
         ServerCalls.<Q, S>asyncUnaryCall(
                 (request, response) ->
                     Answers.answerOn(
-                        waiting, field, response, () -> method.answer(request, headers)))
+                        threads, field, response, () -> method.answer(request, headers)))
             .startCall(call, headers);
   }
 

@@ -10,12 +10,14 @@ import dev.assetmanagerd.agent.catalog.OfflineCatalog;
 import dev.assetmanagerd.agent.catalog.RecentAnswers;
 import dev.assetmanagerd.agent.catalog.StateFile;
 import dev.assetmanagerd.agent.catalog.StoreHealer;
+import dev.assetmanagerd.agent.cluster.Bucket;
 import dev.assetmanagerd.agent.cluster.Cluster;
 import dev.assetmanagerd.agent.cluster.Nodes;
 import dev.assetmanagerd.agent.cluster.UnaryForwarding;
 import dev.assetmanagerd.agent.image.BlobSources;
 import dev.assetmanagerd.agent.image.HostImages;
 import dev.assetmanagerd.agent.image.Reporter;
+import dev.assetmanagerd.agent.image.SnapshotReports;
 import dev.assetmanagerd.agent.lease.HostLeases;
 import dev.assetmanagerd.agent.lease.LeaseQueue;
 import dev.assetmanagerd.agent.settings.AgentSettings;
@@ -62,6 +64,8 @@ import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
@@ -73,13 +77,16 @@ public final class HostAgent {
   private static final Duration SWEEP_INTERVAL = Duration.ofSeconds(3);
   private static final int FETCH_THREADS = 64;
   private static final int REPORT_THREADS = 4;
-  private static final int WAITING_THREADS = 256;
+  private static final int WAITING_THREADS = 2048;
+  private static final int PAUSING_THREADS = 32;
+  private static final int QUEUED_PAUSES = 4096;
 
   /** The methods whose headers may be sent early. */
   public static final Set<String> EARLY_HEADERS =
       Set.copyOf(Sets.union(UnaryForwarding.EXTENDED, Set.of("PrepareAssets")));
 
   private final Nodes nodes;
+  private final Bucket bucket;
   private final BlobCache cache;
   private final OfflineAnswers offline;
   private final HostImages images;
@@ -139,8 +146,10 @@ public final class HostAgent {
                 settings.nodes(),
                 with.toNodes(),
                 catalog.age().orElse(Duration.ZERO)));
-    nodes.members(catalog.state().getMembersList());
-    Cluster cluster = new Cluster(nodes, with.threads(Threads.timer("agent-timer")));
+    nodes.members(catalog.members());
+    ScheduledExecutorService timer = with.threads(Threads.timer("agent-timer"));
+    this.bucket = with.closed(new Bucket(timer));
+    Cluster cluster = new Cluster(nodes, timer, bucket);
     BlobSources sources =
         with.closed(
             new BlobSources(
@@ -199,13 +208,25 @@ public final class HostAgent {
     this.leaseQueue =
         with.closed(new LeaseQueue(settings.directory().resolve("leases"), cluster, with.meters()));
     this.reporter =
-        with.closed(new Reporter(nodes, catalog, images, () -> status(settings), this::take));
+        with.closed(
+            new Reporter(
+                nodes,
+                catalog,
+                images,
+                new SnapshotReports(catalog, images.prefetcher(), cache),
+                () -> status(settings),
+                this::take));
     Runnable wake =
         () -> {
           follower.wake();
           reporter.wake();
         };
-    catalog.onLearned(wake);
+    catalog.onLearned(
+        wake,
+        () -> {
+          follower.wake();
+          reporter.wakeIfIdle();
+        });
     nodes.onMove(wake);
     images
         .prefetcher()
@@ -218,7 +239,14 @@ public final class HostAgent {
     ThreadPoolExecutor fetchers = with.threads(Threads.unqueued("asset-fetch-%d", FETCH_THREADS));
     fetchers.setRejectedExecutionHandler(new ThreadPoolExecutor.CallerRunsPolicy());
     UploadQueue uploads =
-        with.closed(new UploadQueue(assets, journal, leaseQueue, with.failPoints(), with.meters()));
+        with.closed(
+            new UploadQueue(
+                assets,
+                journal,
+                leaseQueue,
+                settings.snapshotUploads(),
+                with.failPoints(),
+                with.meters()));
     HostAssets hostAssets = new HostAssets(assets, journal, uploads, directories);
     Preparation preparation =
         new Preparation(
@@ -264,10 +292,13 @@ public final class HostAgent {
             vms,
             files,
             settings.prepare().fetchTimeout(),
-            waiting);
+            waiting,
+            with.threads(
+                Threads.pool(
+                    "agent-pause-%d", PAUSING_THREADS, new LinkedBlockingQueue<>(QUEUED_PAUSES))));
 
     preparation.registerMetrics(with.meters());
-    CacheMetrics.bind(cache, List.of("swarm", "node"), with.meters());
+    CacheMetrics.bind(cache, List.of("bucket", "swarm", "node"), with.meters());
     registerMetrics(with.meters(), settings, file);
   }
 
@@ -310,6 +341,7 @@ public final class HostAgent {
     Set<String> leased = new HashSet<>(response.getLeasedAssetIdsList());
     leaseQueue.granted().forEach(lease -> leased.add(lease.getAcquire().getAssetId()));
     catalog.setLeased(leased);
+    bucket.setOffered(response.getSignsRequests());
     if (policyVersion != response.getPolicyVersion()) {
       policyVersion = response.getPolicyVersion();
       follower.describeAll();
@@ -319,6 +351,7 @@ public final class HostAgent {
   /** Returns what `host list` warns of, and logs what is new. */
   private List<String> warnings() {
     List<String> warnings = new ArrayList<>(snapshots.warnings());
+    bucket.warning().ifPresent(warnings::add);
     if (catalog.countOfOtherLineage() > 0) {
       warnings.add(
           "the cluster has another lineage, and lacks assets that this host has: it was restored, or a lone node has started on an empty disk");

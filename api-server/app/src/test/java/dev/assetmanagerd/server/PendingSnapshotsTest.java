@@ -194,8 +194,8 @@ class PendingSnapshotsTest extends SnapshotFixture {
       store(agent, "tight-0", MEMORY);
       cutOff(agent);
       String packed = "'packed': true, " + MEMORY;
-      memory(agent, bytes(13, 3 * MIB / 2));
       for (int i = 1; i <= 2; i++) {
+        memory(agent, bytes(20 + i, 3 * MIB / 2));
         ok(publish(agent, "tight-" + i, packed));
       }
       memory(agent, bytes(14, 7 * MIB / 4)); // its copy would fit, but not its pack

@@ -13,6 +13,7 @@ import dev.assetmanagerd.packing.v1.Packing;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.CreateSetResponse;
 import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.set.v1.StoredPacks;
 import dev.assetmanagerd.set.v1.UploadSetRequest;
 import dev.assetmanagerd.storage.file.ByteSink;
 import dev.assetmanagerd.storage.file.SparseReader;
@@ -98,12 +99,7 @@ public final class SetUpload {
       for (NewFile file : files) {
         open = open && sendFile(channel, call, file, seen);
       }
-      if (open) {
-        call.halfClose();
-      }
-      Asset set = Objects.requireNonNull(call.read()).getAsset();
-      var unused = call.hasNext(); // lets the call end
-      return set;
+      return finish(call, open);
     } catch (StatusException e) {
       StatusRuntimeException error = e.getStatus().asRuntimeException(e.getTrailers());
       if (plain
@@ -121,6 +117,33 @@ public final class SetUpload {
     } finally {
       call.cancel("the upload has ended", null);
     }
+  }
+
+  /** Blocks until the set is durable, whose new files are in the bucket already. */
+  public Asset register(Channel channel, StoredPacks stored) throws IOException {
+    var call = ClientCalls.blockingClientStreamingCall(channel, method, CallOptions.DEFAULT);
+    try {
+      return finish(
+          call,
+          call.write(UploadSetRequest.newBuilder().setSet(request).build())
+              && call.write(UploadSetRequest.newBuilder().setStored(stored).build()));
+    } catch (StatusException e) {
+      throw e.getStatus().asRuntimeException(e.getTrailers());
+    } catch (InterruptedException e) {
+      throw Await.interrupted("for a node", e);
+    } finally {
+      call.cancel("the upload has ended", null);
+    }
+  }
+
+  private static Asset finish(BlockingClientCall<?, CreateSetResponse> call, boolean open)
+      throws StatusException, InterruptedException {
+    if (open) {
+      call.halfClose();
+    }
+    Asset set = Objects.requireNonNull(call.read()).getAsset();
+    var unused = call.hasNext(); // lets the call end
+    return set;
   }
 
   private boolean sendFile(

@@ -1,53 +1,41 @@
 package dev.assetmanagerd.packing;
 
-import java.io.BufferedInputStream;
-import java.io.DataInputStream;
-import java.io.EOFException;
 import java.io.IOException;
-import java.nio.channels.Channels;
+import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Path;
+import java.util.BitSet;
 
-/**
- * Gives the segments of the file that a pack stands for. It does not verify them. For one thread.
- */
+/** Gives the records of a pack. It does not verify their result. */
 final class PackReader implements Segments {
-  private final DataInputStream in;
-  private final Segments base;
+  private final FileChannel in;
   private final long sizeBytes;
-  private final PackRecords records = new PackRecords();
+
+  /** The start of the next record. */
+  private final ByteBuffer head = ByteBuffer.allocate(PackRecords.HEAD_BYTES);
+
+  private long offset = Packs.HEADER_BYTES;
 
   /** The segment of the next record. It is behind while that number is unread. */
   private long upcoming = -1;
 
   private boolean atRecord;
 
-  /** The caller closes the base. */
-  PackReader(Path pack, long sizeBytes, Segments base) throws IOException {
-    this.base = base;
-    this.sizeBytes = sizeBytes;
-    this.in =
-        new DataInputStream(
-            new BufferedInputStream(
-                Channels.newInputStream(FileChannel.open(pack).position(Packs.HEADER_BYTES))));
+  PackReader(Path pack) throws IOException {
+    this.sizeBytes = Packs.describe(pack).getSizeBytes();
+    this.in = FileChannel.open(pack);
   }
 
   @Override
   public long next(long from) throws IOException {
-    long number = Math.min(upcoming(), base.next(from));
-    return number < Segments.count(sizeBytes) ? number : END;
-  }
-
-  private long upcoming() throws IOException {
     if (!atRecord) {
-      long number;
-      try {
-        number = in.readLong();
-      } catch (EOFException e) {
-        throw new BadPackException("it ends too early");
+      boolean whole = Segments.fill(in, head.clear(), offset);
+      long number = head.position() < Long.BYTES ? 0 : head.getLong(0);
+      if (!whole && number != END) {
+        throw endsEarly();
       }
       if (number == END
-          ? in.read() >= 0
+          ? head.position() > Long.BYTES
           : (number <= upcoming || number >= Segments.count(sizeBytes))) {
         throw new BadPackException("a record is out of order, or beyond the end");
       }
@@ -57,17 +45,27 @@ final class PackReader implements Segments {
     return upcoming;
   }
 
+  /** The pages that the record of {@link #next} stores, or else those that it makes zeros. */
+  BitSet pages(boolean stored) {
+    return PackRecords.pages(head, stored);
+  }
+
   @Override
-  public void read(long number, byte[] segment) throws IOException {
-    base.read(number, segment);
-    if (upcoming() == number) {
-      atRecord = false;
-      try {
-        records.apply(in, segment);
-      } catch (EOFException e) {
-        throw new BadPackException("it ends too early");
+  public Piece take(long number) throws IOException {
+    long start = offset;
+    int length = PackRecords.length(head);
+    offset += length;
+    atRecord = false;
+    return (segment, records) -> {
+      if (!Segments.fill(in, records.record().clear().limit(length), start)) {
+        throw endsEarly();
       }
-    }
+      records.applyTo(segment);
+    };
+  }
+
+  private static BadPackException endsEarly() {
+    return new BadPackException("it ends too early");
   }
 
   @Override

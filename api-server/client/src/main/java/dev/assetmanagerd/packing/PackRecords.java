@@ -3,8 +3,6 @@ package dev.assetmanagerd.packing;
 import com.github.luben.zstd.Zstd;
 import com.github.luben.zstd.ZstdException;
 import dev.assetmanagerd.storage.file.SparseFiles;
-import java.io.DataInput;
-import java.io.DataOutput;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -18,58 +16,93 @@ final class PackRecords {
   private static final int BITMAP_BYTES = Segments.PAGES / Byte.SIZE;
   private static final int ZSTD_LEVEL = 1;
 
+  /** The number of the segment, both bitmaps, and the length of the data. */
+  static final int HEAD_BYTES = Long.BYTES + 2 * BITMAP_BYTES + Integer.BYTES;
+
   private final byte[] pages = new byte[Segments.BYTES];
 
   /** Has room for pages that grow when they are compressed. */
-  private final byte[] frame = new byte[Segments.BYTES + Segments.BYTES / 64];
+  private final ByteBuffer record = ByteBuffer.allocate(Segments.BYTES + Segments.BYTES / 64);
 
   static boolean isZero(byte[] segment, int at) {
     return SparseFiles.isZero(ByteBuffer.wrap(segment, at, PAGE));
   }
 
+  /** The buffer with the record that was last written or read. */
+  ByteBuffer record() {
+    return record;
+  }
+
   /**
-   * Writes what turns one segment into another. Returns the bytes of the pages that it has stored.
+   * Makes the record that turns one segment into another. Returns the bytes of the pages that it
+   * stores.
    */
-  int write(byte[] before, byte[] after, DataOutput out) throws IOException {
+  int write(long number, byte[] before, byte[] after) {
     BitSet stored = new BitSet();
     BitSet zeroed = new BitSet();
-    int length = 0;
     for (int at = 0; at < Segments.BYTES; at += PAGE) {
-      if (Arrays.equals(before, at, at + PAGE, after, at, at + PAGE)) {
-        continue;
-      }
-      if (isZero(after, at)) {
-        zeroed.set(at / PAGE);
-      } else {
-        stored.set(at / PAGE);
-        System.arraycopy(after, at, pages, length, PAGE);
-        length += PAGE;
+      if (!Arrays.equals(before, at, at + PAGE, after, at, at + PAGE)) {
+        (isZero(after, at) ? zeroed : stored).set(at / PAGE);
       }
     }
-    int compressed =
+    int length = stored.cardinality() * PAGE;
+    byte[] plain = length == Segments.BYTES ? after : pages;
+    if (length < Segments.BYTES) {
+      for (int page = stored.nextSetBit(0), at = 0;
+          page >= 0;
+          page = stored.nextSetBit(page + 1), at += PAGE) {
+        System.arraycopy(after, page * PAGE, pages, at, PAGE);
+      }
+    }
+    int size =
         length > 0 && Compressor.isAvailable()
-            ? (int) Zstd.compressByteArray(frame, 0, frame.length, pages, 0, length, ZSTD_LEVEL)
+            ? (int)
+                Zstd.compressByteArray(
+                    record.array(),
+                    HEAD_BYTES,
+                    record.capacity() - HEAD_BYTES,
+                    plain,
+                    0,
+                    length,
+                    ZSTD_LEVEL)
             : length;
-    out.write(Arrays.copyOf(stored.toByteArray(), BITMAP_BYTES));
-    out.write(Arrays.copyOf(zeroed.toByteArray(), BITMAP_BYTES));
-    out.writeInt(Math.min(compressed, length));
-    out.write(compressed < length ? frame : pages, 0, Math.min(compressed, length));
+    record
+        .clear()
+        .putLong(number)
+        .put(Arrays.copyOf(stored.toByteArray(), BITMAP_BYTES))
+        .put(Arrays.copyOf(zeroed.toByteArray(), BITMAP_BYTES))
+        .putInt(Math.min(size, length));
+    if (size >= length) {
+      record.put(plain, 0, length);
+    }
+    record.position(0).limit(HEAD_BYTES + Math.min(size, length));
     return length;
   }
 
-  /** Reads a record, and changes the segment by it. */
-  void apply(DataInput in, byte[] segment) throws IOException {
-    BitSet stored = bitmap(in);
-    BitSet zeroed = bitmap(in);
-    int length = stored.cardinality() * PAGE;
-    int size = in.readInt();
+  static BitSet pages(ByteBuffer head, boolean stored) {
+    return BitSet.valueOf(head.slice(Long.BYTES + (stored ? 0 : BITMAP_BYTES), BITMAP_BYTES));
+  }
+
+  /** Returns the length of the record that begins with this head. */
+  static int length(ByteBuffer head) throws BadPackException {
+    int length = pages(head, true).cardinality() * PAGE;
+    int size = head.getInt(HEAD_BYTES - Integer.BYTES);
     if (size < 0 || size > length) {
       throw new BadPackException("a record has %d bytes for pages of %d".formatted(size, length));
     }
+    return HEAD_BYTES + size;
+  }
+
+  /** Changes a segment by the record. */
+  void applyTo(byte[] segment) throws IOException {
+    BitSet stored = pages(record, true);
+    int length = stored.cardinality() * PAGE;
+    int size = length(record) - HEAD_BYTES;
     byte[] target = length == Segments.BYTES ? segment : pages;
-    in.readFully(size < length ? frame : target, 0, size);
     if (size < length) {
       decompress(size, target, length);
+    } else {
+      System.arraycopy(record.array(), HEAD_BYTES, target, 0, size);
     }
     if (length < Segments.BYTES) {
       for (int page = stored.nextSetBit(0), at = 0;
@@ -78,13 +111,8 @@ final class PackRecords {
         System.arraycopy(pages, at, segment, page * PAGE, PAGE);
       }
     }
-    zeroed.stream().forEach(page -> Arrays.fill(segment, page * PAGE, (page + 1) * PAGE, (byte) 0));
-  }
-
-  private static BitSet bitmap(DataInput in) throws IOException {
-    byte[] bits = new byte[BITMAP_BYTES];
-    in.readFully(bits);
-    return BitSet.valueOf(bits);
+    pages(record, false).stream()
+        .forEach(page -> Arrays.fill(segment, page * PAGE, (page + 1) * PAGE, (byte) 0));
   }
 
   private void decompress(int size, byte[] target, int length) throws IOException {
@@ -93,7 +121,7 @@ final class PackRecords {
           "zstd cannot be loaded; the temporary directory must not be mounted noexec");
     }
     try {
-      if (Zstd.decompressByteArray(target, 0, length, frame, 0, size) != length) {
+      if (Zstd.decompressByteArray(target, 0, length, record.array(), HEAD_BYTES, size) != length) {
         throw new BadPackException("a frame has fewer than its " + length + " bytes");
       }
     } catch (ZstdException e) {

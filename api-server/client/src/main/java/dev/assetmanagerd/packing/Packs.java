@@ -1,35 +1,27 @@
 package dev.assetmanagerd.packing;
 
-import com.google.common.io.ByteStreams;
-import dev.assetmanagerd.base.Await;
-import dev.assetmanagerd.base.Threads;
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.storage.file.ByteSink;
 import dev.assetmanagerd.storage.file.EarlyFlush;
+import dev.assetmanagerd.storage.file.SparseCrc;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.file.SparseReader;
-import dev.assetmanagerd.storage.place.DiffCopy;
-import dev.assetmanagerd.storage.place.Diffs;
-import dev.assetmanagerd.storage.stream.SparseDigest;
-import java.io.BufferedOutputStream;
-import java.io.ByteArrayOutputStream;
-import java.io.DataOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
-import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HexFormat;
+import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.FutureTask;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.zip.CRC32C;
-import java.util.zip.CheckedOutputStream;
 
 /**
  * Packs a file, and expands it again. A pack has the pages in which a file differs from at most one
@@ -49,32 +41,12 @@ public final class Packs {
   public record Base(Path path, String checksum, boolean packed) {}
 
   /**
-   * The bytes to pack.
+   * A new pack.
    *
-   * @param parent has the bytes between the ranges of the file; without one, those are zeros
+   * @param file as {@link #describe} has it
+   * @param sourceCrc the {@link SparseCrc} of the bytes that were packed
    */
-  public record Source(DiffCopy file, Optional<Path> parent) {
-    public static Source of(Path file) throws IOException {
-      return new Source(DiffCopy.whole(file), Optional.empty());
-    }
-
-    /** At least the bytes that are not zeros. */
-    public long dataBytes() throws IOException {
-      return Diffs.bytes(file.ranges())
-          + (parent.isEmpty() ? 0 : SparseFiles.dataBytes(parent.get()));
-    }
-
-    private Segments open() throws IOException {
-      return Segments.over(
-          parent.isEmpty() ? Segments.none() : Segments.ofPlain(parent.get()), file);
-    }
-  }
-
-  private interface Output {
-    void write(ByteBuffer bytes, long position) throws IOException;
-  }
-
-  private record Measured(String sparseDigest, long dataBytes) {}
+  public record Written(SetFile file, int sourceCrc) {}
 
   private Packs() {}
 
@@ -95,8 +67,8 @@ public final class Packs {
    * Writes a pack into an existing file, and describes it like {@link #describe}. If the file
    * differs from the base in more than half of its data, the pack gets no base.
    */
-  public static SetFile write(Source source, Optional<Base> base, Path target) throws IOException {
-    return write(source, base, target, ByteSink.NONE);
+  public static SetFile write(Layers source, Optional<Base> base, Path target) throws IOException {
+    return write(source, base, target, ByteSink.NONE).file();
   }
 
   /**
@@ -104,90 +76,99 @@ public final class Packs {
    *
    * @param written gets the bytes of the pack
    */
-  public static SetFile write(Source source, Optional<Base> base, Path target, ByteSink written)
+  public static Written write(Layers source, Optional<Base> base, Path target, ByteSink written)
       throws IOException {
     CRC32C crc = new CRC32C();
-    long size = source.file().sizeBytes();
-    FutureTask<Measured> measuring =
-        new FutureTask<>(
-            () -> {
-              try (Segments plain = source.open()) {
-                return measure(plain, size, Long.MAX_VALUE, (bytes, at) -> {});
-              }
-            });
-    Threads.start("pack-digest", measuring);
+    Checksums whole = new Checksums(source.sizeBytes(), true);
     try (FileChannel out = FileChannel.open(target, StandardOpenOption.WRITE)) {
-      long limit = base.isEmpty() ? Long.MAX_VALUE : source.dataBytes() / 2;
-      long changed = writeRecords(source, size, base, out, crc, limit);
-      Measured whole = Await.result(measuring, Await.FOREVER, Await::asIo);
-      Optional<Base> used = base.filter(any -> changed <= Math.min(limit, whole.dataBytes() / 2));
-      if (!used.equals(base)) {
-        var unused = writeRecords(source, size, used, out, crc, Long.MAX_VALUE);
+      if (!writeRecords(source, base, out.position(HEADER_BYTES), target, crc, whole)) {
+        return write(source, Optional.empty(), target, written);
       }
       ByteBuffer header =
           ByteBuffer.allocate(HEADER_BYTES)
               .putLong(MAGIC)
-              .putLong(size)
+              .putLong(source.sizeBytes())
               .putLong(whole.dataBytes())
-              .put(HexFormat.of().parseHex(whole.sparseDigest()));
-      used.ifPresent(
+              .put(HexFormat.of().parseHex(whole.digest()));
+      base.ifPresent(
           one ->
               header
                   .put((byte) (one.packed() ? 2 : 1))
                   .put(HexFormat.of().parseHex(one.checksum())));
       SparseFiles.writeAll(out.truncate(out.position()), header.clear(), 0);
       written.write(header.clear());
-      CRC32C found = new CRC32C();
-      SparseReader.copy(target, HEADER_BYTES, Long.MAX_VALUE, written.andThen(found::update));
-      if (found.getValue() != crc.getValue()) {
-        throw new IOException(target + " does not have the bytes that were written to it");
-      }
-    } finally {
-      measuring.cancel(true);
     }
-    return describe(target);
+
+    CRC32C found = new CRC32C();
+    SparseReader.copy(target, HEADER_BYTES, Long.MAX_VALUE, written.andThen(found::update));
+    if (found.getValue() != crc.getValue()) {
+      throw new IOException(target + " does not have the bytes that were written to it");
+    }
+    return new Written(describe(target), whole.crc());
   }
 
-  /** Returns the bytes of the stored pages. Gives up once they exceed the limit. */
-  private static long writeRecords(
-      Source source, long size, Optional<Base> base, FileChannel target, CRC32C crc, long limit)
+  /** Returns false if the file differs too much from the base. */
+  private static boolean writeRecords(
+      Layers source, Optional<Base> base, FileChannel out, Path target, CRC32C crc, Checksums whole)
       throws IOException {
-    crc.reset();
-    DataOutputStream out =
-        new DataOutputStream(
-            new BufferedOutputStream(
-                new CheckedOutputStream(
-                    Channels.newOutputStream(target.position(HEADER_BYTES)), crc)));
-    PackRecords records = new PackRecords();
-    ByteArrayOutputStream record = new ByteArrayOutputStream();
-    byte[] before = new byte[Segments.BYTES];
-    byte[] after = new byte[Segments.BYTES];
-    long changed = 0;
-    try (Segments old = open(base);
-        Segments now = source.open()) {
-      for (long number = Math.min(old.next(0), now.next(0));
-          number < Segments.count(size) && changed <= limit;
-          number = Math.min(old.next(number + 1), now.next(number + 1))) {
-        old.read(number, before);
-        now.read(number, after);
-        if (!Arrays.equals(before, after)) {
-          record.reset();
-          changed += records.write(before, after, new DataOutputStream(record));
-          byte[] bytes = record.toByteArray();
-          // The pack may become the only copy, so each record is expanded once.
-          records.apply(ByteStreams.newDataInput(bytes), before);
-          if (!Arrays.equals(before, after)) {
-            throw new IOException(
-                "the pack of " + source.file().path() + " does not expand to its bytes");
-          }
-          out.writeLong(number);
-          out.write(bytes);
-        }
+    long limit = base.isEmpty() ? Long.MAX_VALUE : source.dataBytes() / 2;
+    AtomicLong changed = new AtomicLong();
+    try (EarlyFlush flush = new EarlyFlush(target)) {
+      SegmentLoop.run(
+          Optional.of(
+              base.isEmpty()
+                  ? Layers.zeros()
+                  : Layers.ofBase(base.get().path(), base.get().packed())),
+          source,
+          (number, space) -> {
+            Checksums.Part part = whole.measure(number, space.after);
+            boolean differs = !Arrays.equals(space.before, space.after);
+            int stored = differs ? checkedRecord(number, space) : 0;
+            return () -> {
+              whole.add(part);
+              if (differs) {
+                int length = append(space.records.record(), out, crc);
+                // A pack that may still be given up should not reach the disk.
+                flush.wrote(out.position() - length, base.isEmpty() ? length : 0);
+              }
+              return changed.addAndGet(stored) <= limit;
+            };
+          });
+    }
+    append(ByteBuffer.allocate(Long.BYTES).putLong(0, Segments.END), out, crc);
+    return base.isEmpty() || changed.get() <= Math.min(limit, whole.dataBytes() / 2);
+  }
+
+  /** The pack may become the only copy, so each record is expanded once. */
+  private static int checkedRecord(long number, SegmentLoop.Space space) throws IOException {
+    int stored = space.records.write(number, space.before, space.after);
+    space.records.applyTo(space.before);
+    if (!Arrays.equals(space.before, space.after)) {
+      throw new IOException("a record of the pack does not expand to its bytes");
+    }
+    return stored;
+  }
+
+  @CanIgnoreReturnValue
+  private static int append(ByteBuffer bytes, FileChannel out, CRC32C crc) throws IOException {
+    int length = bytes.remaining();
+    crc.update(bytes.duplicate());
+    while (bytes.hasRemaining()) {
+      out.write(bytes);
+    }
+    return length;
+  }
+
+  /** Returns the pages that a pack stores, or else those that it makes zeros. */
+  public static List<SparseFiles.Data> pages(Path pack, boolean stored) throws IOException {
+    List<SparseFiles.Data> ranges = new ArrayList<>();
+    try (PackReader in = new PackReader(pack)) {
+      for (long number = in.next(0); number != Segments.END; number = in.next(number + 1)) {
+        Layers.addPages(ranges, number, in.pages(stored), Long.MAX_VALUE);
+        var unused = in.take(number);
       }
     }
-    out.writeLong(Segments.END);
-    out.flush();
-    return changed;
+    return ranges;
   }
 
   /** Returns what the header of a pack says: the size of the file, and its {@code pack}. */
@@ -230,75 +211,22 @@ public final class Packs {
   /**
    * Expands a pack into an empty file, and verifies the result. It writes at most the expected
    * {@code data_bytes}. After a failure, the caller deletes the file.
+   *
+   * @return the {@link SparseCrc} of the file
    */
-  public static void expand(SetFile expected, Path pack, Optional<Path> base, Path target)
+  @CanIgnoreReturnValue
+  public static int expand(SetFile expected, Path pack, Optional<Path> base, Path target)
       throws IOException {
     Pack wanted = expected.getPack().toBuilder().clearBaseId().build();
     SetFile header = describe(pack);
     if (!header.getPack().equals(wanted) || header.getSizeBytes() != expected.getSizeBytes()) {
       throw new BadPackException("its header differs from the manifest");
     }
-    try (Segments below =
-            open(
-                base.map(
-                    path -> new Base(path, wanted.getBaseChecksum(), wanted.getBasePacked())));
-        Segments in = new PackReader(pack, header.getSizeBytes(), below);
-        RandomAccessFile out = new RandomAccessFile(target.toFile(), "rw");
-        EarlyFlush flush = new EarlyFlush(target)) {
-      out.setLength(header.getSizeBytes());
-      if (!measure(
-              in,
-              header.getSizeBytes(),
-              wanted.getDataBytes(),
-              (bytes, at) -> {
-                SparseFiles.write(out.getChannel(), bytes, at);
-                flush.wrote(at, bytes.limit());
-              })
-          .sparseDigest()
-          .equals(wanted.getSparseDigest())) {
-        throw new BadPackException("the expanded file does not have its digest");
-      }
+    Checksums sums = new Checksums(header.getSizeBytes(), true);
+    Layers.ofPack(pack, base).writeTo(target, sums, wanted.getDataBytes());
+    if (!sums.digest().equals(wanted.getSparseDigest())) {
+      throw new BadPackException("the expanded file does not have its digest");
     }
-  }
-
-  private static Segments open(Optional<Base> base) throws IOException {
-    if (base.isEmpty()) {
-      return Segments.none();
-    }
-    Path path = base.get().path();
-    if (!base.get().packed()) {
-      return Segments.ofPlain(path);
-    }
-    SetFile header = describe(path);
-    if (!header.getPack().getBaseChecksum().isEmpty()) {
-      throw new BadPackException("its base has a base");
-    }
-    return new PackReader(path, header.getSizeBytes(), Segments.none());
-  }
-
-  private static Measured measure(Segments in, long size, long maxDataBytes, Output copy)
-      throws IOException {
-    SparseDigest digest = new SparseDigest();
-    byte[] segment = new byte[Segments.BYTES];
-    long dataBytes = 0;
-    long position = 0;
-    for (long number = in.next(0); number < Segments.count(size); number = in.next(number + 1)) {
-      in.read(number, segment);
-      long start = number * Segments.BYTES;
-      int length = (int) Math.min(Segments.BYTES, size - start);
-      for (int at = 0; at < length; at += Segments.PAGE_BYTES) {
-        dataBytes +=
-            PackRecords.isZero(segment, at) ? 0 : Math.min(Segments.PAGE_BYTES, length - at);
-      }
-      if (dataBytes > maxDataBytes) {
-        throw new BadPackException("it has more than its " + maxDataBytes + " bytes of data");
-      }
-      digest.writeZeros(start - position);
-      digest.write(ByteBuffer.wrap(segment, 0, length));
-      copy.write(ByteBuffer.wrap(segment, 0, length), start);
-      position = start + length;
-    }
-    digest.writeZeros(size - position);
-    return new Measured(digest.finish(), dataBytes);
+    return sums.crc();
   }
 }

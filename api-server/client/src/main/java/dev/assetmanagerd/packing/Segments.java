@@ -7,63 +7,53 @@ import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
-import java.nio.file.Path;
 import java.util.ArrayDeque;
-import java.util.Arrays;
 import java.util.Deque;
+import java.util.List;
 
-/** Reads a file in segments of 1 MiB, in ascending order, without visiting its holes. */
+/**
+ * Reads one of the {@link Layers} of a file in segments of 1 MiB, in ascending order, without
+ * visiting its holes. For one thread at a time.
+ */
 interface Segments extends Closeable {
   int BYTES = 1 << 20;
   int PAGE_BYTES = SparseFiles.BLOCK_BYTES;
   int PAGES = BYTES / PAGE_BYTES;
   long END = Long.MAX_VALUE;
 
-  /**
-   * Returns the number of the first segment from this one on that may have data, or {@link #END}.
-   */
+  /** What a layer has of one segment. Any thread may read it, until the layer is closed. */
+  interface Piece {
+    /** Lays the piece over the bytes of the lower layers. */
+    void applyTo(byte[] segment, PackRecords records) throws IOException;
+  }
+
+  /** Returns the number of the first segment from this one on that has a piece, or {@link #END}. */
   long next(long from) throws IOException;
 
-  /** Fills the array, with zeros beyond the end of the file. */
-  void read(long number, byte[] segment) throws IOException;
+  /** Passes the segment that {@link #next} has returned, without reading its bytes. */
+  Piece take(long number) throws IOException;
 
   static long count(long sizeBytes) {
     return (sizeBytes + BYTES - 1) / BYTES;
   }
 
-  /** Returns a file of zeros. */
-  static Segments none() {
-    return new Segments() {
-      @Override
-      public long next(long from) {
-        return END;
+  /** Returns false if the file ends before the buffer is full. */
+  static boolean fill(FileChannel in, ByteBuffer buffer, long offset) throws IOException {
+    long origin = offset - buffer.position();
+    while (buffer.hasRemaining()) {
+      if (in.read(buffer, origin + buffer.position()) < 0) {
+        return false;
       }
-
-      @Override
-      public void read(long number, byte[] segment) {
-        Arrays.fill(segment, (byte) 0);
-      }
-
-      @Override
-      public void close() {}
-    };
+    }
+    return true;
   }
 
-  static Segments ofPlain(Path file) throws IOException {
-    return over(none(), DiffCopy.whole(file));
-  }
-
-  /** Lays ranges of a file over other segments, which are closed with the result. */
-  static Segments over(Segments below, DiffCopy file) throws IOException {
+  static Segments of(DiffCopy file) throws IOException {
     Deque<DiffCopy.Part> data = new ArrayDeque<>(file.parts());
     FileChannel in = FileChannel.open(file.path());
     return new Segments() {
       @Override
-      public long next(long from) throws IOException {
-        return Math.min(below.next(from), nextOwn(from));
-      }
-
-      private long nextOwn(long from) {
+      public long next(long from) {
         while (!data.isEmpty() && data.getFirst().end() <= from * BYTES) {
           data.removeFirst();
         }
@@ -71,33 +61,27 @@ interface Segments extends Closeable {
       }
 
       @Override
-      public void read(long number, byte[] segment) throws IOException {
-        below.read(number, segment);
+      public Piece take(long number) {
         long start = number * BYTES;
-        if (nextOwn(number) != number) {
-          return;
-        }
-        for (DiffCopy.Part range : data) {
-          if (range.start() >= start + BYTES) {
-            break;
-          }
-          ByteBuffer part =
-              ByteBuffer.wrap(segment)
-                  .limit((int) Math.min(BYTES, range.end() - start))
-                  .position((int) Math.max(0, range.start() - start));
-          while (part.hasRemaining()) {
-            if (in.read(part, range.offset() + start + part.position() - range.start()) < 0) {
+        List<DiffCopy.Part> parts =
+            data.stream().takeWhile(part -> part.start() < start + BYTES).toList();
+        return (segment, records) -> {
+          for (DiffCopy.Part part : parts) {
+            int from = (int) Math.max(0, part.start() - start);
+            ByteBuffer room =
+                ByteBuffer.wrap(segment)
+                    .limit((int) Math.min(BYTES, part.end() - start))
+                    .position(from);
+            if (!fill(in, room, part.offset() + start + from - part.start())) {
               throw new EOFException(file.path() + " has shrunk");
             }
           }
-        }
+        };
       }
 
       @Override
       public void close() throws IOException {
-        try (below) {
-          in.close();
-        }
+        in.close();
       }
     };
   }

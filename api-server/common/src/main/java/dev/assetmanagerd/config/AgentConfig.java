@@ -77,6 +77,7 @@ public record AgentConfig(
             values.get(AgentOptions.OFFLINE_STARTS),
             values.get(AgentOptions.OFFLINE_LEASES),
             values.get(AgentOptions.READ_MAX_AGE),
+            values.get(AgentOptions.SNAPSHOT_UPLOADS),
             common.storage().cache(),
             common.prepare(),
             common.rollouts().prefetch());

@@ -42,5 +42,9 @@ public final class AgentOptions {
           .help(
               "The agent answers a repeated query or prepare by itself while the cluster's answer is at most this old. A rollback can take that long to reach the host. `0`: it always asks the cluster.");
 
+  public static final Option<Integer> SNAPSHOT_UPLOADS =
+      ALL.add("SNAPSHOT_UPLOADS", OptionTypes.integer(1, 64), "8")
+          .help("How many snapshots the agent uploads at once.");
+
   private AgentOptions() {}
 }

@@ -43,6 +43,12 @@ public final class GcOptions {
               "How long a deleted or collected asset can be undeleted. Its blob stays that long."
                   + " `0s`: blobs are deleted at once. Set the same on all nodes.");
 
+  public static final Option<Duration> REPLACED_WINDOW =
+      ALL.add("REPLACED_WINDOW", OptionTypes.DURATION_OR_ZERO)
+          .help(
+              "Shortens UNDELETE_WINDOW for snapshots that a later one of their VM has replaced."
+                  + " Not set: 15m for the saves of `vm save`, and all of UNDELETE_WINDOW for those of `set publish`.");
+
   private GcOptions() {}
 
   static GarbageOptions read(Values values) {
@@ -54,6 +60,7 @@ public final class GcOptions {
         values.get(GC_SWEEP_INTERVAL),
         values.get(GC_ORPHAN_AGE),
         values.get(GC_UPLOAD_GRACE),
-        values.get(UNDELETE_WINDOW));
+        values.get(UNDELETE_WINDOW),
+        values.find(REPLACED_WINDOW));
   }
 }

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.garbage;
 
 import java.time.Duration;
+import java.util.Optional;
 
 /**
  * Options for garbage collection and sweeps.
@@ -16,6 +17,8 @@ import java.time.Duration;
  * @param uploadGrace how long a blob is protected while it is stored and registered. This does not
  *     limit the upload: a slower one reserves again
  * @param undeleteWindow how long a deleted asset can be brought back; zero: not at all
+ * @param replacedWindow the same for snapshots that their VM has replaced, if it is shorter. If
+ *     empty, it depends on the VM
  */
 public record GarbageOptions(
     boolean enabled,
@@ -25,4 +28,5 @@ public record GarbageOptions(
     Duration sweepInterval,
     Duration orphanAge,
     Duration uploadGrace,
-    Duration undeleteWindow) {}
+    Duration undeleteWindow,
+    Optional<Duration> replacedWindow) {}

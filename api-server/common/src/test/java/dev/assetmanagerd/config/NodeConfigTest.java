@@ -149,6 +149,7 @@ class NodeConfigTest {
     all.put("GC_ORPHAN_AGE", "48h");
     all.put("GC_UPLOAD_GRACE", "22m");
     all.put("UNDELETE_WINDOW", "36h");
+    all.put("REPLACED_WINDOW", "7m");
     all.put("NODE_LABELS", "zone=a, rack=7");
     all.put("PREFETCH_RATE", "10 MB");
     all.put("PREFETCH_CACHE_SHARE", "0.25");
@@ -299,7 +300,8 @@ class NodeConfigTest {
                     Duration.ofHours(6),
                     Duration.ofHours(48),
                     Duration.ofMinutes(22),
-                    Duration.ofHours(36)),
+                    Duration.ofHours(36),
+                    Optional.of(Duration.ofMinutes(7))),
                 new NodeConfig.Rollouts(
                     new PrefetchOptions(
                         Map.of("zone", "a", "rack", "7"),

@@ -42,6 +42,7 @@ public final class AgentDirectory implements AutoCloseable {
   private static final class Known {
     Agent agent = Agent.getDefaultInstance();
     Map<String, Host> holdings = Map.of();
+    HeldSnapshots snapshots = HeldSnapshots.UNKNOWN;
     long reportedNanos;
 
     /** Assets to prefetch, by the ids of the orders. */
@@ -92,15 +93,25 @@ public final class AgentDirectory implements AutoCloseable {
     known.agent = agent.toBuilder().setNodeId(nodeId).clearSilentMillis().build();
     sightings.add(known.agent);
     known.holdings = report.getHoldingsMap();
+    known.snapshots =
+        report.hasSnapshots()
+            ? known.snapshots.after(report.getSnapshots())
+            : HeldSnapshots.UNKNOWN;
     known.reportedNanos = nanoClock.getAsLong();
     report.getBegunOrderIdsList().forEach(known.orders::remove);
     known.waiting = new CompletableFuture<>();
     long wanted = Math.max(report.getWaitMillis(), agents.size() * 1000L / REPORTS_PER_SECOND);
-    long waitMillis = known.orders.isEmpty() ? Math.min(wanted, WAIT_MAX.toMillis()) : 0;
+    boolean waits = known.orders.isEmpty() && (known.snapshots.complete || !report.hasSnapshots());
+    long waitMillis = waits ? Math.min(wanted, WAIT_MAX.toMillis()) : 0;
     return known
         .waiting
         .completeOnTimeout(false, waitMillis, TimeUnit.MILLISECONDS)
         .thenApply(any -> ordersOf(known));
+  }
+
+  synchronized boolean lacksSnapshots(String hostId) {
+    Known known = agents.get(hostId);
+    return known == null || !known.snapshots.complete;
   }
 
   private Known add(String id) {
@@ -154,9 +165,18 @@ public final class AgentDirectory implements AutoCloseable {
     return known.orders.values().stream().anyMatch(other -> other.getId().equals(asset.getId()));
   }
 
+  private static Host reported(Known known, String checksum, long sizeBytes) {
+    Host holding = known.holdings.get(checksum);
+    if (holding != null) {
+      return holding;
+    }
+    return known.snapshots.has(checksum)
+        ? Host.newBuilder().setState(Host.State.STATE_PRESENT).setPresentBytes(sizeBytes).build()
+        : Host.getDefaultInstance();
+  }
+
   private static Host holding(Known known, Asset asset) {
-    Host.Builder host =
-        known.holdings.getOrDefault(asset.getChecksum(), Host.getDefaultInstance()).toBuilder();
+    Host.Builder host = reported(known, asset.getChecksum(), asset.getSizeBytes()).toBuilder();
     boolean lacks =
         host.getState() == Host.State.STATE_UNSPECIFIED
             || host.getState() == Host.State.STATE_ABSENT;
@@ -173,8 +193,7 @@ public final class AgentDirectory implements AutoCloseable {
     List<String> holders = new ArrayList<>();
     agents.forEach(
         (id, known) -> {
-          if (known.holdings.getOrDefault(checksum, Host.getDefaultInstance()).getState()
-              == Host.State.STATE_PRESENT) {
+          if (reported(known, checksum, 0).getState() == Host.State.STATE_PRESENT) {
             holders.add(id);
           }
         });

@@ -16,6 +16,7 @@ import dev.assetmanagerd.agent.v1.ReportRequest;
 import dev.assetmanagerd.agent.v1.ReportResponse;
 import dev.assetmanagerd.agent.v1.ResolveAssetsRequest;
 import dev.assetmanagerd.agent.v1.ResolveAssetsResponse;
+import dev.assetmanagerd.agent.v1.SignDownloadRequest;
 import dev.assetmanagerd.agent.v1.SuspectBlobRequest;
 import dev.assetmanagerd.agent.v1.SuspectBlobResponse;
 import dev.assetmanagerd.api.v1.AssetStatus;
@@ -45,6 +46,8 @@ import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.table.SetRows;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.storage.place.PlacementSource;
+import dev.assetmanagerd.transfer.DirectPacks;
+import dev.assetmanagerd.transfer.v1.SignedRequest;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -75,6 +78,7 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
   private final SignatureCheck signatures;
   private final SuspectBlobs suspects;
   private final BlobHeals heals;
+  private final DirectPacks direct;
   private final Executor threads;
   private final Executor answering;
 
@@ -85,7 +89,9 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
       RaftNode raft,
       SignatureCheck signatures,
       SuspectBlobs suspects,
-      BlobHeals heals) {
+      BlobHeals heals,
+      DirectPacks direct) {
+    this.direct = direct;
     this.suspects = suspects;
     this.heals = heals;
     this.signatures = signatures;
@@ -123,7 +129,8 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
         (scope, report) ->
             directory
                 .report(checked(scope, report.getAgent()), report)
-                .thenApplyAsync(orders -> response(orders, host), answering));
+                .thenApplyAsync(
+                    orders -> response(orders, host, report.getAgent().getId()), answering));
   }
 
   private Agent checked(CallScope scope, Agent agent) {
@@ -161,11 +168,13 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
         : given.toString();
   }
 
-  private ReportResponse response(Map<String, String> orders, String host) {
+  private ReportResponse response(Map<String, String> orders, String host, String agentId) {
     ReportResponse.Builder response =
         ReportResponse.newBuilder()
             .putAllOrders(orders)
             .setLeads(raft.isLeader())
+            .setLacksSnapshots(directory.lacksSnapshots(agentId))
+            .setSignsRequests(direct.isOffered())
             .addAllLeasedAssetIds(
                 registry.<List<String>>readLocal(view -> view.leasedBy(host, MAX_LEASED)))
             .setPolicyVersion(System.identityHashCode(signatures.policy()));
@@ -291,6 +300,14 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
           .ifPresent(asset -> found.add(RegistryAssets.found(view, asset)));
     }
     return response.addAllChannels(request.getWithChannels() ? view.channels().all() : List.of());
+  }
+
+  @Override
+  public void signDownload(SignDownloadRequest request, StreamObserver<SignedRequest> response) {
+    Answers.answerBlocking(
+        response,
+        () ->
+            direct.signGet(NodeBlobs.asset(registry, request.getAssetId(), request.getChecksum())));
   }
 
   @Override

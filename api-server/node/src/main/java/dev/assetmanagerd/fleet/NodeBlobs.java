@@ -72,9 +72,13 @@ public record NodeBlobs(
   }
 
   private Asset asset(ReadCachedBlobRequest request) {
-    String id = Fields.id("asset_id", request.getAssetId());
+    return asset(registry, request.getAssetId(), request.getChecksum());
+  }
+
+  static Asset asset(RegistryAccess registry, String assetId, String checksum) {
+    String id = Fields.id("asset_id", assetId);
     Function<RegistryView, Optional<Asset>> find =
-        view -> view.asset(id).filter(asset -> asset.getChecksum().equals(request.getChecksum()));
+        view -> view.asset(id).filter(asset -> asset.getChecksum().equals(checksum));
     return registry
         .readLocal(find)
         .or(() -> registry.readLinearizableAndWait(registry.deadlineAfterTransfer(), find))

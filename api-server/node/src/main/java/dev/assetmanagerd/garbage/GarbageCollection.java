@@ -1,5 +1,8 @@
 package dev.assetmanagerd.garbage;
 
+import com.google.common.collect.Comparators;
+import com.google.common.collect.ListMultimap;
+import com.google.common.collect.Multimaps;
 import com.google.common.util.concurrent.RateLimiter;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.GarbageCollectRequest;
@@ -27,8 +30,10 @@ import io.grpc.Deadline;
 import io.grpc.StatusRuntimeException;
 import io.micrometer.core.instrument.Counter;
 import java.time.Clock;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
@@ -47,7 +52,8 @@ import org.slf4j.LoggerFactory;
  */
 final class GarbageCollection {
   private static final Logger log = LoggerFactory.getLogger(GarbageCollection.class);
-  private static final int SNAPSHOTS_AT_ONCE = 32;
+  private static final int SNAPSHOTS_AT_ONCE = 64;
+  private static final Duration SAVE_WINDOW = Duration.ofMinutes(15);
   private static final int LEASES_PER_COMMAND = 1000;
   private static final int ASSETS_PER_COMMAND = 256;
 
@@ -66,6 +72,7 @@ final class GarbageCollection {
   private final Clock clock;
   private final LongSupplier nanoClock;
   private final int batch;
+  private final Batching expiries;
   private final Counter assetsMarked;
   private final Counter bytesFreed;
   private final LongConsumer durations;
@@ -94,6 +101,7 @@ final class GarbageCollection {
     this.rate = rate;
     this.wakeReaper = wakeReaper;
     this.nanoClock = nanoClock;
+    this.expiries = new Batching(GarbageFeature.REAPER_INTERVAL, nanoClock);
     // A batch waits for at most about a second of the rate limit.
     this.batch = Math.min(ASSETS_PER_COMMAND, options.rateLimit());
     Meters meters = node.meters();
@@ -252,18 +260,45 @@ final class GarbageCollection {
 
   /** Deletes the snapshots that their VMs do not keep. */
   void deleteExpiredSnapshots(long term) {
-    List<Asset> expired =
-        registry.readLocal(view -> view.assets(view.snapshots().deletable(SNAPSHOTS_AT_ONCE)));
-    if (!expired.isEmpty()) {
-      // These belong to no collection, so undoing the last one does not bring them back.
-      var unused =
-          mark(
-              term,
-              expired,
-              deletion(0, false).toBuilder().clearCollection().setOnlyExpired(true).build(),
-              command -> command,
-              null);
+    boolean more = expiries.isDue();
+    while (more && leader.holds(term)) {
+      ListMultimap<Duration, Asset> expired =
+          registry.readLocal(
+              view ->
+                  Multimaps.index(
+                      view.assets(view.snapshots().deletable(SNAPSHOTS_AT_ONCE)),
+                      set -> undeleteWindow(view, set)));
+      int marked = 0;
+      for (Duration window : expired.keySet()) {
+        expiries.ran();
+        // These belong to no collection, so undoing the last one does not bring them back.
+        MarkDeleting deletion =
+            deletion(0, false).toBuilder()
+                .setUndeleteMillis(window.toMillis())
+                .clearCollection()
+                .setOnlyExpired(true)
+                .build();
+        marked +=
+            mark(term, expired.get(window), deletion, command -> command, null)
+                .outcome()
+                .getDeletionMarked()
+                .getMarkedCount();
+      }
+      more = marked > 0 && expired.size() == SNAPSHOTS_AT_ONCE;
     }
+  }
+
+  /** Replacing a save is no mistake that somebody notices a day later. Deleting a VM can be one. */
+  private Duration undeleteWindow(RegistryView view, Asset snapshot) {
+    return view.snapshots()
+        .replacedIn(snapshot.getId())
+        .flatMap(
+            vm ->
+                options
+                    .replacedWindow()
+                    .or(() -> Optional.of(SAVE_WINDOW).filter(any -> vm.getManaged())))
+        .map(window -> Comparators.min(window, options.undeleteWindow()))
+        .orElse(options.undeleteWindow());
   }
 
   /** What all commands of one collection have in common. */

@@ -5,6 +5,7 @@ import dev.assetmanagerd.api.v1.GarbageCollectRequest;
 import dev.assetmanagerd.api.v1.GarbageCollectResponse;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.StoredContent;
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.feature.NodeContext;
@@ -18,7 +19,7 @@ import java.util.function.Supplier;
 
 /** Garbage collection: the {@link Reaper}, the {@link GarbageCollection} and the sweeps. */
 public final class GarbageFeature {
-  private static final Duration REAPER_INTERVAL = Duration.ofSeconds(1);
+  static final Duration REAPER_INTERVAL = Duration.ofSeconds(1);
   private static final Duration PART_SWEEP_INTERVAL = Duration.ofHours(1);
 
   private final JobRunner reaper;
@@ -44,6 +45,7 @@ public final class GarbageFeature {
             backend,
             blobs,
             RateLimiter.create(options.rateLimit()),
+            node.threads(Threads.pool("blob-delete-%d", Reaper.S3_AT_ONCE)),
             REAPER_INTERVAL,
             System::nanoTime));
     this.collection =

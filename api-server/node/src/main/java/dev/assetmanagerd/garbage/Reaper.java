@@ -1,9 +1,12 @@
 package dev.assetmanagerd.garbage;
 
+import com.google.common.collect.Iterables;
 import com.google.common.collect.Lists;
+import com.google.common.collect.Maps;
 import com.google.common.util.concurrent.RateLimiter;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.leader.LeaderJob;
@@ -19,6 +22,7 @@ import dev.assetmanagerd.registry.model.BlobRef;
 import dev.assetmanagerd.storage.blob.BlobDeleter;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.blob.InvalidLocationException;
+import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.telemetry.Meters;
 import io.micrometer.core.instrument.Counter;
 import java.io.IOException;
@@ -27,10 +31,14 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /**
  * Carries out deletions on the leader: purges assets that can no longer be undeleted, deletes
@@ -51,6 +59,9 @@ import org.slf4j.LoggerFactory;
 final class Reaper implements LeaderJob {
   static final int BATCH = 256;
 
+  /** A bucket is far away, and takes many requests at once. A directory gets one at a time. */
+  static final int S3_AT_ONCE = 32;
+
   private static final Logger log = LoggerFactory.getLogger(Reaper.class);
   private static final int MAX_LOOKED_AT = 20_000;
   private static final Duration LONGEST_BATCH = Duration.ofMillis(500);
@@ -66,6 +77,8 @@ final class Reaper implements LeaderJob {
   private final LongSupplier nanoClock;
 
   private final BlobFailures failures;
+  private final Executor threads;
+  private final Batching purges;
 
   /**
    * Number of DELETING records that had to wait in the last batch. The next batch is larger by this
@@ -84,6 +97,7 @@ final class Reaper implements LeaderJob {
    * @param backend the backend that assets in the configured store are recorded with; blobs of
    *     other backends cannot be deleted here
    * @param rate one permit for each blob
+   * @param threads delete blobs
    * @param interval pause between two runs
    * @param nanoClock monotonic
    */
@@ -92,6 +106,7 @@ final class Reaper implements LeaderJob {
       Supplier<StorageBackend> backend,
       BlobDeleter blobs,
       RateLimiter rate,
+      Executor threads,
       Duration interval,
       LongSupplier nanoClock) {
     this.registry = node.registry();
@@ -100,6 +115,8 @@ final class Reaper implements LeaderJob {
     this.backend = backend;
     this.blobs = blobs;
     this.rate = rate;
+    this.threads = threads;
+    this.purges = new Batching(interval, nanoClock);
     this.nanoClock = nanoClock;
     this.failures = new BlobFailures(interval, nanoClock);
     Meters meters = node.meters();
@@ -129,10 +146,16 @@ final class Reaper implements LeaderJob {
 
   /** Returns whether anything was done. Then there may be more to do. */
   private boolean runBatch(long term) throws BlobStoreUnavailableException {
-    boolean expired = registry.readLocal(view -> view.deleted().anyExpired());
-    if (expired) {
-      registry.proposeInTerm(
-          term, Command.newBuilder().setPurgeDeleted(PurgeDeleted.newBuilder().setLimit(BATCH)));
+    boolean expired =
+        purges.isDue() && registry.<Boolean>readLocal(view -> view.deleted().anyExpired());
+    if (expired
+        && !registry
+            .proposeInTerm(
+                term,
+                Command.newBuilder().setPurgeDeleted(PurgeDeleted.newBuilder().setLimit(BATCH)))
+            .getDeletedPurged()
+            .getMore()) {
+      purges.ran();
     }
     int limit = Math.min(MAX_LOOKED_AT, BATCH + Math.max(waiting, failures.size()));
 
@@ -173,22 +196,28 @@ final class Reaper implements LeaderJob {
     Map<BlobRef, List<String>> gone = new LinkedHashMap<>();
     int count = 0;
     long since = nanoClock.getAsLong();
-    for (Map.Entry<BlobRef, List<String>> entry : condemned.entrySet()) {
-      rate.acquire();
-      if (!isStillCondemned(entry.getKey())) {
-        continue;
-      }
+    int atOnce = backend.get() == StorageBackend.STORAGE_BACKEND_S3 ? S3_AT_ONCE : 1;
+    for (List<BlobRef> some : Iterables.partition(condemned.keySet(), atOnce)) {
+      rate.acquire(some.size());
+      List<BlobRef> due = stillCondemned(some);
       if (!leader.holds(term)) {
         return 0; // the next leader finds them gone and updates the registry
       }
-      try {
-        if (delete(entry.getKey())) {
-          gone.put(entry.getKey(), entry.getValue());
-          count++;
+      Map<BlobRef, Future<Boolean>> deletions = Maps.toMap(due, this::beginToDelete);
+      BlobStoreUnavailableException away = null;
+      for (var deletion : deletions.entrySet()) {
+        try {
+          if (isDeleted(deletion.getKey(), deletion.getValue())) {
+            gone.put(deletion.getKey(), condemned.getOrDefault(deletion.getKey(), List.of()));
+            count++;
+          }
+        } catch (BlobStoreUnavailableException e) {
+          away = e;
         }
-      } catch (BlobStoreUnavailableException e) {
+      }
+      if (away != null) {
         finish(term, gone);
-        throw e;
+        throw away;
       }
       if (gone.size() >= BATCH || nanoClock.getAsLong() - since > LONGEST_BATCH.toNanos()) {
         finish(term, gone);
@@ -201,27 +230,44 @@ final class Reaper implements LeaderJob {
   }
 
   /**
-   * Checks again right before each deletion, because the process may have been paused since the
+   * Checks again right before the deletions, because the process may have been paused since the
    * batch was read. A late deletion would do no harm, but an old leader should stop working.
    */
-  private boolean isStillCondemned(BlobRef blob) {
+  private List<BlobRef> stillCondemned(List<BlobRef> some) {
     registry.awaitLinearizable();
     return registry.readLocal(
         view ->
-            !view.store().state().hasRunning()
-                && view.blobs().isCondemned(blob.backend(), blob.location()));
+            view.store().state().hasRunning()
+                ? List.of()
+                : some.stream()
+                    .filter(blob -> view.blobs().isCondemned(blob.backend(), blob.location()))
+                    .toList());
   }
 
-  private boolean delete(BlobRef blob) throws BlobStoreUnavailableException {
+  /** The result says whether the blob was there. */
+  private Future<Boolean> beginToDelete(BlobRef blob) {
     failPoints.hit(FailPoint.DELETE_BEFORE_BLOB);
+    FutureTask<Boolean> deletion =
+        new FutureTask<>(
+            () -> {
+              if (blob.backend() != backend.get()) {
+                throw new IOException(
+                    "it is stored in %s, but this cluster is configured for %s"
+                        .formatted(blob.backend(), backend.get()));
+              }
+              return blobs.delete(blob.location());
+            });
+    threads.execute(deletion);
+    return deletion;
+  }
+
+  private boolean isDeleted(BlobRef blob, Future<Boolean> deletion)
+      throws BlobStoreUnavailableException {
     try {
-      if (blob.backend() != backend.get()) {
-        throw new IOException(
-            "it is stored in %s, but this cluster is configured for %s"
-                .formatted(blob.backend(), backend.get()));
-      }
-      boolean existed = blobs.delete(blob.location());
-      log.info("deleted blob {}{}", blob.location(), existed ? "" : " (it was gone already)");
+      boolean existed = Await.result(deletion, Await.FOREVER, Await::asIo);
+      // Each pause of a VM leaves several blobs, whose lines would drown all others.
+      log.atLevel(Sha256.isUniqueLocation(blob.location()) ? Level.DEBUG : Level.INFO)
+          .log("deleted blob {}{}", blob.location(), existed ? "" : " (it was gone already)");
       blobsDeleted.increment();
     } catch (InvalidLocationException e) {
       log.warn("a condemned blob cannot be in this store: {}", e.getMessage());

@@ -1,9 +1,11 @@
 package dev.assetmanagerd.leader;
 
+import com.google.common.collect.Comparators;
 import com.google.common.math.IntMath;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Random;
@@ -25,6 +27,15 @@ import org.slf4j.LoggerFactory;
 public final class JobRunner implements Executor, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(JobRunner.class);
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(10);
+
+  /** A daily job does not wait for a day because the store was away for a moment. */
+  private static final Duration STORE_RETRY = Duration.ofMinutes(10);
+
+  private enum Result {
+    DONE,
+    AGAIN,
+    STORE_AWAY
+  }
 
   /** One run of a job. Returns whether the job is done for this term. */
   public interface Attempt {
@@ -124,23 +135,27 @@ public final class JobRunner implements Executor, AutoCloseable {
 
   private void runAndRepeat(Term term, int pauses) {
     long start = System.nanoTime();
-    if (!runOnce(term)) {
-      Duration took = Duration.ofNanos(System.nanoTime() - start);
-      runLater(term, schedule.nextDelay(pauses, took), IntMath.saturatedAdd(pauses, 1));
+    Result result = runOnce(term);
+    if (result != Result.DONE) {
+      Duration delay = schedule.nextDelay(pauses, Duration.ofNanos(System.nanoTime() - start));
+      runLater(
+          term,
+          result == Result.STORE_AWAY ? Comparators.min(delay, STORE_RETRY) : delay,
+          IntMath.saturatedAdd(pauses, 1));
     }
   }
 
   @CanIgnoreReturnValue
-  private boolean runOnce(Term term) {
+  private Result runOnce(Term term) {
     try {
-      return term != current || attempt.run(term.number);
+      return term != current || attempt.run(term.number) ? Result.DONE : Result.AGAIN;
     } catch (IOException | RuntimeException | Error e) {
       if (e instanceof CancellationException || thread.isShutdown()) {
         log.debug("the job {} has stopped", name, e);
       } else {
         log.warn("the job {} failed; the leader will run it again", name, e);
       }
-      return false;
+      return e instanceof BlobStoreUnavailableException ? Result.STORE_AWAY : Result.AGAIN;
     }
   }
 

@@ -35,6 +35,8 @@ import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.place.Placement;
 import dev.assetmanagerd.storage.place.ReadyCopies;
+import dev.assetmanagerd.transfer.DirectPacks;
+import dev.assetmanagerd.transfer.SetBlobs;
 import dev.assetmanagerd.transfer.TransferModule;
 import dev.assetmanagerd.transfer.TransferSettings;
 import dev.assetmanagerd.vm.VmService;
@@ -55,7 +57,8 @@ record AssetFeature(
     TransferModule transfers,
     CopiesAhead ahead,
     AssetSource source,
-    Preparation preparation) {
+    Preparation preparation,
+    DirectPacks direct) {
   private static final Duration ACCESS_FLUSH_INTERVAL = Duration.ofSeconds(5);
   private static final int FETCH_THREADS = 64;
   private static final int WAITING_THREADS = 256;
@@ -164,9 +167,26 @@ record AssetFeature(
     node.serve(dev.assetmanagerd.api.v1.AssetManagerServiceGrpc.bindService(service));
     node.serve(dev.assetmanagerd.api.deploy.v1.AssetManagerServiceGrpc.bindService(service));
     transfers.services().forEach(node::serve);
+    DirectPacks direct =
+        new DirectPacks(
+            config.storage().s3().directHosts() ? in.transfers().direct() : Optional::empty);
+    SetBlobs setBlobs =
+        new SetBlobs(
+            calls,
+            transfers.intake().publisher(),
+            blobs,
+            assets,
+            direct,
+            node.threads(Threads.pool("set-blob-%d", FETCH_THREADS)));
     SetService sets =
         SetService.of(
-            calls, transfers.intake(), assets, config.leases(), in.signatures(), node.clock());
+            calls,
+            transfers.intake(),
+            setBlobs,
+            assets,
+            config.leases(),
+            in.signatures(),
+            node.clock());
     node.serve(SetServiceGrpc.bindService(sets));
     VmService vms =
         new VmService(
@@ -178,6 +198,7 @@ record AssetFeature(
     node.serve(VmServiceGrpc.bindService(vms));
     node.serve(OwnerServiceGrpc.bindService(vms));
     transfers.registerMetrics(node.meters());
-    return new AssetFeature(files, indexes, content, access, transfers, ahead, source, preparation);
+    return new AssetFeature(
+        files, indexes, content, access, transfers, ahead, source, preparation, direct);
   }
 }

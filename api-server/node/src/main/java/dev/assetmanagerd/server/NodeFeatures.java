@@ -163,7 +163,14 @@ record NodeFeatures(
     node.serve(
         AgentServiceGrpc.bindService(
             new AgentService(
-                node, forAssets.assets().source(), agents, raft, signatures, suspects, heals)));
+                node,
+                forAssets.assets().source(),
+                agents,
+                raft,
+                signatures,
+                suspects,
+                heals,
+                forAssets.assets().direct())));
     node.servePlain(
         BlobServiceGrpc.bindService(
             new NodeBlobs(

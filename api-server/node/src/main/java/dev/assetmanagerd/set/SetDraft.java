@@ -26,6 +26,7 @@ import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.NewHead;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.PromiseLease;
+import dev.assetmanagerd.log.v1.RegisterAsset;
 import dev.assetmanagerd.log.v1.RegisterSet;
 import dev.assetmanagerd.log.v1.ReserveQuota;
 import dev.assetmanagerd.manifest.Manifests;
@@ -39,14 +40,19 @@ import dev.assetmanagerd.set.v1.CreateSetResponse;
 import dev.assetmanagerd.set.v1.Manifest;
 import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.set.v1.SignSnapshotResponse;
 import dev.assetmanagerd.set.v1.SnapshotLease;
+import dev.assetmanagerd.set.v1.StoredPacks;
+import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.blob.Spool;
 import dev.assetmanagerd.storage.blob.SpooledFile;
 import dev.assetmanagerd.transfer.BlobPublisher;
 import dev.assetmanagerd.transfer.QuotaReservation;
+import dev.assetmanagerd.transfer.SetBlobs;
 import dev.assetmanagerd.transfer.Uploads;
 import io.grpc.Deadline;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
@@ -67,6 +73,7 @@ final class SetDraft implements AutoCloseable {
       RegistryAccess registry,
       Uploads uploads,
       BlobPublisher publisher,
+      SetBlobs blobs,
       AssetFiles files,
       AssetSettings settings,
       LeaseLimits leases,
@@ -86,6 +93,9 @@ final class SetDraft implements AutoCloseable {
   private final Map<Asset, List<ByteString>> members = new LinkedHashMap<>();
 
   private final Map<Asset, BlobPublisher.Content> uploaded = new LinkedHashMap<>();
+
+  /** Those of packs that a host has put into the bucket, and of the manifest. */
+  private List<String> reservationIds = List.of();
 
   /** Checks all that depends neither on the new bytes nor on quotas. */
   SetDraft(Shared node, CallScope scope, CreateSetRequest request, boolean snapshot) {
@@ -153,15 +163,13 @@ final class SetDraft implements AutoCloseable {
     // its copy.
     if (snapshot
         && node.registry().<Boolean>readLocal(view -> view.asset(wanted.getId()).isEmpty())) {
-      for (Asset member : members.keySet()) {
-        if (member.getBackend() == wanted.getBackend()
-            && !node.publisher().isThere(member.getLocation(), member.getSizeBytes())) {
-          node.files().suspect(member);
-          throw ErrorReason.BASE_UNREADABLE.addTo(
-              ApiErrors.failedPrecondition(
-                  "manifest: the store has lost the bytes of the member \"" + member.getId() + '"'),
-              member.getId());
-        }
+      Asset member = node.blobs().findLost(members.keySet()).orElse(null);
+      if (member != null) {
+        node.files().suspect(member);
+        throw ErrorReason.BASE_UNREADABLE.addTo(
+            ApiErrors.failedPrecondition(
+                "manifest: the store has lost the bytes of the member \"" + member.getId() + '"'),
+            member.getId());
       }
     }
     String id =
@@ -383,28 +391,76 @@ final class SetDraft implements AutoCloseable {
    * @param baseChecksum tells hosts where they may find most of its blocks; may be empty
    */
   void add(SpooledFile bytes, String baseChecksum) {
+    add(node.publisher().once(node.publisher().spooled(bytes, snapshot)), baseChecksum);
+  }
+
+  private void add(BlobPublisher.Content bytes, String baseChecksum) {
     Asset file =
-        withBytes(bytes)
+        withBytes(bytes.sizeBytes(), bytes.digest().hex())
             .setId(node.ids().get())
             .setName(nextFile().orElseThrow().getName())
             .setType(snapshot ? AssetType.ASSET_TYPE_SNAPSHOT_FILE : AssetType.ASSET_TYPE_SET_FILE)
             .setSourceImage(baseChecksum)
             .build();
     members.put(file, List.of());
-    uploaded.put(file, node.publisher().once(node.publisher().spooled(bytes, snapshot)));
+    uploaded.put(file, bytes);
   }
 
-  private Asset.Builder withBytes(SpooledFile bytes) {
-    return wanted.toBuilder().setSizeBytes(bytes.sizeBytes()).setChecksum(bytes.digest().hex());
+  /** Takes all new files as packs that are in the bucket. */
+  void addStored(StoredPacks stored) {
+    if (!hasOnlyPacks() || !uploaded.isEmpty() || stored.getChecksumsCount() != newFiles().size()) {
+      throw ApiErrors.invalid(
+          "checksums", "need a snapshot whose new files are all packs, and one entry for each");
+    }
+    for (String checksum : stored.getChecksumsList()) {
+      if (!Sha256.isDigest(checksum)) {
+        throw ApiErrors.invalid("checksums", checksum, "needs 64 hexadecimal digits in lower case");
+      }
+      add(
+          node.blobs()
+              .inBucket(new Sha256(checksum), Manifests.storedBytes(nextFile().orElseThrow())),
+          "");
+    }
+    reservationIds = stored.getReservationIdsList();
   }
 
-  CreateSetResponse publish() throws IOException {
+  private boolean hasOnlyPacks() {
+    return snapshot
+        && newFiles().stream().allMatch(SetFile::hasPack)
+        && node.registry().<Boolean>readLocal(view -> view.has(Feature.UNIQUE_LOCATIONS));
+  }
+
+  /** Makes the checks of {@link #check}, so that no bytes are stored in vain. */
+  SignSnapshotResponse sign(List<String> checksums) throws IOException {
+    if (!hasOnlyPacks()) {
+      return SignSnapshotResponse.getDefaultInstance();
+    }
+    var unused = check();
+    addStored(StoredPacks.newBuilder().addAllChecksums(checksums).build());
+    ByteString json = Manifests.write(complete());
+    return node.blobs()
+        .sign(
+            scope,
+            List.copyOf(uploaded.keySet()),
+            withBytes(json.size(), Manifests.checksum(json)).build());
+  }
+
+  private Asset.Builder withBytes(long sizeBytes, String checksum) {
+    return wanted.toBuilder().setSizeBytes(sizeBytes).setChecksum(checksum);
+  }
+
+  /** Returns the manifest with the checksums of all new files. */
+  private Manifest complete() {
     Optional<SetFile> missing = nextFile();
     if (missing.isPresent()) {
       throw ApiErrors.invalid(field(missing.get()), "has neither an asset_id nor all its bytes");
     }
     Iterator<Asset> files = uploaded.keySet().iterator();
-    Manifest manifest = stored(file -> filled(file, files.next()));
+    return stored(file -> filled(file, files.next()));
+  }
+
+  CreateSetResponse publish() throws IOException {
+    Manifest manifest = complete();
     scope.asksFor(
         request,
         StringValue.of(
@@ -430,20 +486,21 @@ final class SetDraft implements AutoCloseable {
     try (Spool spool = node.uploads().openSpool()) {
       spool.write(json.asReadOnlyByteBuffer());
       SpooledFile bytes = spool.finish();
-      Asset set = withBytes(bytes).build();
+      Asset set = withBytes(bytes.sizeBytes(), bytes.digest().hex()).build();
       List<ByteString> signatures = request.getSignaturesList();
       requireSigned(set, manifest);
       publisher.checkId(set, deadline);
+      List<SetBlobs.Part> parts = new ArrayList<>();
+      uploaded.forEach((file, content) -> parts.add(new SetBlobs.Part(file, List.of(), content)));
+      parts.add(new SetBlobs.Part(set, signatures, publisher.spooled(bytes)));
       return publisher.retry(
           deadline,
           () -> {
+            List<RegisterAsset.Builder> put = put(parts);
             command.clearFiles();
-            for (var file : uploaded.entrySet()) {
-              command.addFiles(publisher.put(scope, file.getKey(), List.of(), file.getValue()));
-            }
+            put.subList(0, uploaded.size()).forEach(command::addFiles);
             command.setSet(
-                publisher
-                    .put(scope, set, signatures, publisher.spooled(bytes))
+                put.get(uploaded.size())
                     .setQuotaReservationId(room.id())
                     .setBuilt(
                         Built.newBuilder().setMetadata(json).setChannel(request.getChannel())));
@@ -451,6 +508,19 @@ final class SetDraft implements AutoCloseable {
             return publisher.register(scope, Command.newBuilder().setRegisterSet(command), room);
           });
     }
+  }
+
+  private List<RegisterAsset.Builder> put(List<SetBlobs.Part> parts) throws IOException {
+    if (hasOnlyPacks()) {
+      List<String> ids = reservationIds;
+      reservationIds = List.of(); // a retry needs new ones
+      return node.blobs().put(scope, parts, ids);
+    }
+    List<RegisterAsset.Builder> put = new ArrayList<>();
+    for (SetBlobs.Part part : parts) {
+      put.add(node.publisher().put(scope, part.asset(), part.signatures(), part.bytes()));
+    }
+    return put;
   }
 
   @Override

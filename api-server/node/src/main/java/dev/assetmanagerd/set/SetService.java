@@ -39,7 +39,10 @@ import dev.assetmanagerd.set.v1.PublishSnapshotRequest;
 import dev.assetmanagerd.set.v1.PublishSnapshotResponse;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
+import dev.assetmanagerd.set.v1.SignSnapshotRequest;
+import dev.assetmanagerd.set.v1.SignSnapshotResponse;
 import dev.assetmanagerd.set.v1.UploadSetRequest;
+import dev.assetmanagerd.transfer.SetBlobs;
 import dev.assetmanagerd.transfer.TransferModule;
 import dev.assetmanagerd.transfer.UploadChunks;
 import io.grpc.stub.StreamObserver;
@@ -59,6 +62,7 @@ public record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Execu
   public static SetService of(
       RegistryAccess registry,
       TransferModule.Intake intake,
+      SetBlobs blobs,
       AssetSettings assets,
       LeaseLimits leases,
       SignatureCheck signatures,
@@ -69,6 +73,7 @@ public record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Execu
             registry,
             intake.uploads(),
             intake.publisher(),
+            blobs,
             intake.chunks().files(),
             assets,
             leases,
@@ -188,6 +193,18 @@ public record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Execu
                   request.toBuilder().setManifest(manifest).build(),
                   true)) {
             return draft.check();
+          }
+        });
+  }
+
+  @Override
+  public void signSnapshot(
+      SignSnapshotRequest request, StreamObserver<SignSnapshotResponse> response) {
+    Answers.answerBlocking(
+        response,
+        () -> {
+          try (SetDraft draft = new SetDraft(node, CallScope.current(), request.getSet(), true)) {
+            return draft.sign(request.getChecksumsList());
           }
         });
   }

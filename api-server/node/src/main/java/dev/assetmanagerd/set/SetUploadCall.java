@@ -30,7 +30,9 @@ final class SetUploadCall implements InboundStream.Handler<UploadSetRequest, Cre
   private final Deque<Spool> spools = new ArrayDeque<>();
   private @Nullable SetDraft draft;
 
-  /** The file of the last spool; null after the last file. */
+  private int filesEnded;
+
+  /** The file whose bytes come now; null after the last file. */
   private @Nullable SetFile file;
 
   SetUploadCall(SetDraft.Shared node, UploadChunks chunks, boolean snapshot) {
@@ -46,14 +48,22 @@ final class SetUploadCall implements InboundStream.Handler<UploadSetRequest, Cre
       beginFile();
       return;
     }
+    if (message.hasStored() && spools.isEmpty()) {
+      draft().addStored(message.getStored());
+      file = null;
+      return;
+    }
     if (file == null) {
       throw outOfOrder();
+    }
+    if (spools.size() == filesEnded) {
+      spools.add(node.uploads().openSpool());
     }
     switch (message.getDataCase()) {
       case CHUNK -> append(file, chunks.plain(message.getChunk()));
       case PACKED -> append(file, chunks.packed(message.getPacked(), true));
       case END_DIGEST -> endFile(file, message.getEndDigest());
-      case SET, DATA_NOT_SET -> throw outOfOrder();
+      case SET, STORED, DATA_NOT_SET -> throw outOfOrder();
     }
   }
 
@@ -69,11 +79,8 @@ final class SetUploadCall implements InboundStream.Handler<UploadSetRequest, Cre
     return draft;
   }
 
-  private void beginFile() throws IOException {
+  private void beginFile() {
     file = draft().nextFile().orElse(null);
-    if (file != null) {
-      spools.add(node.uploads().openSpool());
-    }
   }
 
   private void append(SetFile announced, Unpacker chunk) throws IOException {
@@ -94,6 +101,7 @@ final class SetUploadCall implements InboundStream.Handler<UploadSetRequest, Cre
           ApiErrors.invalid("end_digest", digest, "is no digest of " + SetDraft.field(announced)));
     }
     draft().add(bytes, chunks.baseChecksum());
+    filesEnded++;
     chunks.close(); // the next file has a base of its own
     beginFile();
   }

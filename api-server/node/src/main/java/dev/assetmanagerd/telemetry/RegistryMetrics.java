@@ -50,6 +50,14 @@ final class RegistryMetrics implements MultiCollector {
       unfinished(raft.query(RegistryView::unfinished), families);
       channels(raft.query(view -> view.channels().all()), families);
       deleted(raft.query(view -> view.deleted().total()), families);
+      families.gauge(
+          "assetmanager_blobs_condemned",
+          "Blobs that the leader has yet to delete from the store",
+          raft.<Long>query(view -> view.blobs().countCondemned()));
+      families.gauge(
+          "assetmanager_snapshots_expired",
+          "Snapshots that their VMs do not keep, and that the leader has yet to delete",
+          raft.<Long>query(view -> view.snapshots().countExpired()));
     } catch (RegistryException e) {
       log.debug("no metrics of the registry", e);
     }

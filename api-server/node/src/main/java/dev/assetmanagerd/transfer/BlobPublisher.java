@@ -3,6 +3,7 @@ package dev.assetmanagerd.transfer;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.AssetRequests;
 import dev.assetmanagerd.asset.AssetSettings;
 import dev.assetmanagerd.asset.SignatureSlots;
@@ -208,7 +209,7 @@ public final class BlobPublisher {
         }
         writer.put(staged, location, file.digest(), file.sizeBytes());
         try {
-          if (file.index().isPresent()) {
+          if (file.index().isPresent() && !Sha256.isUniqueLocation(location)) {
             writer.indexes().put(file.digest(), file.index().get());
           }
         } catch (IOException e) {
@@ -355,15 +356,22 @@ public final class BlobPublisher {
   public RegisterAsset.Builder put(
       CallScope scope, Asset asset, List<ByteString> toStore, Content bytes) throws IOException {
     StoreInUse store = settings.store().get();
-    Asset recorded = store.record(asset);
-    BlobReserved reserved = reserve(scope, recorded, registry.deadlineAfterTransfer());
+    Command.Builder reserve = Command.newBuilder().setReserveBlob(reservation(store, asset));
+    // Without the call's idempotency key, which belongs to registering the asset.
+    Outcome reserved = registry.proposeAndWait(scope, reserve, registry.deadlineAfterTransfer());
+    return put(store, asset, toStore, bytes, reserved.getBlobReserved());
+  }
+
+  RegisterAsset.Builder put(
+      StoreInUse store, Asset asset, List<ByteString> toStore, Content bytes, BlobReserved reserved)
+      throws IOException {
     failPoints.hit(FailPoint.UPLOAD_AFTER_RESERVE);
     // Also if the registry knows the blob: it may be gone or damaged.
     bytes.put(reserved.getLocation());
     failPoints.hit(FailPoint.UPLOAD_AFTER_PUT);
     return SignatureSlots.registering(toStore)
         .setStoreId(store.id())
-        .setAsset(recorded.toBuilder().setLocation(reserved.getLocation()))
+        .setAsset(store.record(asset).toBuilder().setLocation(reserved.getLocation()))
         .setReservationId(reserved.getReservationId())
         .setSparseDigest(bytes.sparseDigest());
   }
@@ -378,17 +386,13 @@ public final class BlobPublisher {
     return outcome;
   }
 
-  /** Without the call's idempotency key, which belongs to registering the asset. */
-  private BlobReserved reserve(CallScope scope, Asset asset, Deadline deadline) {
-    Command.Builder command =
-        Command.newBuilder()
-            .setReserveBlob(
-                ReserveBlob.newBuilder()
-                    .setBackend(asset.getBackend())
-                    .setChecksum(asset.getChecksum())
-                    .setSizeBytes(asset.getSizeBytes())
-                    .setTtlMillis(reservation.toMillis()));
-    return registry.proposeAndWait(scope, command, deadline).getBlobReserved();
+  ReserveBlob reservation(StoreInUse store, Asset asset) {
+    return ReserveBlob.newBuilder()
+        .setBackend(store.record(asset).getBackend())
+        .setChecksum(asset.getChecksum())
+        .setSizeBytes(asset.getSizeBytes())
+        .setTtlMillis(reservation.toMillis())
+        .build();
   }
 
   private static void pause(long millis, Deadline deadline) {
@@ -400,7 +404,8 @@ public final class BlobPublisher {
   /** A directory keeps any file of the right size, so an upload would not repair it. */
   private void setAsideIfDamaged(String location, Content right) throws IOException {
     try {
-      if (reader.localFile(location).isEmpty()) {
+      if (settings.backend() == StorageBackend.STORAGE_BACKEND_S3
+          || reader.localFile(location).isEmpty()) {
         return;
       }
       BlobStat stored = reader.stat(location).orElseThrow(() -> new NoSuchFileException(location));

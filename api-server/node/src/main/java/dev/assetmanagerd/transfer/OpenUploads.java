@@ -200,14 +200,8 @@ final class OpenUploads {
     Duration validity =
         SIGNED_FOR.compareTo(settings.uploadTtl()) < 0 ? SIGNED_FOR : settings.uploadTtl();
 
-    DirectUploads.SignedRequest request =
-        direct.sign(uploadId, new Sha256(checksum), metadata.getSizeBytes(), validity);
-    return SignedRequest.newBuilder()
-        .setMethod(request.method())
-        .setUrl(request.url().toString())
-        .putAllHeaders(request.headers())
-        .setExpiresAt(request.expiresAt().getEpochSecond())
-        .build();
+    return DirectPacks.message(
+        direct.sign(uploadId, new Sha256(checksum), metadata.getSizeBytes(), validity));
   }
 
   /**

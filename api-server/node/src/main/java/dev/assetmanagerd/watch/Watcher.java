@@ -1,5 +1,6 @@
 package dev.assetmanagerd.watch;
 
+import com.google.common.collect.Iterables;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.raft.ChangeHistory;
 import dev.assetmanagerd.raft.ChangeHistory.Position;
@@ -8,13 +9,13 @@ import dev.assetmanagerd.watch.v1.WatchAssetsResponse;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.ServerCallStreamObserver;
 import java.time.Duration;
-import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
 
-/** One stream of changes. It holds a position and nothing else. For one thread. */
+/** One stream of changes. It holds a position, and at most a page of changes. For one thread. */
 final class Watcher {
   private static final Duration QUIET_MAX = Duration.ofSeconds(3);
+  private static final Duration GATHERING = Duration.ofSeconds(1);
   private static final Duration STALL_MAX = Duration.ofSeconds(30);
 
   /** Roles are checked when a call begins, so a revoked token would keep an endless one. */
@@ -30,6 +31,8 @@ final class Watcher {
   private final ChangeFilter filter;
   private final long offset;
   private final long beganNanos;
+  private final WatchAssetsResponse.Builder unsent = WatchAssetsResponse.newBuilder();
+  private int unsentBytes;
   private Position position;
   private boolean begun;
   private boolean behind;
@@ -62,6 +65,9 @@ final class Watcher {
       return false;
     }
     if (stream.isReady() && nowNanos - beganNanos > LIFE.toNanos()) {
+      if (unsentBytes > 0) {
+        flush(nowNanos);
+      }
       stream.onCompleted();
       return false;
     }
@@ -75,16 +81,14 @@ final class Watcher {
         return false;
       }
       position = page.get().end();
-      List<Change> wanted =
-          page.get().changes().stream().filter(filter::passes).map(this::withOffset).toList();
-      if (!begun || !wanted.isEmpty() || nowNanos - sentNanos > QUIET_MAX.toNanos()) {
-        stream.onNext(
-            WatchAssetsResponse.newBuilder()
-                .addAllChanges(wanted)
-                .setPosition(position.plus(offset).toString())
-                .build());
-        begun = true;
-        sentNanos = nowNanos;
+      boolean urgent = !begun;
+      for (Change change : Iterables.filter(page.get().changes(), filter::passes)) {
+        unsent.addChanges(withOffset(filter.shortened(change)));
+        unsentBytes += change.getSerializedSize();
+        urgent |= !filter.canWait(change) || unsentBytes > PAGE_BYTES;
+      }
+      if (urgent || nowNanos - sentNanos > (unsentBytes > 0 ? GATHERING : QUIET_MAX).toNanos()) {
+        flush(nowNanos);
       }
       if (page.get().changes().isEmpty()) {
         return true;
@@ -92,6 +96,14 @@ final class Watcher {
     }
     behind = !position.equals(history.end());
     return true;
+  }
+
+  private void flush(long nowNanos) {
+    stream.onNext(unsent.setPosition(position.plus(offset).toString()).build());
+    unsent.clear();
+    unsentBytes = 0;
+    begun = true;
+    sentNanos = nowNanos;
   }
 
   /** Whether the stream is open, and the last {@link #send} left changes unsent. */
@@ -109,6 +121,9 @@ final class Watcher {
 
   void end(Function<String, StatusRuntimeException> error, String why) {
     behind = false;
+    if (unsentBytes > 0) {
+      flush(sentNanos);
+    }
     stream.onError(error.apply(why + "; resume after position " + position.plus(offset)));
   }
 }

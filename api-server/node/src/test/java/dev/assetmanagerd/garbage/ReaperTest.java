@@ -92,6 +92,7 @@ class ReaperTest {
             () -> StorageBackend.STORAGE_BACKEND_LOCAL,
             deleter,
             rate,
+            Runnable::run,
             interval,
             System::nanoTime));
     return runner;

@@ -3,6 +3,7 @@ package dev.assetmanagerd.transfer;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.DirectUploads;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.transfer.v1.SignedRequest;
 import java.io.IOException;
 import java.nio.channels.ReadableByteChannel;
 import java.time.Duration;
@@ -64,5 +65,16 @@ record WatchedUploads(
         taken.close();
       }
     };
+  }
+
+  @Override
+  public Optional<SignedRequest> signPut(
+      String location, Sha256 digest, long sizeBytes, Duration validity) {
+    return Optional.empty();
+  }
+
+  @Override
+  public SignedRequest signGet(String location, Duration validity) throws IOException {
+    throw new IOException("this test reads nothing directly");
   }
 }

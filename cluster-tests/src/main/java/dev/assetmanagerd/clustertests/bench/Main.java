@@ -19,10 +19,11 @@ public final class Main {
           "agent",
           "sets",
           "pauses",
+          "vms",
           "footprint");
 
-  /** Parts of "cold" and "fleet". */
-  private static final List<String> PARTS = List.of("writes", "swarm");
+  /** Parts of "cold", "fleet" and "vms". */
+  private static final List<String> PARTS = List.of("writes", "swarm", "crowd", "costs", "steady");
 
   private Main() {}
 
@@ -69,6 +70,15 @@ public final class Main {
       case "fleet", "swarm" -> new FleetBench(options, report, quick).run(name);
       case "sets" -> new SetBench(report, options.directory().resolve("sets")).run();
       case "pauses" -> new PauseBench(report, options.directory().resolve("pauses"), quick).run();
+      case "vms" -> {
+        for (String part : List.of("crowd", "costs", "steady")) {
+          run(part, options, report, quick);
+        }
+        new PauseBench(report, options.directory().resolve("vms"), quick).compareOnly();
+      }
+      case "crowd" -> new CrowdedHostBench(report, options.directory().resolve(name), quick).run();
+      case "costs" -> new PauseCostBench(report, options.directory().resolve(name)).run();
+      case "steady" -> new SteadyPauses(report, options.directory().resolve(name), quick).run();
       case "footprint" -> new FootprintBench(options, report).run();
       case "failover" -> new FailoverBench(options, report).run();
       default -> throw new IllegalArgumentException(name);

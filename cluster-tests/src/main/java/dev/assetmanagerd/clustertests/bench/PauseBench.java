@@ -72,6 +72,14 @@ final class PauseBench {
   }
 
   void run() throws Exception {
+    run(!quick);
+  }
+
+  void compareOnly() throws Exception {
+    run(false);
+  }
+
+  private void run(boolean withRestore) throws Exception {
     report.heading("Pauses of a VM, with three nodes over MinIO");
     try (TestCluster cluster =
             TestCluster.start(
@@ -90,7 +98,7 @@ final class PauseBench {
           figures.keySet().stream()
               .map(name -> List.of(name, new Spread(figures.get(name)).text("%.2f")))
               .toList());
-      if (!quick) {
+      if (withRestore) {
         Path vm = hundredPauses(source);
         resumeOnAnEmptyHost(agents, 2, vm, "");
         restoreAndMove(cluster);

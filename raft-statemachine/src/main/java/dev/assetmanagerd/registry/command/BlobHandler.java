@@ -6,12 +6,14 @@ import dev.assetmanagerd.log.v1.BlobReserved;
 import dev.assetmanagerd.log.v1.BlobsCondemned;
 import dev.assetmanagerd.log.v1.BlobsForgotten;
 import dev.assetmanagerd.log.v1.BlobsNoted;
+import dev.assetmanagerd.log.v1.BlobsReserved;
 import dev.assetmanagerd.log.v1.CondemnBlobs;
 import dev.assetmanagerd.log.v1.ForgetBlobs;
 import dev.assetmanagerd.log.v1.NoteBlobs;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.ReserveBlob;
+import dev.assetmanagerd.log.v1.ReserveUniqueBlobs;
 import dev.assetmanagerd.registry.audit.Audit;
 import dev.assetmanagerd.registry.model.AssetSize;
 import dev.assetmanagerd.registry.model.BlobName;
@@ -23,8 +25,10 @@ import dev.assetmanagerd.registry.table.Availability;
 import dev.assetmanagerd.registry.table.BlobRows;
 import dev.assetmanagerd.registry.table.KeptBlobs;
 import dev.assetmanagerd.registry.table.Tally;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Reserves, condemns and forgets blobs, and records missing ones. */
@@ -50,7 +54,14 @@ final class BlobHandler {
   private static final String LAST_NUMBER =
       """
       SELECT number FROM blob_tombstones WHERE content = ? AND backend = ? AND number > 0
-        AND (state = 1 OR forget_at > ?) ORDER BY number DESC LIMIT 1
+        AND (state = 1 OR forget_at > ?) AND (+number < ? OR +number >= ?) ORDER BY number DESC LIMIT 1
+      """;
+
+  private static final String RESERVED_LOCATION =
+      """
+      SELECT location FROM blob_reservations INDEXED BY blob_reservations_by_location
+        WHERE location >= ?1 AND location < ?1 || '/' AND backend = ?2 AND size_bytes = ?3 AND expires_at > ?4
+        ORDER BY location LIMIT 1
       """;
   private static final String RESERVE =
       """
@@ -76,6 +87,11 @@ final class BlobHandler {
           BlobHandler::new,
           List.of(
               command(ReserveBlob.class, Feature.BASE, Audit.never(), BlobHandler::reserve),
+              command(
+                  ReserveUniqueBlobs.class,
+                  Feature.UNIQUE_LOCATIONS,
+                  Audit.never(),
+                  BlobHandler::reserveUnique),
               command(CondemnBlobs.class, Feature.BASE, Audit.noIds(), BlobHandler::condemn),
               command(ForgetBlobs.class, Feature.BASE, Audit.noIds(), BlobHandler::forget),
               command(NoteBlobs.class, Feature.BASE, Audit.noIds(), BlobHandler::note)),
@@ -104,7 +120,33 @@ final class BlobHandler {
     if (held.isPresent()) {
       return prolong(command, held.get(), expiresAt, time);
     }
-    String location = location(command, time);
+    return Outcome.newBuilder()
+        .setBlobReserved(
+            add(command, existing(command, time).orElseGet(() -> nextName(command, time)), time))
+        .build();
+  }
+
+  Outcome reserveUnique(ReserveUniqueBlobs command, EntryTime time) {
+    Set<String> ids = new HashSet<>();
+    for (ReserveBlob blob : command.getBlobsList()) {
+      Outcome malformed = malformed(blob, time.formatLevel());
+      if (malformed != null) {
+        return malformed;
+      }
+      String id = blob.getReservationId();
+      if (!ids.add(id) || blobs.reservation(id).isPresent()) {
+        return Outcomes.invalid("reservation_id", "the reservation \"" + id + "\" exists");
+      }
+    }
+    BlobsReserved.Builder reserved = BlobsReserved.newBuilder();
+    for (ReserveBlob blob : command.getBlobsList()) {
+      reserved.addBlobs(
+          add(blob, existing(blob, time).orElseGet(() -> uniqueName(blob, time)), time));
+    }
+    return Outcome.newBuilder().setBlobsReserved(reserved).build();
+  }
+
+  private BlobReserved add(ReserveBlob command, String location, EntryTime time) {
     sql.updateOne(
         RESERVE,
         command.getReservationId(),
@@ -112,7 +154,7 @@ final class BlobHandler {
         location,
         command.getChecksum(),
         command.getSizeBytes(),
-        expiresAt);
+        time.after(command.getTtlMillis()));
     sql.update(PRUNE, time.clockMillis());
     return reserved(command, location);
   }
@@ -154,7 +196,7 @@ final class BlobHandler {
     }
     BlobsForgotten.Builder forgotten = BlobsForgotten.newBuilder();
     for (String location : command.getLocationsList()) {
-      if (blobs.gone(backend, location, time.clockMillis())) {
+      if (blobs.gone(backend, location, time)) {
         forgotten.addLocations(location);
       }
     }
@@ -222,10 +264,10 @@ final class BlobHandler {
           "the reservation \"" + command.getReservationId() + "\" has expired");
     }
     sql.updateOne(PROLONG, expiresAt, command.getReservationId());
-    return reserved(command, held.location());
+    return Outcome.newBuilder().setBlobReserved(reserved(command, held.location())).build();
   }
 
-  private Outcome reserved(ReserveBlob command, String location) {
+  private BlobReserved reserved(ReserveBlob command, String location) {
     boolean stored =
         sql.first(
                 AVAILABLE_AT,
@@ -235,25 +277,36 @@ final class BlobHandler {
                 command.getChecksum(),
                 command.getSizeBytes())
             .isPresent();
-    return Outcome.newBuilder()
-        .setBlobReserved(
-            BlobReserved.newBuilder()
-                .setReservationId(command.getReservationId())
-                .setLocation(location)
-                .setStored(stored))
+    return BlobReserved.newBuilder()
+        .setReservationId(command.getReservationId())
+        .setLocation(location)
+        .setStored(stored)
         .build();
   }
 
   /**
-   * Chooses the location for new bytes: that of an AVAILABLE asset with the same bytes, otherwise
-   * that of an asset whose blob is missing, which the upload then repairs, otherwise the location
-   * after the last condemned one. Numbers only increase while a tombstone for these bytes exists,
-   * so concurrent uploads of the same bytes get the same location.
+   * Returns the location of an AVAILABLE asset with the same bytes, otherwise that of an asset
+   * whose blob is missing, which the upload then repairs.
    */
-  private String location(ReserveBlob command, EntryTime time) {
-    return withBytes(command, AVAILABLE, time)
-        .or(() -> withBytes(command, ERROR, time))
-        .orElseGet(() -> nextName(command, time));
+  private Optional<String> existing(ReserveBlob command, EntryTime time) {
+    return withBytes(command, AVAILABLE, time).or(() -> withBytes(command, ERROR, time));
+  }
+
+  /** A retry gets the location of its earlier attempt, so that it leaves no orphan. */
+  private String uniqueName(ReserveBlob command, EntryTime time) {
+    long number = BlobName.FIRST_UNIQUE + time.clockMillis() / 1000;
+    return sql.first(
+            RESERVED_LOCATION,
+            row -> row.text(1),
+            new BlobName(command.getChecksum(), 1).location(),
+            command.getBackendValue(),
+            command.getSizeBytes(),
+            time.clockMillis())
+        .orElseGet(
+            () ->
+                number < BlobName.END_OF_UNIQUE
+                    ? firstFreeName(command, number, time)
+                    : nextName(command, time));
   }
 
   private Optional<String> withBytes(ReserveBlob command, int status, EntryTime time) {
@@ -268,6 +321,10 @@ final class BlobHandler {
         time.clockMillis());
   }
 
+  /**
+   * Returns the location after the last condemned one. Numbers only increase while a tombstone for
+   * these bytes exists, so concurrent uploads of the same bytes get the same location.
+   */
   private String nextName(ReserveBlob command, EntryTime time) {
     long last =
         sql.first(
@@ -275,16 +332,17 @@ final class BlobHandler {
                 row -> row.integer(1),
                 command.getChecksum(),
                 command.getBackendValue(),
-                time.clockMillis())
+                time.clockMillis(),
+                time.has(Feature.UNIQUE_LOCATIONS) ? BlobName.FIRST_UNIQUE : BlobName.END_OF_UNIQUE,
+                BlobName.END_OF_UNIQUE)
             .orElse(0L);
     return last < BlobName.MAX_NUMBER
         ? new BlobName(command.getChecksum(), last + 1).location()
-        : firstFreeName(command, time);
+        : firstFreeName(command, 1, time);
   }
 
-  /** Used if a blob had the highest possible number and was deleted. */
-  private String firstFreeName(ReserveBlob command, EntryTime time) {
-    long number = 1;
+  private String firstFreeName(ReserveBlob command, long firstNumber, EntryTime time) {
+    long number = firstNumber;
     String name = new BlobName(command.getChecksum(), number).location();
     while (blobs.tombstone(command.getBackendValue(), name, time.clockMillis())) {
       number++;

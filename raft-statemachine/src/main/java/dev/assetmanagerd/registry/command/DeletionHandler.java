@@ -116,7 +116,7 @@ final class DeletionHandler {
         sql.updateOne(PURGE, id);
         tally.assetRemoved(
             blob.get().type(), AssetStatus.ASSET_STATUS_DELETING_VALUE, blob.get().sizeBytes());
-        blobs.gone(blob.get().backend(), blob.get().location(), time.clockMillis());
+        blobs.gone(blob.get().backend(), blob.get().location(), time);
         purged.addAssetIds(id);
       }
     }

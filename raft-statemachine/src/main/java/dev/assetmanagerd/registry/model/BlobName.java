@@ -15,6 +15,15 @@ public record BlobName(String checksum, long number) {
   /** The highest number in a location. */
   public static final long MAX_NUMBER = 999_999_999;
 
+  /**
+   * A unique location has this number plus the second of the cluster clock at which it was chosen.
+   * {@code Sha256} in the module storage knows the same range.
+   */
+  public static final long FIRST_UNIQUE = 100_000_000;
+
+  /** Leaves room for 25 years. Later blobs get ordinary locations. */
+  public static final long END_OF_UNIQUE = 900_000_000;
+
   private static final Pattern CHECKSUM = Pattern.compile("[0-9a-f]{64}");
   private static final Pattern LOCATION =
       Pattern.compile("([0-9a-f]{2})/(\\1[0-9a-f]{62})(?:\\.([1-9][0-9]{0,8}))?");
@@ -35,6 +44,10 @@ public record BlobName(String checksum, long number) {
       return Optional.empty();
     }
     return Optional.of(new BlobName(matcher.group(2), number == null ? 1 : Long.parseLong(number)));
+  }
+
+  public boolean isUnique() {
+    return number >= FIRST_UNIQUE && number < END_OF_UNIQUE;
   }
 
   public String location() {

@@ -60,7 +60,11 @@ public enum Feature {
   /** A deleted file can be undeleted for as long as a deleted set that has it. */
   FILES_OF_DELETED_SETS(8),
   /** VMs have a record, and snapshots a note. */
-  VMS(8);
+  VMS(8),
+  /**
+   * The blobs of snapshots get locations that are never used again, and need no lasting tombstones.
+   */
+  UNIQUE_LOCATIONS(8);
 
   private final int level;
 

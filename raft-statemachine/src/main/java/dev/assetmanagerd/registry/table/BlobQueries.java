@@ -8,6 +8,7 @@ import dev.assetmanagerd.registry.sql.Row;
 import dev.assetmanagerd.registry.sql.Sql;
 import java.util.Collection;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -70,6 +71,16 @@ public final class BlobQueries {
   /** Condemned blobs, which must be deleted from their stores, sorted by backend and location. */
   public List<BlobRef> condemned(int limit) {
     return sql.list(CONDEMNED, row -> new BlobRef(backend(row), row.text(2)), limit);
+  }
+
+  public long countCondemned() {
+    return sql.integer(
+        "SELECT count(*) FROM blob_tombstones INDEXED BY blobs_condemned WHERE state = 1");
+  }
+
+  /** A reservation that has not expired. */
+  public Optional<BlobRows.Reservation> reservation(String id) {
+    return blobs.reservation(id).filter(found -> found.live(clockMillis));
   }
 
   /** Whether a blob is condemned. No asset can refer to it any more. */

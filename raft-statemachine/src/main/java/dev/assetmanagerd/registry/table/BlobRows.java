@@ -4,6 +4,7 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.registry.model.BlobName;
 import dev.assetmanagerd.registry.model.EntryTime;
+import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.sql.Sql;
 import java.util.Optional;
 
@@ -18,6 +19,9 @@ import java.util.Optional;
 public final class BlobRows {
   /** How long the location of a deleted blob is not used again. */
   static final long GONE_MILLIS = 30L * 24 * 3600 * 1000;
+
+  /** The same for a unique location, which is safe once the clock has passed its number. */
+  private static final long UNIQUE_GONE_MILLIS = 60_000;
 
   private static final String CONDEMNED =
       "SELECT 1 FROM blob_tombstones WHERE location = ? AND backend = ? AND state = 1";
@@ -160,14 +164,22 @@ public final class BlobRows {
    * Records that a condemned blob was deleted. Returns false, and changes nothing, if the blob is
    * not condemned or still has an asset.
    */
-  public boolean gone(int backend, String location, long clockMillis) {
+  public boolean gone(int backend, String location, EntryTime time) {
     if (!condemned(backend, location) || recorded(backend, location)) {
       return false;
     }
-    sql.updateOne(GONE, EntryTime.after(clockMillis, GONE_MILLIS), location, backend);
+    long forgetAt =
+        BlobName.parse(location)
+            .filter(name -> name.isUnique() && time.has(Feature.UNIQUE_LOCATIONS))
+            .map(
+                name ->
+                    Math.max(time.clockMillis(), (name.number() - BlobName.FIRST_UNIQUE) * 1000))
+            .map(later -> EntryTime.after(later, UNIQUE_GONE_MILLIS))
+            .orElse(time.after(GONE_MILLIS));
+    sql.updateOne(GONE, forgetAt, location, backend);
     // Deletes two old tombstones for each new one. So they do not pile up, and no command deletes
     // many.
-    sql.update(FORGET, clockMillis, 2);
+    sql.update(FORGET, time.clockMillis(), 2);
     return true;
   }
 }

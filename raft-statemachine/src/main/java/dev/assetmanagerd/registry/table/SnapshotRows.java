@@ -170,6 +170,29 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
         limit);
   }
 
+  /** How many snapshots have expired, and are not deleted yet. */
+  public long countExpired() {
+    return Feature.SNAPSHOTS.isIn(formatLevel)
+        ? sql.integer("SELECT count(*) FROM snapshots WHERE expires_at <= ?", clockMillis)
+        : 0;
+  }
+
+  /**
+   * Returns the VM that goes on without an expired snapshot. Empty if the snapshot has ended with
+   * its VM.
+   */
+  public Optional<VmRecord> replacedIn(String id) {
+    return find(id)
+        .filter(snapshot -> newest(snapshot.getVm()).isPresent())
+        .flatMap(
+            snapshot ->
+                Optional.of(vms().get(snapshot.getVm()))
+                    .filter(
+                        vm ->
+                            snapshot.getNumber()
+                                >= Math.min(vm.getFirstNumber(), vm.getDeletedRevision())));
+  }
+
   /** Whether a snapshot waits for the cluster's clock. */
   public boolean hasDeadlines() {
     return !texts(

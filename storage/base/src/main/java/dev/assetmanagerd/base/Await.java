@@ -89,6 +89,14 @@ public final class Await {
     return failure instanceof IOException io ? io : new IOException(failure);
   }
 
+  /** The same, but throws an unchecked failure as it is. */
+  public static IOException asIoOrThrow(Throwable failure) {
+    if (failure instanceof RuntimeException unchecked) {
+      throw unchecked;
+    }
+    return asIo(failure);
+  }
+
   /** Converts the interrupt of a wait for I/O, and sets the thread's flag again. */
   public static InterruptedIOException interrupted(String waitingFor, InterruptedException e) {
     Thread.currentThread().interrupt();

@@ -7,7 +7,7 @@ public interface BlobDeleter {
   /**
    * Deletes the blob, its companion and its index. The deletion is durable when this returns.
    *
-   * @return false if there was no blob
+   * @return false if the store has seen that there was no blob
    * @throws InvalidLocationException if the location is not valid in this store
    */
   boolean delete(String location) throws IOException;

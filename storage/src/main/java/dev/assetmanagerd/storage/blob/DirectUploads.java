@@ -35,6 +35,16 @@ public interface DirectUploads {
       throws IOException;
 
   /**
+   * Signs an upload straight to the location of a blob. Empty unless the store refuses all bytes
+   * but those of the digest, which makes a late or repeated request harmless.
+   */
+  Optional<SignedRequest> signPut(String location, Sha256 digest, long sizeBytes, Duration validity)
+      throws IOException;
+
+  /** Signs the reading of a blob. The client may add a header {@code Range}. */
+  SignedRequest signGet(String location, Duration validity) throws IOException;
+
+  /**
    * Looks up what the client has uploaded; empty if there is nothing yet. The location in the
    * result is not the location of a blob.
    */

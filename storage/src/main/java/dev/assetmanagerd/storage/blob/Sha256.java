@@ -20,6 +20,8 @@ public record Sha256(String hex) {
   private static final String NUMBER = "(\\.([2-9]|[1-9][0-9]{1,8}))?";
 
   private static final Pattern NUMBER_SYNTAX = Pattern.compile(NUMBER);
+  private static final Pattern UNIQUE_SYNTAX =
+      Pattern.compile("([0-9a-f]{2})/\\1[0-9a-f]{62}\\.[1-8][0-9]{8}");
   private static final Pattern FILE_NAME_SYNTAX = Pattern.compile("[0-9a-f]{64}" + NUMBER);
 
   public Sha256 {
@@ -50,6 +52,11 @@ public record Sha256(String hex) {
     return HexFormat.of().parseHex(hex);
   }
 
+  /** Its first 8 bytes. */
+  public long prefix() {
+    return Long.parseUnsignedLong(hex, 0, 16, 16);
+  }
+
   /** Returns the first location of the blob with this digest, in every store: {@code ab/abcd…}. */
   public String location() {
     return hex.substring(0, 2) + "/" + hex;
@@ -77,6 +84,14 @@ public record Sha256(String hex) {
     int slash = location.indexOf('/');
     String name = location.substring(slash + 1);
     return slash == 2 && name.startsWith(location.substring(0, 2)) && isFileName(name);
+  }
+
+  /**
+   * Returns whether the registry gives out this location only once. It does so for packs and their
+   * manifests, which have neither a companion nor an index.
+   */
+  public static boolean isUniqueLocation(String location) {
+    return UNIQUE_SYNTAX.matcher(location).matches();
   }
 
   /** Returns whether this is the last segment of such a location. */

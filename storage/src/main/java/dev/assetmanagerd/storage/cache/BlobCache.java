@@ -14,10 +14,13 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
+import java.util.ArrayDeque;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.OptionalLong;
+import java.util.Queue;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ThreadPoolExecutor;
@@ -48,6 +51,8 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
   private static final Duration KEEPING_INTERVAL = Duration.ofSeconds(10);
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(10);
 
+  private static final int CHECKED_AT_ONCE = 256;
+
   private final BlobCacheOptions options;
   private final CacheFiles files;
   private final CacheCounters counters = new CacheCounters();
@@ -57,6 +62,9 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
   private final Flights flights;
   private final ThreadPoolExecutor ranges;
   private final ScheduledExecutorService keeper;
+
+  /** For the keeper's thread alone. */
+  private final Queue<Sha256> unchecked = new ArrayDeque<>();
 
   private BlobCache(
       BlobCacheOptions options,
@@ -308,6 +316,29 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     }
   }
 
+  /** Like {@link #verify}, but it only compares a CRC if it has one. */
+  public boolean verifyQuickly(Sha256 digest) throws IOException {
+    Optional<CacheEntry> there = contents.hold(digest, true);
+    try {
+      return there.isEmpty() || verifier.isRight(there.get());
+    } finally {
+      there.ifPresent(contents::release);
+    }
+  }
+
+  /**
+   * The {@link dev.assetmanagerd.storage.file.SparseCrc} of a file's verified bytes, if it is
+   * known.
+   */
+  public OptionalInt crc(Sha256 digest) {
+    return contents.peek(digest).map(entry -> entry.crc).orElse(OptionalInt.empty());
+  }
+
+  /** Counts the files that have left the cache without a call of {@link #evict}. */
+  public long losses() {
+    return contents.losses();
+  }
+
   /** Result of verifying a file again. */
   public enum Recheck {
     /** It has the bytes of its digest. */
@@ -356,9 +387,7 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
 
   private void keep() {
     try {
-      for (Sha256 digest : digests()) {
-        var unused = peek(digest); // forgets files that somebody has deleted
-      }
+      forgetDeleted();
       files.restore();
       space.trim();
       // In this order, a fetch that ends meanwhile is not missed.
@@ -366,6 +395,24 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
       contents.saveIndex();
     } catch (IOException | RuntimeException e) {
       log.warn("Cannot trim the cache {} or save its index: {}", files.directory(), e.toString());
+    }
+  }
+
+  /** Looks at some files in turn, and at all if somebody has deleted one of those. */
+  private void forgetDeleted() {
+    if (unchecked.isEmpty()) {
+      unchecked.addAll(digests());
+    }
+    long losses = losses();
+    for (int i = 0; i < CHECKED_AT_ONCE && !unchecked.isEmpty(); i++) {
+      var unused = peek(unchecked.remove());
+    }
+    if (losses != losses()) {
+      digests()
+          .forEach(
+              digest -> {
+                var unused = peek(digest);
+              });
     }
   }
 

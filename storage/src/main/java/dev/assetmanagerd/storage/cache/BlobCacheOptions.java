@@ -24,7 +24,7 @@ public record BlobCacheOptions(
     Duration stallTimeout,
     int rangeBytes,
     int rangesAtATime) {
-  private static final int MAX_WAITING = 256;
+  private static final int MAX_WAITING = 4096;
   private static final Duration STALL_TIMEOUT = Duration.ofSeconds(30);
   private static final int RANGE_BYTES = 16 << 20;
   private static final int RANGES_AT_A_TIME = 4;

@@ -12,6 +12,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -52,11 +53,17 @@ final class CacheContents {
   private final Map<Sha256, Integer> holders = new HashMap<>();
 
   private final Set<Reservation> reservations = new HashSet<>();
-  private final Object indexLock = new Object();
+
+  /** Its own lock guards it. */
+  private final CacheIndex index;
+
   private long entryBytes;
   private long reservedBytes;
 
-  private boolean changed;
+  private long losses;
+
+  /** Those whose line in the index is out of date. */
+  private final Set<CacheEntry> changed = new LinkedHashSet<>();
 
   CacheContents(
       CacheFiles files,
@@ -66,6 +73,7 @@ final class CacheContents {
       CacheCounters counters)
       throws IOException {
     this.files = files;
+    this.index = files.index();
     this.maxBytes = maxBytes;
     this.quarantine = quarantine;
     this.clock = clock;
@@ -74,10 +82,10 @@ final class CacheContents {
   }
 
   private void load() throws IOException {
-    Map<Sha256, CacheIndex.Line> index = files.index().read();
+    Map<Sha256, CacheIndex.Line> lines = index.read();
     List<CacheEntry> found = new ArrayList<>();
     for (CacheFiles.Found file : files.scan()) {
-      CacheIndex.Line line = index.get(file.digest());
+      CacheIndex.Line line = lines.get(file.digest());
       boolean known =
           line != null
               && line.sizeBytes() == file.sizeBytes()
@@ -166,7 +174,7 @@ final class CacheContents {
     entries.remove(entry.digest, entry);
     entries.put(entry.digest, entry);
     entry.lastUseMillis = clock.millis();
-    changed = true;
+    changed.add(entry);
   }
 
   /** Holds an entry that the caller already holds once more. */
@@ -186,13 +194,14 @@ final class CacheContents {
     entry.sparseDigest = sparseDigest;
     entry.modifiedNanos = modifiedNanos;
     entry.verified = true;
-    changed = true;
+    changed.add(entry);
   }
 
   /** Removes the entry of a file that has disappeared. */
   synchronized void markLost(CacheEntry entry) {
     if (entry.present) {
       remove(entry);
+      losses++;
       log.warn("{} has disappeared from the cache", entry.digest);
     }
   }
@@ -221,6 +230,7 @@ final class CacheContents {
         return false;
       }
       remove(entry);
+      losses++;
       counters.corrupt.increment();
     }
     log.error(
@@ -336,6 +346,9 @@ final class CacheContents {
       revoke(occupant.reservation());
     } else {
       peek(Objects.requireNonNull(occupant.digest())).ifPresent(entry -> evict(entry, spared));
+      synchronized (this) {
+        losses++;
+      }
     }
   }
 
@@ -350,7 +363,7 @@ final class CacheContents {
   /** Nobody gets the file until it is verified again. */
   synchronized void markSuspect(CacheEntry entry) {
     entry.verified = false;
-    changed = true;
+    changed.add(entry);
   }
 
   /**
@@ -389,36 +402,42 @@ final class CacheContents {
     entry.present = false;
     entries.remove(entry.digest, entry);
     entryBytes -= entry.usedBytes;
-    changed = true;
+    changed.remove(entry);
   }
 
   /** Saves the index if it has changed. */
   void saveIndex() throws IOException {
-    synchronized (indexLock) {
+    synchronized (index) {
       writeIndex();
     }
   }
 
   private void writeIndex() throws IOException {
-    List<CacheIndex.Line> lines = new ArrayList<>();
+    boolean whole;
+    List<CacheIndex.Line> lines;
     synchronized (this) {
-      if (!changed) {
+      whole = index.wantsAll(changed.size(), entries.size());
+      if (!whole && changed.isEmpty()) {
         return;
       }
-      changed = false;
-      for (CacheEntry entry : entries.values()) {
-        if (entry.verified) {
-          lines.add(
-              new CacheIndex.Line(
-                  entry.digest,
-                  entry.sizeBytes,
-                  entry.modifiedNanos,
-                  entry.lastUseMillis,
-                  entry.sparseDigest));
-        }
-      }
+      lines = (whole ? entries.values() : changed).stream().map(CacheContents::line).toList();
+      changed.clear();
     }
-    files.index().write(lines);
+    if (whole) {
+      index.write(lines);
+    } else {
+      index.append(lines);
+    }
+  }
+
+  /** No file has the time of an unverified one, so the next start verifies it. */
+  private static CacheIndex.Line line(CacheEntry entry) {
+    return new CacheIndex.Line(
+        entry.digest,
+        entry.sizeBytes,
+        entry.verified ? entry.modifiedNanos : Long.MIN_VALUE,
+        entry.lastUseMillis,
+        entry.sparseDigest);
   }
 
   synchronized List<Sha256> digests() {
@@ -433,6 +452,10 @@ final class CacheContents {
         .map(entry -> entry.digest)
         .filter(digest -> !holders.containsKey(digest))
         .toList();
+  }
+
+  synchronized long losses() {
+    return losses;
   }
 
   synchronized long bytesHeld() {

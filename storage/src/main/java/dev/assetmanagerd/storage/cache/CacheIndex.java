@@ -2,6 +2,7 @@ package dev.assetmanagerd.storage.cache;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
+import com.google.common.io.CharStreams;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.blob.Sha256;
 import java.io.BufferedReader;
@@ -11,9 +12,11 @@ import java.nio.charset.CharacterCodingException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
 
 /**
  * A file that records which files of a cache were verified and when each was last used, so that
@@ -22,13 +25,20 @@ import java.util.Map;
  * ignored.
  *
  * <p>One line per file: digest, size, modification time in nanoseconds, last use in milliseconds,
- * and the sparse digest if the SHA-256 was not computed; the last line says how many there are.
+ * and the sparse digest if the SHA-256 was not computed; then a line says how many there are.
+ * Changes are appended after that one, so that saving them costs the same in a cache of any size.
+ * For one thread at a time.
  */
 final class CacheIndex {
   private static final String HEADER = "assetmanagerd cache 1";
   private static final String END = "end ";
 
+  private static final int MIN_APPENDED = 100;
+
   private final Path file;
+
+  /** The lines after the last whole index; negative until this object has written one. */
+  private long appended = -1;
 
   CacheIndex(Path file) {
     this.file = file;
@@ -80,7 +90,7 @@ final class CacheIndex {
     }
     for (String text = reader.readLine(); text != null; text = reader.readLine()) {
       if (text.startsWith(END)) {
-        return text.equals(END + lines.size()) ? lines : Map.of();
+        return text.equals(END + lines.size()) ? withAppended(lines, reader) : Map.of();
       }
       Line line = Line.parse(text);
       lines.put(line.digest(), line);
@@ -88,9 +98,45 @@ final class CacheIndex {
     return Map.of();
   }
 
+  private static Map<Sha256, Line> withAppended(Map<Sha256, Line> lines, BufferedReader reader)
+      throws IOException {
+    String rest = CharStreams.toString(reader);
+    try {
+      // A crash may have cut the last line.
+      rest.substring(0, rest.lastIndexOf('\n') + 1)
+          .lines()
+          .map(Line::parse)
+          .forEach(line -> lines.put(line.digest(), line));
+    } catch (IllegalArgumentException e) {
+      // The files of the later lines are verified again.
+    }
+    return lines;
+  }
+
+  /** Whether the next save should {@link #write} all lines. */
+  boolean wantsAll(int changedLines, int allLines) {
+    return appended < 0
+        || appended + changedLines > Math.max(MIN_APPENDED, allLines)
+        || Files.notExists(file);
+  }
+
   /** Replaces the whole index. */
   void write(List<Line> lines) throws IOException {
+    appended = -1;
     DurableFiles.replace(file, temporary -> write(lines, temporary));
+    appended = 0;
+  }
+
+  void append(List<Line> lines) throws IOException {
+    long before = appended;
+    appended = -1;
+    Files.writeString(
+        file,
+        lines.stream().map(line -> line.text() + "\n").collect(Collectors.joining()),
+        US_ASCII,
+        StandardOpenOption.APPEND);
+    DurableFiles.syncFile(file);
+    appended = before + lines.size();
   }
 
   private static void write(List<Line> lines, Path to) throws IOException {

@@ -44,6 +44,14 @@ public final class CacheRoom implements AutoCloseable {
     return contents.missing(bytes) <= 0 && missingOnDisk(bytes) <= 0;
   }
 
+  /**
+   * For bytes that the caller can do without. They displace no image, and leave a quarter of the
+   * cache to those who cannot.
+   */
+  public boolean hasPlentyFor(long bytes) {
+    return space.hasSpareRoom(bytes + contents.maxBytes() / 4);
+  }
+
   /** Grows only at the expense of files that nobody has asked this host to keep. */
   public synchronized boolean tryGrow(long bytes) {
     Reservation more = new Reservation(null, bytes);
@@ -101,10 +109,10 @@ public final class CacheRoom implements AutoCloseable {
    * Adds a hard link of a complete file to the cache, which takes its room from this one.
    *
    * @param sparseDigest by which the caller has verified it; empty for the SHA-256
+   * @param crc the {@link SparseCrc} of those verified bytes
    */
-  public synchronized LocalBlob adopt(Path file, Sha256 name, String sparseDigest, boolean secret)
-      throws IOException {
-    int crc = SparseCrc.of(file);
+  public synchronized LocalBlob adopt(
+      Path file, Sha256 name, String sparseDigest, int crc, boolean secret) throws IOException {
     Path link = files.newPartial();
     Files.delete(link);
     Reservation none = contents.exchange(List.of(), 0);

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.storage.cache;
 
+import com.google.common.collect.Iterables;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.CacheContents.Occupant;
 import dev.assetmanagerd.storage.cache.CacheFullException.Reason;
@@ -26,6 +27,8 @@ final class CacheSpace {
 
   /** Number of files that are checked for pins in one query. */
   private static final int PIN_BATCH = 64;
+
+  private static final int EXTRA_SHARE = 100;
 
   private final CacheContents contents;
   private final Quarantine quarantine;
@@ -94,6 +97,7 @@ final class CacheSpace {
                 .collect(Collectors.toMap(Occupant::digest, Occupant::bytes)));
       }
       choice.victims().forEach(victim -> contents.displace(victim, stuck));
+      choice.extra().forEach(victim -> contents.displace(victim, stuck));
       if (choice.victims().stream().anyMatch(Occupant::isArriving)) {
         return false;
       }
@@ -114,8 +118,9 @@ final class CacheSpace {
    * @param victims can go now
    * @param busy could go when they have arrived and nobody holds them; complete if the victims are
    *     not enough
+   * @param extra go too, so that a full cache of small snapshots is not sorted for each pause
    */
-  private record Choice(List<Occupant> victims, List<Occupant> busy) {}
+  private record Choice(List<Occupant> victims, List<Occupant> busy, List<Occupant> extra) {}
 
   private Choice choose(List<Occupant> all, long wantedBytes, Worth newcomer, Set<Sha256> stuck) {
     Set<Sha256> unused = new HashSet<>(spares.unused(digests(all)));
@@ -135,7 +140,7 @@ final class CacheSpace {
                         && !stuck.contains(one.digest()))
             .sorted(Comparator.comparing(worths::get))
             .toList();
-    Choice choice = new Choice(new ArrayList<>(), new ArrayList<>());
+    Choice choice = new Choice(new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
     long left = wantedBytes;
     for (int from = 0; from < candidates.size() && left > 0; from += PIN_BATCH) {
       List<Occupant> batch =
@@ -155,7 +160,31 @@ final class CacheSpace {
         left -= free ? one.bytes() : 0;
       }
     }
+    long extraBytes = left + contents.maxBytes() / EXTRA_SHARE;
+    for (Occupant one :
+        Iterables.skip(candidates, choice.victims().size() + choice.busy().size())) {
+      Worth worth = worths.getOrDefault(one, Worth.AWAITED);
+      extraBytes -= one.bytes();
+      if (extraBytes < 0 || worth == Worth.UNUSED || !worth.isSpare()) {
+        break;
+      }
+      if (!one.isArriving() && !one.held()) {
+        choice.extra().add(one);
+      }
+    }
     return choice;
+  }
+
+  /** Whether the cache could take so many bytes without giving up an image. */
+  boolean hasSpareRoom(long bytes) {
+    long missing = contents.missing(bytes);
+    return missing <= 0
+        || missing
+            <= bytes(
+                contents.occupants().stream()
+                    .filter(
+                        one -> !one.isArriving() && !one.held() && worthOf(one.digest()).isSpare())
+                    .toList());
   }
 
   private Worth worthOf(@Nullable Sha256 digest) {

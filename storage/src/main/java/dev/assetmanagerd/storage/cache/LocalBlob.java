@@ -7,6 +7,11 @@ public interface LocalBlob extends AutoCloseable {
   /** Returns the complete, verified file. It must not be written to. */
   Path path();
 
+  /** Whether the file was made for this holder, who may move it away. */
+  default boolean isMovable() {
+    return false;
+  }
+
   @Override
   void close();
 }

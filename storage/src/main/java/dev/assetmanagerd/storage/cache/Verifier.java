@@ -42,10 +42,14 @@ final class Verifier {
 
   /** Verifies a file by a sparse digest, or by its SHA-256 if that is empty. */
   Recheck verify(CacheEntry entry, String sparseDigest, LongConsumer pace) throws IOException {
+    return read(entry, sparseDigest, ByteSink.counting(pace));
+  }
+
+  private Recheck read(CacheEntry entry, String sparseDigest, ByteSink seen) throws IOException {
     String problem;
     try {
       long modified = files.modifiedNanos(entry.digest, entry.sizeBytes);
-      if (modified != Long.MIN_VALUE && hasItsBytes(entry, sparseDigest, pace)) {
+      if (modified != Long.MIN_VALUE && hasItsBytes(entry, sparseDigest, seen)) {
         contents.markVerified(entry, modified, sparseDigest);
         return Recheck.RIGHT;
       }
@@ -68,14 +72,24 @@ final class Verifier {
       if (System.nanoTime() - entry.nextGlanceNanos < 0) {
         return;
       }
-      OptionalInt crc = crcOf(entry);
-      if ((crc.isPresent() && crc.equals(entry.crc))
-          || verify(entry, bytes -> {}) == Recheck.RIGHT) {
-        entry.crc = crc;
+      if (isRight(entry)) {
         entry.nextGlanceNanos =
             System.nanoTime() + TimeUnit.SECONDS.toNanos(entry.usedBytes / GLANCE_BYTES_PER_SECOND);
       }
     }
+  }
+
+  /** Compares the CRC of a file if that is known, and else verifies it. */
+  boolean isRight(CacheEntry entry) throws IOException {
+    if (entry.crc.isPresent() && crcOf(entry).equals(entry.crc)) {
+      return true;
+    }
+    SparseCrc crc = new SparseCrc();
+    boolean right = read(entry, entry.sparseDigest, crc) == Recheck.RIGHT;
+    if (right) {
+      entry.crc = OptionalInt.of(crc.finish());
+    }
+    return right;
   }
 
   private OptionalInt crcOf(CacheEntry entry) {
@@ -86,14 +100,14 @@ final class Verifier {
     }
   }
 
-  private boolean hasItsBytes(CacheEntry entry, String sparseDigest, LongConsumer pace)
+  private boolean hasItsBytes(CacheEntry entry, String sparseDigest, ByteSink seen)
       throws IOException {
     Digests digests = Digests.toVerify(sparseDigest);
     SparseReader.copy(
         files.path(entry.digest),
         0,
         Long.MAX_VALUE,
-        ByteSink.counting(pace).andThen(digests),
+        seen.andThen(digests),
         LinkOption.NOFOLLOW_LINKS);
     return digests.finish().matches(entry.digest.hex(), sparseDigest);
   }

@@ -11,13 +11,25 @@ import java.util.zip.CRC32C;
  * format.
  */
 public final class SparseCrc extends BlockSink {
+  private static final int READ_BYTES = 64 << 10;
+
   private final CRC32C crc = new CRC32C();
   private final ByteBuffer number = ByteBuffer.allocate(Long.BYTES);
   private long nextBlock;
 
+  /**
+   * Hundreds of resumes may call this at once, and each thread keeps a buffer of the size that it
+   * reads.
+   */
   public static int of(Path file) throws IOException {
     SparseCrc crc = new SparseCrc();
-    SparseReader.copy(file, 0, Long.MAX_VALUE, crc);
+    ByteBuffer buffer = ByteBuffer.allocate(READ_BYTES);
+    try (SparseReader in = SparseReader.open(file, 0)) {
+      do {
+        crc.write(buffer.flip());
+        crc.writeZeros(in.skipZeros(Long.MAX_VALUE));
+      } while (in.read(buffer.clear()) >= 0);
+    }
     return crc.finish();
   }
 

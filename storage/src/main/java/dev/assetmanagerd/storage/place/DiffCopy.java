@@ -1,13 +1,10 @@
 package dev.assetmanagerd.storage.place;
 
+import com.google.common.io.Closer;
 import dev.assetmanagerd.storage.file.Buffers;
-import dev.assetmanagerd.storage.file.ByteSink;
-import dev.assetmanagerd.storage.file.SparseChannel;
 import dev.assetmanagerd.storage.file.SparseCrc;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.file.SparseFiles.Data;
-import dev.assetmanagerd.storage.file.SparseReader;
-import java.io.EOFException;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
@@ -15,8 +12,12 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.Deque;
 import java.util.List;
+import java.util.Map;
 import java.util.OptionalInt;
 import java.util.concurrent.atomic.AtomicBoolean;
 
@@ -36,10 +37,7 @@ public record DiffCopy(Path path, List<Data> ranges, long sizeBytes) {
   }
 
   public List<Part> parts() throws IOException {
-    return parts(Files.size(path) != sizeBytes);
-  }
-
-  private List<Part> parts(boolean compact) {
+    boolean compact = Files.size(path) != sizeBytes;
     List<Part> parts = new ArrayList<>();
     long offset = 0;
     for (Data range : ranges) {
@@ -49,18 +47,22 @@ public record DiffCopy(Path path, List<Data> ranges, long sizeBytes) {
     return parts;
   }
 
-  /** Creates the copy, and compares it. Returns its CRC; empty if the source has changed. */
-  OptionalInt createFrom(Path source) throws IOException {
+  /**
+   * Creates the copy, and compares it. Returns its CRC; empty if a source has changed.
+   *
+   * @param sources together have each byte of the ranges once
+   */
+  OptionalInt createFrom(Map<Path, List<Part>> sources) throws IOException {
     SparseCrc crc = new SparseCrc();
     Files.createFile(path, PosixFilePermissions.asFileAttribute(SecretBlobs.OWNER_WRITES));
     ByteBuffer copied = Buffers.take();
     AtomicBoolean same = new AtomicBoolean(true);
     try (RandomAccessFile out = new RandomAccessFile(path.toFile(), "rw")) {
       out.setLength(Diffs.bytes(ranges));
-      transfer(source, (bytes, at) -> SparseFiles.write(out.getChannel(), bytes, at));
+      transfer(sources, (bytes, at) -> SparseFiles.write(out.getChannel(), bytes, at));
 
       transfer(
-          source,
+          sources,
           (bytes, at) -> {
             Diffs.fill(out.getChannel().position(at), copied.clear().limit(bytes.remaining()));
             same.compareAndSet(true, copied.flip().equals(bytes));
@@ -71,74 +73,50 @@ public record DiffCopy(Path path, List<Data> ranges, long sizeBytes) {
     return same.get() ? OptionalInt.of(crc.finish()) : OptionalInt.empty();
   }
 
-  /** Writes a new file with these ranges, and the parent's bytes between them. Returns its CRC. */
-  public int merge(Path parent, Path target) throws IOException {
-    Files.createFile(target, PosixFilePermissions.asFileAttribute(SecretBlobs.OWNER_WRITES));
-    try (RandomAccessFile out = new RandomAccessFile(target.toFile(), "rw")) {
-      out.setLength(sizeBytes);
-      return readOver(
-          parent,
-          new ByteSink() {
-            private long position;
-
-            @Override
-            public void write(ByteBuffer bytes) throws IOException {
-              long start = position;
-              position += bytes.remaining();
-              SparseFiles.write(out.getChannel(), bytes, start);
-            }
-
-            @Override
-            public void writeZeros(long count) {
-              position += count;
-            }
-          });
-    }
-  }
-
-  /** Returns the {@link SparseCrc} of the file that {@link #merge} would write. */
-  public int crcOver(Path parent) throws IOException {
-    return readOver(parent, ByteSink.NONE);
-  }
-
-  private int readOver(Path parent, ByteSink copy) throws IOException {
-    SparseCrc crc = new SparseCrc();
-    ByteSink sink = crc.andThen(copy);
-    try (SparseReader old = SparseReader.open(parent, 0);
-        SparseReader own = SparseReader.open(path, 0)) {
-      long position = 0;
-      for (Part part : parts()) {
-        read(old, position, part.start() - position, sink);
-        read(own, part.offset(), part.end() - part.start(), sink);
-        position = part.end();
+  /** Says where the copy has some of its bytes. */
+  List<Part> partsOutside(List<Data> others) throws IOException {
+    List<Part> found = new ArrayList<>();
+    Deque<Part> parts = new ArrayDeque<>(parts());
+    for (Data range : Diffs.without(ranges, others)) {
+      while (parts.getFirst().end() <= range.start()) {
+        parts.removeFirst();
       }
-      read(old, position, sizeBytes - position, sink);
+      Part around = parts.getFirst();
+      found.add(
+          new Part(range.start(), range.end(), around.offset() + range.start() - around.start()));
     }
-    return crc.finish();
-  }
-
-  private void read(SparseReader in, long offset, long bytes, ByteSink sink) throws IOException {
-    in.seek(offset);
-    if (SparseChannel.copy(in, bytes, sink) < bytes) {
-      throw new EOFException(path + " or its parent has shrunk");
-    }
+    return found;
   }
 
   private interface Output {
     void take(ByteBuffer bytes, long position) throws IOException;
   }
 
-  private void transfer(Path source, Output output) throws IOException {
+  private static void transfer(Map<Path, List<Part>> sources, Output output) throws IOException {
     ByteBuffer buffer = Buffers.take();
-    try (FileChannel in = FileChannel.open(source)) {
-      for (Part part : parts(true)) {
-        in.position(part.start());
-        long length = part.end() - part.start();
-        for (long done = 0; done < length; done += buffer.capacity()) {
-          Diffs.fill(in, buffer.clear().limit((int) Math.min(buffer.capacity(), length - done)));
-          output.take(buffer.flip(), part.offset() + done);
+    try (Closer open = Closer.create()) {
+      List<Map.Entry<FileChannel, Part>> all = new ArrayList<>();
+      for (var source : sources.entrySet()) {
+        FileChannel in = open.register(FileChannel.open(source.getKey()));
+        source.getValue().forEach(part -> all.add(Map.entry(in, part)));
+      }
+      all.sort(Comparator.comparingLong(one -> one.getValue().start()));
+
+      // Single pages share a buffer, because each write is a system call.
+      long at = 0;
+      for (var one : all) {
+        FileChannel in = one.getKey().position(one.getValue().offset());
+        for (long left = one.getValue().end() - one.getValue().start(); left > 0; ) {
+          int length = (int) Math.min(buffer.remaining(), left);
+          Diffs.fill(in, buffer.slice(buffer.position(), length));
+          left -= length;
+          if (!buffer.position(buffer.position() + length).hasRemaining()) {
+            output.take(buffer.flip(), at);
+            at += buffer.clear().capacity();
+          }
         }
       }
+      output.take(buffer.flip(), at);
     }
     Buffers.giveBack(buffer);
   }

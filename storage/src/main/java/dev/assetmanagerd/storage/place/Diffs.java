@@ -1,7 +1,5 @@
 package dev.assetmanagerd.storage.place;
 
-import dev.assetmanagerd.base.Await;
-import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.storage.file.Buffers;
 import dev.assetmanagerd.storage.file.EarlyFlush;
 import dev.assetmanagerd.storage.file.SparseFiles;
@@ -16,13 +14,10 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Queue;
-import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.FutureTask;
+import java.util.stream.Stream;
 
 /** Works with files whose holes stand for the bytes of a parent. Lists of ranges are sorted. */
 public final class Diffs {
-  private static final long STRIPE_BYTES = 4 << 20;
 
   private Diffs() {}
 
@@ -30,61 +25,34 @@ public final class Diffs {
     return ranges.stream().mapToLong(Data::bytes).sum();
   }
 
-  /** Returns the pages within some ranges in which two files of one size differ. */
-  static List<Data> changes(Path first, Path second, List<Data> ranges) throws IOException {
-    // The VM is paused meanwhile, so its core can take half of the work.
-    Queue<Data> left = new ConcurrentLinkedQueue<>();
-    for (Data range : ranges) {
-      for (long at = range.start(); at < range.end(); at += STRIPE_BYTES) {
-        left.add(new Data(at, Math.min(range.end(), at + STRIPE_BYTES)));
-      }
-    }
-
-    FutureTask<List<Data>> others = new FutureTask<>(() -> compare(first, second, left));
-    Threads.start("snapshot-compare", others);
-    try {
-      List<Data> parts = compare(first, second, left);
-      parts.addAll(Await.result(others, Await.FOREVER, Await::asIo));
-      parts.sort(Comparator.comparingLong(Data::start));
-      List<Data> changed = new ArrayList<>();
-      parts.forEach(part -> append(changed, part.start(), part.end()));
-      return changed;
-    } finally {
-      left.clear();
-    }
-  }
-
-  private static void append(List<Data> ranges, long start, long end) {
+  /** Adds a range that begins at the end of the last one, or later. */
+  public static void append(List<Data> ranges, long start, long end) {
     boolean joins = !ranges.isEmpty() && ranges.get(ranges.size() - 1).end() == start;
     ranges.add(new Data(joins ? ranges.remove(ranges.size() - 1).start() : start, end));
   }
 
-  private static List<Data> compare(Path first, Path second, Queue<Data> ranges)
-      throws IOException {
-    List<Data> changed = new ArrayList<>();
-    ByteBuffer one = Buffers.take();
-    ByteBuffer other = Buffers.take();
-    try (SparseReader in = SparseReader.open(first, 0);
-        SparseReader old = SparseReader.open(second, 0)) {
-      for (Data range = ranges.poll(); range != null; range = ranges.poll()) {
-        in.seek(range.start());
-        old.seek(range.start());
-        for (long start = range.start(); start < range.end(); start += one.capacity()) {
-          int length = (int) Math.min(one.capacity(), range.end() - start);
-          fill(in, one.clear().limit(length));
-          fill(old, other.clear().limit(length));
-          for (int at = 0; at < length; at += SparseFiles.BLOCK_BYTES) {
-            int page = Math.min(SparseFiles.BLOCK_BYTES, length - at);
-            if (!one.slice(at, page).equals(other.slice(at, page))) {
-              append(changed, start + at, start + at + page);
-            }
-          }
-        }
+  /** Returns the parts that are in either list. */
+  public static List<Data> union(List<Data> some, List<Data> others) {
+    List<Data> all = new ArrayList<>();
+    Stream.concat(some.stream(), without(others, some).stream())
+        .sorted(Comparator.comparingLong(Data::start))
+        .forEach(range -> append(all, range.start(), range.end()));
+    return all;
+  }
+
+  /** Closes the smallest gaps between ranges, until at most so many are left. */
+  public static List<Data> atMost(int count, List<Data> ranges) {
+    List<Data> left = ranges;
+    for (long gap = SparseFiles.BLOCK_BYTES; left.size() > count; gap *= 2) {
+      List<Data> joined = new ArrayList<>();
+      long end = -gap - 1;
+      for (Data range : left) {
+        append(joined, range.start() - end <= gap ? end : range.start(), range.end());
+        end = range.end();
       }
+      left = joined;
     }
-    Buffers.giveBack(one);
-    Buffers.giveBack(other);
-    return changed;
+    return left;
   }
 
   static void fill(ReadableByteChannel in, ByteBuffer buffer) throws IOException {

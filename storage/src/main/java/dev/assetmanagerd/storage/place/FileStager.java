@@ -10,12 +10,14 @@ import dev.assetmanagerd.storage.place.PlacementException.Reason;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.RandomAccessFile;
+import java.nio.file.AtomicMoveNotSupportedException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -65,6 +67,7 @@ final class FileStager {
       Copy copy,
       long sizeBytes,
       boolean cloned,
+      boolean moved,
       String stamp,
       Set<PosixFilePermission> permissions,
       Optional<FileOwner> owner) {}
@@ -85,7 +88,10 @@ final class FileStager {
       staged.add(stage(item, directory.resolve(file), name.resolve(file), present.contains(file)));
     }
     List<Copy> copies =
-        unfinished.stream().filter(file -> !file.cloned()).map(Unfinished::copy).toList();
+        unfinished.stream()
+            .filter(file -> !file.cloned() && !file.moved())
+            .map(Unfinished::copy)
+            .toList();
     Set<Path> ready = copies.isEmpty() ? Set.of() : copier.copy(copies);
     for (Unfinished file : unfinished) {
       finish(file, ready.contains(file.copy().file()));
@@ -196,7 +202,7 @@ final class FileStager {
   private static void finish(Unfinished file, boolean wasReady) throws IOException {
     Copy copy = file.copy();
     checkSize(copy.source().path(), file.sizeBytes(), copy.file());
-    if (file.item().mode() == PlacementMode.LINK) {
+    if (file.item().mode() == PlacementMode.LINK && !file.moved()) {
       LinkedBlobs.checkCopy(copy.source(), copy.file());
     }
     if (file.item().extendTo() > file.sizeBytes()) {
@@ -204,10 +210,10 @@ final class FileStager {
         extended.setLength(file.item().extendTo());
       }
     }
-    if (file.item().origin().isEmpty()) {
-      stamp(copy, file.cloned() || wasReady, file.stamp());
-    } else {
+    if (!file.item().origin().isEmpty()) {
       Origins.putAndFlush(copy.file(), file.item().origin());
+    } else if (!file.moved()) {
+      stamp(copy, file.cloned() || wasReady, file.stamp());
     }
     handOver(copy.file(), file.permissions(), file.owner());
   }
@@ -255,7 +261,7 @@ final class FileStager {
         SecretBlobs.isSecret(source)
             && (item.secret() || access.owner().isPresent())
             && file.isBlob();
-    if (secret || LinkedBlobs.isLinkable(source)) {
+    if (!file.movable() && (secret || LinkedBlobs.isLinkable(source))) {
       boolean needsGrant = secret && access.owner().isPresent();
       if (existing != null && existing.isSameAs(source) && (!needsGrant || grant(file.path()))) {
         return null;
@@ -318,9 +324,10 @@ final class FileStager {
     boolean writable = item.mode() == PlacementMode.COPY;
     String stamp = ContentStamp.ofPlaced(file, writable); // now: the blob may be restored meanwhile
     boolean cloned = reflink.tryClone(file.path(), temp);
+    boolean moved = !cloned && file.movable() && tryMove(file.path(), temp);
     unfinished.add(
         new Unfinished(
-            item, new Copy(file, temp), source.size(), cloned, stamp, permissions, owner));
+            item, new Copy(file, temp), source.size(), cloned, moved, stamp, permissions, owner));
     return new Made(cloned ? PlacementMethod.REFLINKED : PlacementMethod.COPIED, temp);
   }
 
@@ -373,6 +380,15 @@ final class FileStager {
           Reason.OWNER_REFUSED,
           "files cannot be given to " + owner + " here (it takes CAP_CHOWN): " + e.getReason(),
           e);
+    }
+  }
+
+  private static boolean tryMove(Path source, Path temp) throws IOException {
+    try {
+      Files.move(source, temp, StandardCopyOption.ATOMIC_MOVE);
+      return true;
+    } catch (AtomicMoveNotSupportedException e) {
+      return false; // it is on another file system
     }
   }
 

@@ -261,6 +261,9 @@ public final class Placement {
 
   private static long size(PlacementSource source) throws IOException {
     if (source instanceof PlacementSource.OfFile file) {
+      if (file.movable() && Files.notExists(file.path())) {
+        return 0;
+      }
       FileStager.source(file.path());
       return SparseFiles.dataBytes(file.path());
     }

@@ -19,8 +19,13 @@ public sealed interface PlacementSource {
    *
    * @param path an existing regular file; never written to
    * @param content SHA-256 of its bytes in hexadecimal; empty if it is not known
+   * @param movable whether it was made for this request, which may move it instead of copying it
    */
-  record OfFile(Path path, String content) implements PlacementSource {
+  record OfFile(Path path, String content, boolean movable) implements PlacementSource {
+    public OfFile(Path path, String content) {
+      this(path, content, false);
+    }
+
     /**
      * What copies are stamped with: the content, and the version of the file that they were made
      * from. A restore may keep the inode and the modification time, but not the change time. That

@@ -22,14 +22,15 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
-import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** A file of a paused VM, as it was when {@link VmFiles} opened it. */
@@ -196,25 +197,32 @@ public final class VmFile {
     }
   }
 
-  /** Returns the ranges in which this file may differ from another of its size. */
-  public List<Data> changesSince(Path parent) throws IOException {
-    return Stream.concat(
-            Diffs.changes(held.path(), parent, data()).stream(),
-            Diffs.without(SparseFiles.findData(parent), data()).stream())
-        .sorted(Comparator.comparingLong(Data::start))
-        .toList();
+  /** Describes all data of this file, for reading it while it is held. */
+  public DiffCopy whole() throws IOException {
+    return new DiffCopy(held.path(), data(), sizeBytes());
   }
 
-  /** Creates a {@link DiffCopy} of some ranges, and returns the CRC of the copy. */
-  public int copyRangesTo(Path target, List<Data> ranges) throws IOException {
-    return new DiffCopy(target, ranges, sizeBytes())
-        .createFrom(held.path())
+  /**
+   * Creates a {@link DiffCopy}, and returns the CRC of the copy.
+   *
+   * @param own the ranges to take from this file
+   * @param earlier gives its other ranges to the copy, too
+   */
+  public int copyRangesTo(Path target, List<Data> own, Optional<DiffCopy> earlier)
+      throws IOException {
+    Map<Path, List<DiffCopy.Part>> sources = new HashMap<>();
+    sources.put(
+        held.path(),
+        own.stream()
+            .map(range -> new DiffCopy.Part(range.start(), range.end(), range.start()))
+            .toList());
+    if (earlier.isPresent()) {
+      sources.put(earlier.get().path(), earlier.get().partsOutside(own));
+    }
+    return new DiffCopy(
+            target, Diffs.union(own, earlier.map(DiffCopy::ranges).orElse(List.of())), sizeBytes())
+        .createFrom(sources)
         .orElseThrow(this::changed);
-  }
-
-  /** Checks that a diff over a parent gives this file, and returns the CRC of this file. */
-  public int requireSameAs(DiffCopy diff, Path parent) throws IOException {
-    return requireSameCrc(() -> diff.crcOver(parent));
   }
 
   /** Call it when all files of the VM are copied. */
@@ -224,7 +232,8 @@ public final class VmFile {
     }
   }
 
-  private PlacementException changed() {
+  /** The refusal of a file that the VM still writes to. */
+  public PlacementException changed() {
     return refused("has changed while it was read; pause the VM first");
   }
 

@@ -205,7 +205,17 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
     try {
       digest.requireLocation(location);
       StagingArea.requireWhole(staged, sizeBytes);
-      uploads.put(keys.key(location), new S3Upload.Source(staged, digest, sizeBytes));
+      S3Upload.Source source = new S3Upload.Source(staged, digest, sizeBytes);
+      if (attesting
+          && Sha256.isUniqueLocation(location)
+          && sizeBytes <= calls.options().partSizeBytes()) {
+        uploads.putInOne(
+            keys.key(location),
+            source,
+            false); // the store checks the bytes, so one request is enough
+      } else {
+        uploads.put(keys.key(location), source);
+      }
     } finally {
       DurableFiles.discard(staged);
     }
@@ -229,6 +239,10 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
     if (BlobCompanion.isCompanion(relative)) {
       throw new InvalidLocationException(
           location, "is a companion object; delete its blob instead");
+    }
+    if (Sha256.isUniqueLocation(relative)) {
+      objects.delete(keys.key(relative));
+      return true;
     }
     Optional<ObjectHead> head = objects.head(keys.key(relative));
     Optional<Sha256> digest = Sha256.ofLocation(relative);

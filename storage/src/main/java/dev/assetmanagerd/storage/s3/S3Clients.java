@@ -83,7 +83,12 @@ final class S3Clients {
                 config ->
                     config
                         .retryStrategy(
-                            retries().toBuilder().retryOnException(S3Clients::isDamaged).build())
+                            new WaitingOutSlowDown(
+                                retries().toBuilder()
+                                    .retryOnException(S3Clients::isDamaged)
+                                    .build(),
+                                BackoffStrategy.exponentialDelayHalfJitter(
+                                    FIRST_PAUSE, LONGEST_PAUSE)))
                         .addExecutionInterceptor(retries));
     options.endpoint().ifPresent(builder::endpointOverride);
     return builder.build();

@@ -14,15 +14,18 @@ import java.util.Base64;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import software.amazon.awssdk.auth.credentials.AwsCredentials;
 import software.amazon.awssdk.auth.credentials.AwsCredentialsProvider;
 import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
+import software.amazon.awssdk.awscore.AwsRequestOverrideConfiguration;
+import software.amazon.awssdk.awscore.presigner.PresignedRequest;
 import software.amazon.awssdk.core.exception.SdkException;
+import software.amazon.awssdk.services.s3.model.GetObjectRequest;
 import software.amazon.awssdk.services.s3.model.PutObjectRequest;
 import software.amazon.awssdk.services.s3.presigner.S3Presigner;
-import software.amazon.awssdk.services.s3.presigner.model.PresignedPutObjectRequest;
 
 /**
  * Lets clients upload directly to the object {@code .uploads/UPLOAD/direct}. To publish an upload,
@@ -67,31 +70,74 @@ final class S3DirectUploads implements DirectUploads {
   @Override
   public SignedRequest sign(String uploadId, Sha256 digest, long sizeBytes, Duration validity)
       throws IOException {
+    return signedPut(keys.directKey(uploadId), digest, sizeBytes, validity);
+  }
+
+  @Override
+  public Optional<SignedRequest> signPut(
+      String location, Sha256 digest, long sizeBytes, Duration validity) throws IOException {
+    digest.requireLocation(location);
+    return attesting && sizeBytes <= MAX_BYTES
+        ? Optional.of(signedPut(keys.key(location), digest, sizeBytes, validity))
+        : Optional.empty();
+  }
+
+  @Override
+  public SignedRequest signGet(String location, Duration validity) throws IOException {
+    GetObjectRequest.Builder get =
+        GetObjectRequest.builder()
+            .bucket(calls.options().bucket())
+            .key(keys.key(keys.location(location)));
+    return signed(
+        "GET",
+        signer ->
+            presigner.presignGetObject(
+                request ->
+                    request
+                        .signatureDuration(validity)
+                        .getObjectRequest(get.overrideConfiguration(signer).build())));
+  }
+
+  private SignedRequest signedPut(String key, Sha256 digest, long sizeBytes, Duration validity)
+      throws IOException {
     PutObjectRequest.Builder put =
         PutObjectRequest.builder()
             .bucket(calls.options().bucket())
-            .key(keys.directKey(uploadId))
+            .key(key)
             .contentLength(sizeBytes);
     if (calls.options().checksums() == S3Checksums.WHEN_SUPPORTED) {
       put.checksumSHA256(Base64.getEncoder().encodeToString(digest.bytes()));
     }
+    return signed(
+        "PUT",
+        signer ->
+            presigner.presignPutObject(
+                request ->
+                    request
+                        .signatureDuration(validity)
+                        .putObjectRequest(put.overrideConfiguration(signer).build())));
+  }
+
+  private SignedRequest signed(
+      String method, Function<AwsRequestOverrideConfiguration, PresignedRequest> signing)
+      throws IOException {
     try {
       AwsCredentials signer = credentials.resolveCredentials();
-      put.overrideConfiguration(
-          config -> config.credentialsProvider(StaticCredentialsProvider.create(signer)));
-      PresignedPutObjectRequest signed =
-          presigner.presignPutObject(
-              request -> request.signatureDuration(validity).putObjectRequest(put.build()));
+      PresignedRequest signed =
+          signing.apply(
+              AwsRequestOverrideConfiguration.builder()
+                  .credentialsProvider(StaticCredentialsProvider.create(signer))
+                  .build());
       Map<String, String> headers = new TreeMap<>();
       signed.signedHeaders().forEach((name, values) -> headers.put(name, String.join(",", values)));
       headers.keySet().removeIf("host"::equalsIgnoreCase); // clients set it themselves
       return new SignedRequest(
-          "PUT",
+          method,
           URI.create(signed.url().toString()),
           headers,
           signer.expirationTime().filter(signed.expiration()::isAfter).orElse(signed.expiration()));
     } catch (SdkException e) {
-      throw calls.errors().map("signing an upload", e);
+      throw calls.errors().map("signing a request", e);
     }
   }
 

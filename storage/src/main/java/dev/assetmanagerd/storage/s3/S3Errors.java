@@ -90,6 +90,14 @@ final class S3Errors {
             && answer.statusCode() != HttpURLConnection.HTTP_NOT_IMPLEMENTED);
   }
 
+  /** The answer to a HEAD request has no body, and so no code. */
+  static boolean isSlowDown(Throwable failure) {
+    return failure instanceof AwsServiceException answer
+        && (answer.statusCode() == HTTP_TOO_MANY_REQUESTS
+            || (answer.statusCode() == HttpURLConnection.HTTP_UNAVAILABLE
+                && (code(answer).isEmpty() || code(answer).startsWith("SlowDown"))));
+  }
+
   static String code(AwsServiceException answer) {
     AwsErrorDetails details = answer.awsErrorDetails();
     String code = details == null ? null : details.errorCode();

@@ -130,7 +130,7 @@ final class S3Upload {
     return failure.getCause() instanceof IOException && objects.headInBucket(key).isPresent();
   }
 
-  private void putInOne(String key, Source source, boolean ifAbsent) throws IOException {
+  void putInOne(String key, Source source, boolean ifAbsent) throws IOException {
     PutObjectRequest.Builder request =
         PutObjectRequest.builder()
             .bucket(calls.options().bucket())

@@ -43,6 +43,7 @@ public final class ChangeFollower implements AutoCloseable {
       WatchAssetsRequest.newBuilder()
           .addKinds(Change.Kind.KIND_ASSET)
           .addKinds(Change.Kind.KIND_CHANNEL)
+          .setBriefSnapshots(true)
           .build();
 
   /** Told of what the stream has brought. Must not block for long. */
@@ -67,6 +68,14 @@ public final class ChangeFollower implements AutoCloseable {
   private final AtomicBoolean describeAll = new AtomicBoolean();
   private Deadline nextPurgeCheck = Deadlines.after(PURGE_CHECK);
   private int failures;
+
+  /**
+   * Where the last watch has ended, if it has ended as planned. Nodes end each after a few minutes.
+   */
+  private String position = "";
+
+  /** What the listener knows of. */
+  private List<Object> told = List.of();
 
   public ChangeFollower(
       Cluster cluster,
@@ -131,23 +140,29 @@ public final class ChangeFollower implements AutoCloseable {
         },
         new Metadata());
     try {
-      call.sendMessage(WATCH);
+      String after = position;
+      position = "";
+      call.sendMessage(WATCH.toBuilder().setAfter(after).build());
       call.halfClose();
       call.request(1);
-      follow(node, queue, call);
+      follow(node, queue, call, !after.isEmpty());
     } finally {
       call.cancel("the agent watches elsewhere", null);
     }
   }
 
-  private void follow(String node, BlockingQueue<Object> queue, ClientCall<?, ?> call)
+  private void follow(
+      String node, BlockingQueue<Object> queue, ClientCall<?, ?> call, boolean resumed)
       throws InterruptedException {
     boolean begun = false;
+    String reached = "";
     Deadline silent = Deadlines.after(SILENCE_MAX);
     while (stopping.getCount() > 0 && cluster.nodes().home().equals(node)) {
       Object event = queue.poll(Deadlines.left(silent).toNanos(), TimeUnit.NANOSECONDS);
       if (event == null || event instanceof Status) {
-        if (!(event instanceof Status status && status.isOk())) {
+        if (event instanceof Status status && status.isOk()) {
+          position = reached;
+        } else if (begun || !resumed || event == null) {
           cluster.nodes().avoid(node);
         }
         return;
@@ -158,7 +173,8 @@ public final class ChangeFollower implements AutoCloseable {
         response.getChangesList().forEach(catalog::apply);
         response.getChangesList().forEach(recent::apply);
         // Only now, so that no change falls between the description and the stream.
-        refresh(begun ? catalog.staleIds() : catalog.beginWatch());
+        refresh(
+            begun ? catalog.staleIds() : resumed ? catalog.resumeWatch() : catalog.beginWatch());
         if (begun) {
           newest.apply(response.getChangesList(), cluster);
         } else {
@@ -168,8 +184,13 @@ public final class ChangeFollower implements AutoCloseable {
           nextPurgeCheck = Deadlines.after(PURGE_CHECK);
           refresh(catalog.deletedIds());
         }
-        listener.changed();
+        List<Object> now = List.of(catalog.version(), newest.labelled());
+        if (!begun || !now.equals(told)) {
+          told = now;
+          listener.changed();
+        }
         catalog.upToDate();
+        reached = response.getPosition();
         begun = true;
         failures = 0;
         silent = Deadlines.after(SILENCE_MAX);

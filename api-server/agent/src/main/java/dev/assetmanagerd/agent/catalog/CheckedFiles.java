@@ -23,7 +23,10 @@ public final class CheckedFiles {
 
   /** Returns the bytes of the message, or throws if the file is damaged. */
   public static byte[] read(Path file) throws IOException {
-    byte[] bytes = Files.readAllBytes(file);
+    return decode(Files.readAllBytes(file), file);
+  }
+
+  static byte[] decode(byte[] bytes, Path file) throws IOException {
     byte[] body = Arrays.copyOfRange(bytes, Math.min(HASH_BYTES, bytes.length), bytes.length);
     if (!Arrays.equals(bytes, withHash(body))) {
       throw new IOException(file + " is damaged: its checksum is wrong");

@@ -8,12 +8,14 @@ import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.ListAssetsRequest;
 import dev.assetmanagerd.host.prepare.CopiesAhead;
+import dev.assetmanagerd.manifest.SetContent;
 import dev.assetmanagerd.model.AssetQuery;
 import dev.assetmanagerd.watch.v1.Change;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 
 /** The cluster's newest assets, whether this host has them or not. Thread-safe. */
 public final class NewestAssets {
@@ -23,15 +25,21 @@ public final class NewestAssets {
 
   private static final int MAX_BYTES = 1 << 20;
 
-  private final Map<String, Asset> seen =
-      CacheBuilder.newBuilder()
-          .concurrencyLevel(1)
-          .maximumWeight(MAX_BYTES)
-          .<String, Asset>weigher((id, asset) -> asset.getSerializedSize())
-          .build()
-          .asMap();
+  private final Map<String, Asset> images = boundedMap();
+
+  /** Each pause in the fleet adds one, which must not displace an image. */
+  private final Map<String, Asset> sets = boundedMap();
 
   private volatile List<Asset> labelled = List.of();
+
+  private static Map<String, Asset> boundedMap() {
+    return CacheBuilder.newBuilder()
+        .concurrencyLevel(1)
+        .maximumWeight(MAX_BYTES)
+        .<String, Asset>weigher((id, asset) -> asset.getSerializedSize())
+        .build()
+        .asMap();
+  }
 
   /** Call this when a watch begins, because changes may have been missed. Blocks. */
   void reload(Cluster cluster) {
@@ -39,7 +47,10 @@ public final class NewestAssets {
         new ArrayList<>(
             list(cluster, ListAssetsRequest.newBuilder().setType(AssetType.ASSET_TYPE_KERNEL)));
     newest.addAll(list(cluster, ListAssetsRequest.newBuilder()));
-    seen.clear();
+    newest.addAll(
+        list(cluster, ListAssetsRequest.newBuilder().setType(AssetType.ASSET_TYPE_ROOTFS)));
+    images.clear();
+    sets.clear();
     newest.forEach(this::add);
     reloadLabelled(cluster);
   }
@@ -60,7 +71,8 @@ public final class NewestAssets {
     boolean labelsChanged = false;
     for (Change change : changes) {
       if (change.getKind() == Change.Kind.KIND_ASSET) {
-        seen.remove(change.getId());
+        images.remove(change.getId());
+        sets.remove(change.getId());
         if (change.getAction() != Change.Action.ACTION_REMOVED) {
           add(change.getAsset());
         }
@@ -75,14 +87,15 @@ public final class NewestAssets {
   }
 
   private void add(Asset asset) {
-    if (asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE) {
-      seen.put(asset.getId(), asset);
+    if (asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE
+        && asset.getType() != AssetType.ASSET_TYPE_SNAPSHOT_FILE) {
+      (SetContent.isSet(asset) ? sets : images).put(asset.getId(), asset);
     }
   }
 
   /** Whether the cluster would answer a query with a newer asset than this one. */
   public boolean hasNewerMatch(AssetQuery query, Asset than) {
-    return seen.values().stream()
+    return Stream.concat(images.values().stream(), sets.values().stream())
         .anyMatch(asset -> ORDER.compare(asset, than) < 0 && query.matches(asset));
   }
 

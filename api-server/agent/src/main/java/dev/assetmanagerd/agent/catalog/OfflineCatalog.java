@@ -1,13 +1,16 @@
 package dev.assetmanagerd.agent.catalog;
 
+import com.google.common.collect.Collections2;
 import com.google.common.collect.Maps;
 import dev.assetmanagerd.agent.v1.AgentState;
 import dev.assetmanagerd.agent.v1.DescribeAssetsRequest;
 import dev.assetmanagerd.agent.v1.DescribeAssetsResponse;
 import dev.assetmanagerd.agent.v1.KnownAsset;
+import dev.assetmanagerd.agent.v1.SnapshotRecords;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.channel.v1.Channel;
+import dev.assetmanagerd.host.prepare.CopiesAhead;
 import dev.assetmanagerd.manifest.SetContent;
 import dev.assetmanagerd.model.AssetQuery;
 import dev.assetmanagerd.model.ChannelRules;
@@ -16,6 +19,7 @@ import io.grpc.StatusRuntimeException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -27,7 +31,10 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What an agent knows of the cluster: all channels, and the assets whose bytes it has or fetches.
@@ -40,7 +47,17 @@ public final class OfflineCatalog {
   /** The answer to a report may be from before the last lease. */
   private static final Duration LEASE_LAG = Duration.ofSeconds(3);
 
-  private final Map<String, KnownAsset> assets = new TreeMap<>();
+  /** Keeps the agent's memory bounded. A snapshot is about four assets. */
+  private static final int MAX_SNAPSHOT_ASSETS = 40_000;
+
+  private final KnownAssets assets = new KnownAssets();
+
+  /** The ids of the snapshots whose last change is not saved yet. */
+  private final Set<String> unsaved = new HashSet<>();
+
+  /** The snapshots that have come, gone or been used since the last report, by checksum. */
+  private final Map<String, Asset> unreported = new HashMap<>();
+
   private final Map<String, Long> usedNanos = new HashMap<>();
   private final Set<String> stale = new HashSet<>();
   private final Map<String, Channel> channels = new TreeMap<>();
@@ -57,7 +74,8 @@ public final class OfflineCatalog {
   private final RecentChanges changes = new RecentChanges();
   private long version;
   private OptionalLong contactNanos;
-  private volatile Runnable learned = () -> {};
+  private volatile Runnable learnedImage = () -> {};
+  private volatile Runnable learnedSnapshot = () -> {};
 
   /**
    * @param age how long ago the state was up to date; empty if that is unknown
@@ -68,6 +86,7 @@ public final class OfflineCatalog {
     state.getMissingList().forEach(known -> missing.put(key(known), known));
     state.getLeasedAssetIdsList().forEach(id -> leasedNanos.put(id, System.nanoTime()));
     this.members = state.getMembersList();
+    unreported.clear();
     this.contactNanos =
         age.map(time -> OptionalLong.of(System.nanoTime() - time.toNanos()))
             .orElse(OptionalLong.empty());
@@ -78,17 +97,49 @@ public final class OfflineCatalog {
   }
 
   private void put(KnownAsset known) {
-    KnownAsset replaced = assets.put(known.getAsset().getId(), known);
-    if (replaced != null) {
+    KnownAsset replaced = assets.put(known);
+    if (replaced != null && !key(replaced).equals(key(known))) {
+      changed(replaced);
       missing.put(key(replaced), replaced);
+      version++;
     }
-    missing.remove(key(known));
+    version += missing.remove(key(known)) == null ? 0 : 1;
+    changed(known);
     usedNanos.putIfAbsent(known.getAsset().getId(), System.nanoTime());
   }
 
-  /** The listener runs when a call has brought something new. It must not block. */
-  public void onLearned(Runnable listener) {
-    learned = listener;
+  /** Notes that an asset has come, gone, or become stale. */
+  private void changed(KnownAsset known) {
+    Asset asset = known.getAsset();
+    if (KnownAssets.isSnapshot(known)) {
+      unsaved.add(asset.getId());
+      unreported.put(asset.getChecksum(), asset);
+    }
+    version += !KnownAssets.isSnapshot(known) || isWanted(asset) ? 1 : 0;
+  }
+
+  /** Whether the host's plan may name an asset. */
+  private boolean isWanted(Asset asset) {
+    String id = asset.getId();
+    return leasedNanos.containsKey(id)
+        || asset.getLabelsMap().entrySet().containsAll(CopiesAhead.LABEL.entrySet())
+        || channels.values().stream()
+            .anyMatch(
+                channel ->
+                    channel.getCurrent().getAssetId().equals(id)
+                        || channel.getWarming().getAssetId().equals(id));
+  }
+
+  private void markStale(String id) {
+    if (stale.add(id)) {
+      Optional.ofNullable(assets.get(id)).ifPresent(this::changed);
+    }
+  }
+
+  /** The listeners run when a call has brought something new. They must not block. */
+  public void onLearned(Runnable image, Runnable snapshot) {
+    learnedImage = image;
+    learnedSnapshot = snapshot;
   }
 
   /** Read this before a call whose answer goes to {@link #learn}. */
@@ -99,20 +150,26 @@ public final class OfflineCatalog {
   /** Takes over the assets that the cluster has returned for ids and channels. */
   void learn(List<String> references, List<KnownAsset> found, long changesBefore) {
     boolean news = false;
+    boolean ofImages;
     synchronized (this) {
+      long before = version;
       for (int i = 0; i < found.size(); i++) {
         news |= learn(references.get(i), withoutCounters(found.get(i)), changesBefore);
       }
-      version += news ? 1 : 0;
+      ofImages = version != before;
     }
     if (news) {
-      learned.run();
+      (ofImages ? learnedImage : learnedSnapshot).run();
     }
   }
 
   private boolean learn(String reference, KnownAsset known, long changesBefore) {
     String id = known.getAsset().getId();
     usedNanos.put(id, System.nanoTime());
+    if (KnownAssets.isSnapshot(known)) {
+      unreported.put(
+          known.getAsset().getChecksum(), known.getAsset()); // its files may be fetched now
+    }
     boolean news = !known.equals(assets.get(id));
     if (news) {
       put(known);
@@ -123,6 +180,7 @@ public final class OfflineCatalog {
     }
     if (ChannelRules.isName(reference) && !target(reference).equals(id)) {
       channels.remove(reference);
+      version++;
       channelsStale = true;
       return true;
     }
@@ -159,14 +217,13 @@ public final class OfflineCatalog {
       version++;
     } else {
       changes.add(change);
-      if ((assets.containsKey(change.getId()) || !missingWith(change.getId()).isEmpty())
+      String id = change.getId();
+      if ((assets.get(id) != null || !missingWith(id).isEmpty())
           && !isKnown(change)
-          && stale.add(change.getId())) {
+          && !stale.contains(id)) {
+        markStale(id);
         // The signatures of a member decide about its sets, too.
-        stale.addAll(
-            Maps.filterValues(assets, known -> known.getMembersMap().containsValue(change.getId()))
-                .keySet());
-        version++;
+        assets.setsWith(id).forEach(this::markStale);
       }
     }
   }
@@ -175,8 +232,20 @@ public final class OfflineCatalog {
   synchronized List<String> beginWatch() {
     changes.addUnknown();
     channelsStale = true;
-    return Stream.concat(assets.values().stream(), missing.values().stream())
+    return Stream.concat(assets.all(), missing.values().stream())
         .map(known -> known.getAsset().getId())
+        .distinct()
+        .toList();
+  }
+
+  /**
+   * Call this when a watch goes on where the last has ended. Images are few, so they are checked
+   * anyway.
+   */
+  synchronized List<String> resumeWatch() {
+    channelsStale = true;
+    return Stream.concat(
+            assets.images().stream().map(known -> known.getAsset().getId()), stale.stream())
         .distinct()
         .toList();
   }
@@ -238,42 +307,60 @@ public final class OfflineCatalog {
   /** Takes over a description of assets. Returns the checksums of the bytes that were purged. */
   synchronized List<String> described(
       DescribeAssetsRequest request, DescribeAssetsResponse response) {
-    AgentState before = state();
+
     Map<String, KnownAsset> found =
         Maps.uniqueIndex(response.getAssetsList(), known -> known.getAsset().getId());
     List<String> purged = new ArrayList<>();
     lineage = response.getLineage();
     for (String id : request.getAssetIdsList()) {
-      stale.remove(id);
-      Optional.ofNullable(assets.remove(id)).ifPresent(old -> missing.put(key(old), old));
-      KnownAsset now = found.get(id);
-      for (KnownAsset old : missingWith(id)) {
-        String checksum = old.getAsset().getChecksum();
-        if (now != null && isSameBlob(old.getAsset(), now.getAsset())) {
-          put(
-              withoutCounters(
-                  old.hasMetadata()
-                      ? now.toBuilder().setMetadata(old.getMetadata()).build()
-                      : now));
-        } else if (now != null && key(now).equals(key(old))) {
-          missing.remove(key(old)); // the next prepare finds the bytes, and gets their metadata
-        } else if (isOfThisCluster(old) && !response.getDeletedChecksumsList().contains(checksum)) {
-          missing.remove(key(old));
-          purged.add(checksum);
-        }
-      }
+      purged.addAll(described(id, found.get(id), response.getDeletedChecksumsList()));
     }
-    usedNanos.keySet().retainAll(assets.keySet());
     if (request.getWithChannels()) {
+      version += List.copyOf(channels.values()).equals(response.getChannelsList()) ? 0 : 1;
       channels.clear();
       response.getChannelsList().forEach(channel -> channels.put(channel.getName(), channel));
       channelsStale = false;
     }
-    version += state().equals(before) ? 0 : 1;
     purged.removeIf(
         checksum ->
             hasContent(checksum)
                 || missing.keySet().stream().anyMatch(key -> key.endsWith(checksum)));
+    return purged;
+  }
+
+  private List<String> described(String id, @Nullable KnownAsset now, List<String> deleted) {
+    boolean wasStale = stale.remove(id);
+    List<KnownAsset> missingBefore = missingWith(id);
+    KnownAsset before = assets.remove(id);
+    if (before != null) {
+      missing.put(key(before), before);
+    }
+    List<String> purged = new ArrayList<>();
+    for (KnownAsset old : missingWith(id)) {
+      String checksum = old.getAsset().getChecksum();
+      if (now != null && isSameBlob(old.getAsset(), now.getAsset())) {
+        missing.remove(key(old));
+        assets.put(
+            withoutCounters(
+                old.hasMetadata() ? now.toBuilder().setMetadata(old.getMetadata()).build() : now));
+      } else if (now != null && key(now).equals(key(old))) {
+        missing.remove(key(old)); // the next prepare finds the bytes, and gets their metadata
+      } else if (isOfThisCluster(old)
+          && (KnownAssets.isSnapshot(old) || !deleted.contains(checksum))) {
+        // Each pause replaces a snapshot, and hardly any comes back.
+        missing.remove(key(old));
+        purged.add(checksum);
+      }
+    }
+    KnownAsset after = assets.get(id);
+    if (wasStale || !Objects.equals(before, after)) {
+      Stream.of(before, after).filter(Objects::nonNull).forEach(this::changed);
+    }
+    usedNanos.compute(
+        id,
+        (same, used) ->
+            after == null ? null : Objects.requireNonNullElseGet(used, System::nanoTime));
+    version += missingBefore.equals(missingWith(id)) ? 0 : 1;
     return purged;
   }
 
@@ -284,22 +371,58 @@ public final class OfflineCatalog {
   }
 
   /** Forgets the assets that were not used for a time, and whose bytes are not here. */
-  public synchronized void forgetAbsent(Duration unused, Predicate<Asset> isHere) {
-    version += missing.values().removeIf(known -> !isHere.test(known.getAsset())) ? 1 : 0;
-    long now = System.nanoTime();
-    for (Asset asset : all()) {
-      boolean hasMembers =
-          Objects.requireNonNull(assets.get(asset.getId())).getMembersMap().values().stream()
-              .map(assets::get)
-              .anyMatch(member -> member != null && isHere.test(member.getAsset()));
-      if (!hasMembers
-          && !isHere.test(asset)
-          && now - usedNanos.getOrDefault(asset.getId(), now) > unused.toNanos()) {
-        assets.remove(asset.getId());
-        usedNanos.remove(asset.getId());
-        version++;
+  public void forgetAbsent(Duration unused, Predicate<Asset> isHere) {
+    // Prepares take this object's lock, so the long part runs without it.
+    long begin = System.nanoTime();
+    Set<String> here =
+        known().stream()
+            .map(KnownAsset::getAsset)
+            .filter(isHere)
+            .map(Asset::getId)
+            .collect(Collectors.toSet());
+    synchronized (this) {
+      version += missing.values().removeIf(known -> !isHere.test(known.getAsset())) ? 1 : 0;
+      ToLongFunction<KnownAsset> age =
+          known -> begin - usedNanos.getOrDefault(known.getAsset().getId(), begin);
+      assets
+          .all()
+          .filter(
+              known ->
+                  !here.contains(known.getAsset().getId())
+                      && age.applyAsLong(known) > unused.toNanos()
+                      && !hasMembers(known, here))
+          .toList()
+          .forEach(this::forget);
+      int extra = assets.snapshots().size() - MAX_SNAPSHOT_ASSETS;
+      if (extra > 0) {
+        assets.snapshots().stream()
+            .filter(known -> !isWanted(known.getAsset()))
+            .sorted(Comparator.comparingLong(age).reversed())
+            .limit(extra)
+            .toList()
+            .forEach(this::forget);
       }
     }
+  }
+
+  /** A kernel or a template must not keep the snapshots of all VMs that were ever here. */
+  private boolean hasMembers(KnownAsset set, Set<String> here) {
+    Collection<String> members = set.getMembersMap().values();
+    return !set.getSnapshot().hasVm()
+        ? members.stream().anyMatch(here::contains)
+        : here.containsAll(members)
+            || members.stream()
+                .anyMatch(id -> here.contains(id) && !assets.isShared(id) && isSnapshot(id));
+  }
+
+  private boolean isSnapshot(String id) {
+    return Optional.ofNullable(assets.get(id)).filter(KnownAssets::isSnapshot).isPresent();
+  }
+
+  private void forget(KnownAsset known) {
+    assets.remove(known.getAsset().getId());
+    usedNanos.remove(known.getAsset().getId());
+    changed(known);
   }
 
   /** Records that all changes up to now have arrived. */
@@ -321,9 +444,9 @@ public final class OfflineCatalog {
   }
 
   /** The content of a set, even if that is stale; empty if this program cannot read it. */
-  public synchronized Optional<SetContent> set(String id) {
+  public Optional<SetContent> set(String id) {
     try {
-      return Optional.ofNullable(assets.get(id))
+      return lastKnown(id)
           .filter(known -> SetContent.isSet(known.getAsset()))
           .map(
               known -> SetContent.of(known.getAsset(), known.getMetadata(), known.getMembersMap()));
@@ -332,9 +455,14 @@ public final class OfflineCatalog {
     }
   }
 
+  /** The asset of an id, even if it is stale. */
+  public synchronized Optional<KnownAsset> lastKnown(String id) {
+    return Optional.ofNullable(assets.get(id));
+  }
+
   /** Empty if it is not known. It stays true for the bytes of a stale asset. */
   public synchronized String sparseDigest(Asset asset) {
-    KnownAsset known = assets.getOrDefault(asset.getId(), KnownAsset.getDefaultInstance());
+    KnownAsset known = lastKnown(asset.getId()).orElse(KnownAsset.getDefaultInstance());
     return known.getAsset().getChecksum().equals(asset.getChecksum())
         ? known.getSparseDigest()
         : "";
@@ -346,7 +474,9 @@ public final class OfflineCatalog {
 
   /** The available assets that match and are not stale, the newest first, as the cluster sorts. */
   synchronized List<Asset> list(AssetQuery query) {
-    return all().stream()
+    return assets
+        .all()
+        .map(KnownAsset::getAsset)
         .filter(
             asset ->
                 !stale.contains(asset.getId())
@@ -357,13 +487,41 @@ public final class OfflineCatalog {
   }
 
   /** All assets, stale ones too. */
-  public synchronized List<Asset> all() {
-    return assets.values().stream().map(KnownAsset::getAsset).toList();
+  public synchronized List<KnownAsset> known() {
+    return assets.all().toList();
+  }
+
+  public synchronized List<Asset> images() {
+    return assets.images().stream().map(KnownAsset::getAsset).toList();
+  }
+
+  /** With their files. */
+  public synchronized List<KnownAsset> snapshots() {
+    return List.copyOf(assets.snapshots());
+  }
+
+  /** Returns the snapshots that have come, gone or been used since the last call. */
+  public synchronized List<Asset> takeUnreported() {
+    List<Asset> taken = List.copyOf(unreported.values());
+    unreported.clear();
+    return taken;
+  }
+
+  public synchronized boolean hasUnreported() {
+    return !unreported.isEmpty();
+  }
+
+  /** The assets whose bytes the store has lost. */
+  synchronized List<Asset> lost() {
+    return assets.lost();
   }
 
   public synchronized boolean hasContent(String checksum) {
-    return assets.values().stream()
-        .anyMatch(known -> known.getAsset().getChecksum().equals(checksum));
+    return assets.hasContent(checksum);
+  }
+
+  public synchronized List<String> members() {
+    return members;
   }
 
   public synchronized List<Channel> channels() {
@@ -375,16 +533,29 @@ public final class OfflineCatalog {
     members = List.copyOf(addresses);
   }
 
-  /** Changes whenever {@link #state} does. */
+  /** Changes whenever {@link #state} does, or a snapshot that the host should hold. */
   public synchronized long version() {
     return version;
   }
 
-  /** What is worth saving. */
-  public synchronized AgentState state() {
+  /** Returns what to save of the snapshots: all, or the changes since the last call. */
+  synchronized SnapshotRecords.Builder takeSnapshots(boolean all) {
+    SnapshotRecords.Builder records =
+        SnapshotRecords.newBuilder().addAllIds(all ? List.of() : unsaved);
+    (all ? assets.snapshots().stream() : unsaved.stream().flatMap(id -> lastKnown(id).stream()))
+        .filter(known -> KnownAssets.isSnapshot(known) && !stale.contains(known.getAsset().getId()))
+        .forEach(records::addAssets);
+    unsaved.clear();
+    return records;
+  }
+
+  /** What is worth saving, except for the snapshots. */
+  synchronized AgentState state() {
     return AgentState.newBuilder()
         .addAllMembers(members)
-        .addAllAssets(Maps.filterKeys(assets, id -> !stale.contains(id)).values())
+        .addAllAssets(
+            Collections2.filter(
+                assets.images(), known -> !stale.contains(known.getAsset().getId())))
         .addAllChannels(channels.values())
         .addAllMissing(missing.values())
         .addAllLeasedAssetIds(leasedNanos.keySet())

@@ -2,14 +2,18 @@ package dev.assetmanagerd.agent.catalog;
 
 import dev.assetmanagerd.agent.v1.AgentState;
 import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.call.Deadlines;
+import io.grpc.Deadline;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
+import java.security.SecureRandom;
 import java.time.Clock;
 import java.time.DateTimeException;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -18,7 +22,8 @@ import org.slf4j.LoggerFactory;
 /**
  * The file with an agent's {@link OfflineCatalog}: a SHA-256, then an {@link AgentState}. Its time
  * of modification is the moment when the catalog was last up to date. Wall clocks jump, so the file
- * "contact" has the same moment by the time since the boot. For one thread at a time.
+ * "contact" has the same moment by the time since the boot. The snapshots are in a {@link
+ * SnapshotLog}. For one thread at a time.
  */
 public final class StateFile {
   private static final Logger log = LoggerFactory.getLogger(StateFile.class);
@@ -26,15 +31,22 @@ public final class StateFile {
   private static final Path BOOT_ID = Path.of("/proc/sys/kernel/random/boot_id");
   private static final Path UPTIME = Path.of("/proc/uptime");
 
+  /** Each pause in the fleet brings a change, and most are of no concern here. */
+  private static final Duration TOUCH_INTERVAL = Duration.ofMillis(500);
+
   private final Path file;
+  private final SnapshotLog snapshots;
   private final String clusterId;
   private final Clock clock;
   private long savedVersion = -1;
+  private long logName = new SecureRandom().nextLong() | 1;
+  private Deadline nextTouch = Deadlines.after(Duration.ZERO);
   private volatile @Nullable String problem;
   private volatile boolean clockSetBack;
 
   public StateFile(Path directory, String clusterId, Clock clock) {
     this.file = directory.resolve("state");
+    this.snapshots = new SnapshotLog(directory.resolve("state.snapshots"));
     this.clusterId = clusterId;
     this.clock = clock;
   }
@@ -54,7 +66,18 @@ public final class StateFile {
           "%s belongs to the cluster \"%s\", and CLUSTER_ID is \"%s\""
               .formatted(file, state.getClusterId(), clusterId));
     }
-    return Optional.of(state);
+    try {
+      return Optional.of(
+          state.toBuilder()
+              .addAllAssets(
+                  state.getSnapshotLog() == 0 ? List.of() : snapshots.read(state.getSnapshotLog()))
+              .build());
+    } catch (IOException e) {
+      log.warn(
+          "this host resumes no stored snapshot without the cluster, until it has used it again: {}",
+          e.toString());
+      return Optional.of(state);
+    }
   }
 
   /**
@@ -65,6 +88,7 @@ public final class StateFile {
       Files.deleteIfExists(DurableFiles.temporaryOf(file));
       Optional<AgentState> state = read();
       if (state.isPresent()) {
+        logName = state.get().getSnapshotLog() == 0 ? logName : state.get().getSnapshotLog();
         FileTime time = Files.getLastModifiedTime(file);
         Duration age =
             ageSinceBoot(time).orElse(Duration.between(time.toInstant(), clock.instant()));
@@ -131,11 +155,20 @@ public final class StateFile {
       return;
     }
     try {
+      snapshots.save(catalog, logName);
+      if (version == savedVersion && problem == null && !nextTouch.isExpired()) {
+        return;
+      }
+      nextTouch = Deadlines.after(TOUCH_INTERVAL);
       if (version == savedVersion && Files.exists(file)) {
         Files.setLastModifiedTime(file, time.get());
       } else {
         byte[] bytes =
-            CheckedFiles.encode(catalog.state().toBuilder().setClusterId(clusterId).build());
+            CheckedFiles.encode(
+                catalog.state().toBuilder()
+                    .setClusterId(clusterId)
+                    .setSnapshotLog(logName)
+                    .build());
         DurableFiles.replace(
             file,
             temporary -> Files.setLastModifiedTime(Files.write(temporary, bytes), time.get()));

@@ -93,7 +93,7 @@ public final class StoreHealer {
 
   /** Heals the lost assets that the catalog knows of. Blocks; for one thread. */
   public void healKnown() {
-    List<Asset> lost = catalog.all().stream().filter(StoreHealer::isLost).toList();
+    List<Asset> lost = catalog.lost();
     Set<String> ids = lost.stream().map(Asset::getId).collect(Collectors.toSet());
     retries.keySet().retainAll(ids);
     for (Asset asset : lost) {

@@ -16,7 +16,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ScheduledExecutorService;
 
 /** Makes calls to the cluster, with failover. Thread-safe. */
-public record Cluster(Nodes nodes, ScheduledExecutorService timer) {
+public record Cluster(Nodes nodes, ScheduledExecutorService timer, Bucket bucket) {
   /** Makes a call for the current caller. Cancelling the future cancels it. */
   public <Q, S> CompletableFuture<Nodes.Reply<S>> call(
       MethodDescriptor<Q, S> method, Q request, Metadata headers) {

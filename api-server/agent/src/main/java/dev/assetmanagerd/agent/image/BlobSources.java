@@ -20,6 +20,7 @@ import dev.assetmanagerd.cluster.peer.SentTracer;
 import dev.assetmanagerd.host.blob.PeerBlobStream;
 import dev.assetmanagerd.node.v1.ReadCachedBlobChunk;
 import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
+import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.BlobPart;
 import dev.assetmanagerd.storage.cache.BlobSource;
 import dev.assetmanagerd.storage.cache.CacheCounters;
@@ -34,13 +35,17 @@ import java.io.IOException;
 import java.nio.channels.ClosedByInterruptException;
 import java.nio.file.NoSuchFileException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** Where an agent gets bytes: from other agents, and else from a node. Thread-safe. */
+/**
+ * Where an agent gets bytes: from the bucket or from other agents, and else from a node.
+ * Thread-safe.
+ */
 public final class BlobSources implements AutoCloseable {
   private static final Duration STREAM_TIMEOUT = Duration.ofSeconds(60);
   private static final Duration ANSWER_TIMEOUT = Duration.ofSeconds(3);
@@ -107,10 +112,17 @@ public final class BlobSources implements AutoCloseable {
    * @param urgent whether a VM waits for the bytes
    */
   public List<BlobSource> of(Asset asset, BooleanSupplier urgent) {
-    BlobSource node = new SwarmSource("node", this, asset, urgent, List::of);
-    return askPeers
-        ? List.of(new SwarmSource("swarm", this, asset, urgent, () -> peersOf(asset)), node)
-        : List.of(node);
+    List<BlobSource> sources = new ArrayList<>();
+    if (cluster.bucket().isUsable()
+        && Sha256.isUniqueLocation(asset.getLocation())
+        && cluster.nodes().outage().isEmpty()) {
+      sources.add(new BucketSource(cluster, asset));
+    }
+    if (askPeers) {
+      sources.add(new SwarmSource("swarm", this, asset, urgent, () -> peersOf(asset)));
+    }
+    sources.add(new SwarmSource("node", this, asset, urgent, List::of));
+    return sources;
   }
 
   private List<String> peersOf(Asset asset) {

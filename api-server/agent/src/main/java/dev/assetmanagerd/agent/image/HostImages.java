@@ -1,6 +1,6 @@
 package dev.assetmanagerd.agent.image;
 
-import com.google.common.collect.Maps;
+import com.google.common.collect.Comparators;
 import dev.assetmanagerd.agent.catalog.ChangeFollower;
 import dev.assetmanagerd.agent.catalog.ClusterAssets;
 import dev.assetmanagerd.agent.catalog.NewestAssets;
@@ -11,6 +11,7 @@ import dev.assetmanagerd.agent.image.HostPlan.Want;
 import dev.assetmanagerd.agent.settings.AgentSettings;
 import dev.assetmanagerd.agent.v1.KnownAsset;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.base.Backoff;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.ApiErrors;
@@ -35,7 +36,6 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -44,6 +44,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BiConsumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -66,6 +67,9 @@ public final class HostImages
 
   /** An asset without bytes is kept this long, because its fetch may be about to begin. */
   private static final Duration ABSENT_KEPT = Duration.ofMinutes(10);
+
+  /** A look at all cached files waits this long for each, so its share of the CPU is fixed. */
+  private static final Duration TIDY_PAUSE_PER_FILE = Duration.ofMillis(3);
 
   /** The plan for one version of the catalog and of the labelled assets. */
   private record Plan(
@@ -97,6 +101,11 @@ public final class HostImages
   private final Map<String, Long> dataBytes = new HashMap<>();
 
   private volatile Plan plan = new Plan(-1, List.of(), List.of(), Map.of());
+  private Deadline nextTidy = Deadlines.after(Duration.ZERO);
+
+  /** The worth of the known files that the plan does not name, as of the last look at all files. */
+  private volatile Map<String, Worth> ranks = Map.of();
+
   private volatile List<String> withoutRoom = List.of();
   private volatile long missing;
 
@@ -150,6 +159,15 @@ public final class HostImages
     return withoutRoom;
   }
 
+  /** The known assets that the cluster wants on this host. */
+  List<Asset> kept() {
+    return plan().wants().stream()
+        .filter(want -> want.worth() != Worth.LEASED)
+        .flatMap(want -> catalog.lastKnown(want.assetId()).stream())
+        .map(KnownAsset::getAsset)
+        .toList();
+  }
+
   private Plan plan() {
     Plan last = plan;
     long version = catalog.version();
@@ -157,13 +175,15 @@ public final class HostImages
     if (last.version() == version && last.labelled().equals(labelled)) {
       return last;
     }
-    Map<String, Asset> known = Maps.uniqueIndex(catalog.all(), Asset::getId);
+
     // A lease on an asset that was never prepared here is not that of a VM on this host.
     List<Want> wants =
         HostPlan.wants(
                 settings.hostId(),
                 settings.prefetch().hostLabels(),
-                catalog.leasedIds().stream().filter(known::containsKey).toList(),
+                catalog.leasedIds().stream()
+                    .filter(id -> catalog.lastKnown(id).isPresent())
+                    .toList(),
                 catalog.channels(),
                 labelled.stream()
                     .filter(asset -> SetContent.isSet(asset) || copies.areMadeOf(asset))
@@ -176,12 +196,10 @@ public final class HostImages
     Map<String, Worth> worths = new HashMap<>();
     wants.forEach(
         want ->
-            Optional.ofNullable(known.get(want.assetId())).stream()
+            catalog.lastKnown(want.assetId()).stream()
+                .map(KnownAsset::getAsset)
                 .flatMap(this::namesInCache)
                 .forEach(name -> worths.putIfAbsent(name, want.worth())));
-    expansions
-        .keySet()
-        .retainAll(known.values().stream().map(Asset::getChecksum).collect(Collectors.toSet()));
     last = new Plan(version, labelled, wants, worths);
     plan = last;
     return last;
@@ -231,7 +249,9 @@ public final class HostImages
   public Worth worthOf(Sha256 digest) {
     return files.isAwaited(digest.hex())
         ? Worth.AWAITED
-        : plan().worthByChecksum().getOrDefault(digest.hex(), Worth.ORDINARY);
+        : plan()
+            .worthByChecksum()
+            .getOrDefault(digest.hex(), ranks.getOrDefault(digest.hex(), Worth.ORDINARY));
   }
 
   @Override
@@ -251,7 +271,10 @@ public final class HostImages
 
   private void reconcile() throws IOException {
     Plan now = plan();
-    tidy(now);
+    if (nextTidy.isExpired()) {
+      tidy(now);
+      nextTidy = Deadlines.after(TIDY_PAUSE_PER_FILE.multipliedBy(cache.filesHeld()));
+    }
     Map<String, Blob> blobs = new HashMap<>();
     now.wants().forEach(want -> blobOf(want).ifPresent(blob -> blobs.put(want.assetId(), blob)));
     List<Want> fitting = HostPlan.fit(now.wants(), blobs, cache.maxBytes());
@@ -291,6 +314,7 @@ public final class HostImages
             now.worthByChecksum().containsKey(asset.getChecksum())
                 || isHereOrComing(asset)
                 || namesInCache(asset).map(Sha256::new).anyMatch(cache::has));
+    expansions.keySet().removeIf(checksum -> !exist(checksum));
     dataBytes.keySet().retainAll(now.worthByChecksum().keySet());
     // A file that is held now goes in a later round.
     purged.removeIf(checksum -> exist(checksum) || !cache.has(new Sha256(checksum)));
@@ -299,9 +323,7 @@ public final class HostImages
         cache.digests().stream()
             .filter(name -> Sha256.isMadeUp(name.hex()) || purged.contains(name.hex()))
             .toList();
-    if (!candidates.isEmpty()) {
-      unused(candidates).forEach(cache::evict);
-    }
+    unused(candidates).forEach(cache::evict);
   }
 
   /** Asks the cluster for what this host does not know of a wanted asset. */
@@ -387,9 +409,35 @@ public final class HostImages
 
   @Override
   public List<Sha256> unused(List<Sha256> digests) {
-    Set<String> known = new HashSet<>(parentsInUse.get());
-    catalog.all().stream().flatMap(this::namesInCache).forEach(known::add);
-    return digests.stream().filter(digest -> !known.contains(digest.hex())).toList();
+    Map<String, Worth> known = rank();
+    ranks = known;
+    return digests.stream().filter(digest -> !known.containsKey(digest.hex())).toList();
+  }
+
+  /**
+   * The snapshots of VMs give way to images and templates, and expanded files give way to packs.
+   */
+  private Map<String, Worth> rank() {
+    Map<String, Worth> worths = new HashMap<>();
+    BiConsumer<String, Worth> atLeast =
+        (name, worth) -> worths.merge(name, worth, Comparators::max);
+    parentsInUse
+        .get()
+        .forEach(
+            name -> atLeast.accept(name, Sha256.isMadeUp(name) ? Worth.PAUSED : Worth.ORDINARY));
+    for (KnownAsset known : catalog.known()) {
+      if (known.getSnapshot().hasVm()
+          || known.getAsset().getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE) {
+        namesInCache(known.getAsset())
+            .forEach(
+                name ->
+                    atLeast.accept(name, Sha256.isMadeUp(name) ? Worth.EXPANDED : Worth.PAUSED));
+      } else {
+        Stream.concat(namesInCache(known.getAsset()), known.getMembersMap().keySet().stream())
+            .forEach(name -> atLeast.accept(name, Worth.ORDINARY));
+      }
+    }
+    return worths;
   }
 
   @Override

@@ -62,6 +62,7 @@ public final class Reporter implements AutoCloseable {
   private final Nodes nodes;
   private final OfflineCatalog catalog;
   private final HostImages images;
+  private final SnapshotReports snapshots;
   private final Supplier<Agent.Builder> status;
   private final Consumer<ReportResponse> answers;
   private final String instance = UUID.randomUUID().toString();
@@ -71,6 +72,7 @@ public final class Reporter implements AutoCloseable {
   private final AtomicLong wakes = new AtomicLong();
   private volatile Future<?> waiting = new CompletableFuture<>();
   private volatile Deadline busyUntil = Deadlines.after(ANSWER_TIMEOUT);
+  private volatile boolean idle;
   private volatile @Nullable String refusal;
   private Deadline nextSpread = Deadlines.after(Duration.ZERO);
   private boolean answered;
@@ -79,8 +81,10 @@ public final class Reporter implements AutoCloseable {
       Nodes nodes,
       OfflineCatalog catalog,
       HostImages images,
+      SnapshotReports snapshots,
       Supplier<Agent.Builder> status,
       Consumer<ReportResponse> answers) {
+    this.snapshots = snapshots;
     this.answers = answers;
     this.nodes = nodes;
     this.catalog = catalog;
@@ -98,6 +102,13 @@ public final class Reporter implements AutoCloseable {
     wakes.incrementAndGet();
     busyUntil = Deadlines.after(BUSY_WAIT.multipliedBy(4));
     waiting.cancel(false);
+  }
+
+  /** Sends the next report within half a second. Many pauses then share one report. */
+  public void wakeIfIdle() {
+    if (idle) {
+      waiting.cancel(false);
+    }
   }
 
   /** Why the cluster does not accept this agent; empty if it does, or has not said. */
@@ -143,13 +154,15 @@ public final class Reporter implements AutoCloseable {
             .setAgent(
                 status.get().setInstance(instance).setUptimeMillis(uptime.elapsed().toMillis()))
             .addAllBegunOrderIds(begun);
-    boolean busy = !busyUntil.isExpired();
-    for (Asset asset : Iterables.limit(catalog.all(), HOLDINGS_MAX)) {
-      Host holding = images.prefetcher().holding(asset);
-      request.putHoldings(
-          asset.getChecksum(), holding.toBuilder().clearNodeId().clearLabels().build());
-      busy |= ACTIVE.contains(holding.getState());
+    idle = false;
+    boolean busy = snapshots.addTo(request, node) || !busyUntil.isExpired();
+    for (Asset asset : Iterables.concat(images.kept(), catalog.images())) {
+      if (request.getHoldingsCount() < HOLDINGS_MAX) {
+        put(request, asset, images.prefetcher().holding(asset));
+      }
     }
+    busy |=
+        request.getHoldingsMap().values().stream().map(Host::getState).anyMatch(ACTIVE::contains);
     // Until the first answer names the members, the agent may know only one node.
     Duration wait = !answered ? Duration.ZERO : busy ? BUSY_WAIT : WAIT;
     var call =
@@ -161,10 +174,20 @@ public final class Reporter implements AutoCloseable {
             Deadlines.after(WAIT.plus(ANSWER_TIMEOUT)),
             new SentTracer());
     waiting = call;
-    if (!nodes.home().equals(node) || wakes.get() != wakesBefore) {
+    idle = !busy;
+    if (!nodes.home().equals(node)
+        || wakes.get() != wakesBefore
+        || (idle && catalog.hasUnreported())) {
       call.cancel(false); // it was woken meanwhile
     }
-    take(Cluster.await(call).message());
+    ReportResponse response = Cluster.await(call).message();
+    snapshots.answered(response, node);
+    take(response);
+  }
+
+  static void put(ReportRequest.Builder request, Asset asset, Host holding) {
+    request.putHoldings(
+        asset.getChecksum(), holding.toBuilder().clearNodeId().clearLabels().build());
   }
 
   private void take(ReportResponse response) throws IOException {

@@ -6,6 +6,7 @@ import dev.assetmanagerd.base.Backoff;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.host.blob.PeerBlobStream;
 import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
+import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.BlobPart;
 import dev.assetmanagerd.storage.cache.BlobSource;
 import dev.assetmanagerd.storage.file.SparseChannel;
@@ -111,6 +112,9 @@ final class SwarmSource implements BlobSource {
   /** Asks the parent, or the node if there is none. */
   @Override
   public Optional<ReadableByteChannel> openIndex() throws IOException {
+    if (Sha256.isUniqueLocation(asset.getLocation())) {
+      return Optional.empty(); // a pack has no zeros, and shares no blocks with other files
+    }
     search(false);
     Optional<String> parent =
         peers.stream()

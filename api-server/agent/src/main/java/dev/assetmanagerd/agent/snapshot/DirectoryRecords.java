@@ -22,7 +22,10 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.util.Arrays;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -58,6 +61,12 @@ public final class DirectoryRecords {
   private final Map<String, String> toRevoke = new ConcurrentHashMap<>();
 
   private final AtomicInteger newUsers = new AtomicInteger();
+
+  /**
+   * How each directory looked when it was last found to be there, by its identity. Opening it costs
+   * far more.
+   */
+  private Map<String, Object> lastSeen = Map.of();
 
   public DirectoryRecords(Path root, Placement placement) throws IOException {
     this.root = root;
@@ -300,12 +309,33 @@ public final class DirectoryRecords {
    * users.
    */
   public synchronized void sweep() {
+    Map<String, Object> seen = new HashMap<>();
     for (DirectoryRecord record : List.copyOf(records.values())) {
-      if (isGone(record) && records.remove(record.getIdentity(), record)) {
+      Object look = look(record);
+      if (look.equals(lastSeen.get(record.getIdentity())) || !isGone(record)) {
+        seen.put(record.getIdentity(), look);
+      } else if (records.remove(record.getIdentity(), record)) {
         noteSecrets(record);
         DurableFiles.discard(root.resolve(record.getIdentity()));
       }
     }
+    lastSeen = seen;
+    if (!toRevoke.isEmpty()) {
+      revoke();
+    }
+  }
+
+  private static Object look(DirectoryRecord record) {
+    try {
+      BasicFileAttributes now =
+          Files.readAttributes(Path.of(record.getPath()), BasicFileAttributes.class);
+      return Arrays.asList(now.fileKey(), now.lastModifiedTime());
+    } catch (IOException e) {
+      return e; // equals no other look
+    }
+  }
+
+  private void revoke() {
     ListMultimap<String, SecretBlobs.Reader> readers = ArrayListMultimap.create();
     for (DirectoryRecord record : records.values()) {
       OptionalInt uid = record.hasUid() ? OptionalInt.of(record.getUid()) : OptionalInt.empty();

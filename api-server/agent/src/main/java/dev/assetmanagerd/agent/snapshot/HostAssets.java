@@ -7,6 +7,7 @@ import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.host.prepare.AssetSource;
@@ -52,7 +53,14 @@ public record HostAssets(
 
     @Override
     public LocalBlob hold(String name) throws IOException {
-      return journal.hold(entry, files, name).orElseThrow();
+      if (!files.retain()) {
+        throw ApiErrors.unavailable("the snapshot's upload has just ended; call again");
+      }
+      try {
+        return new PendingFile(journal, entry, files, name).holdForVm();
+      } finally {
+        files.release();
+      }
     }
 
     Found found() {
@@ -79,8 +87,8 @@ public record HostAssets(
   }
 
   private Optional<Pending> pendingAmong(List<String> references) {
-    return journal.pending().stream()
-        .filter(entry -> references.contains(entry.getSet().getId()))
+    return references.stream()
+        .flatMap(id -> journal.pending(id).stream())
         .flatMap(
             entry -> journal.files(entry).map(files -> new Pending(journal, entry, files)).stream())
         .findAny();

@@ -6,15 +6,18 @@ import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.agent.v1.Publication.Checksum;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.host.files.MovableFile;
+import dev.assetmanagerd.packing.Layers;
 import dev.assetmanagerd.storage.cache.LocalBlob;
-import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.place.DiffCopy;
 import dev.assetmanagerd.storage.place.Diffs;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.EnumMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -56,6 +59,134 @@ record PendingFile(SnapshotJournal journal, Publication entry, PendingFiles file
     return files.held(path(Form.PLAIN).toRealPath());
   }
 
+  /** Like {@link #hold}, but the caller may move a newly merged file into its VM's directory. */
+  LocalBlob holdForVm() throws IOException {
+    if (!isDiff() || Files.exists(path(Form.PLAIN))) {
+      return hold();
+    }
+    return new MovableFile(
+        written(),
+        left -> {
+          if (files.retain()) {
+            try {
+              keepAsPlain(left);
+            } finally {
+              files.release();
+            }
+          }
+        });
+  }
+
+  /** Reads all bytes of a file, and returns their CRC. */
+  interface Pass {
+    int read(Layers bytes) throws IOException;
+  }
+
+  private interface Source {
+    Layers open() throws IOException;
+  }
+
+  /** Repeats a pass over the forms of this file, until one has given it the accepted bytes. */
+  void read(Pass pass) throws IOException {
+    if (isInherited()) {
+      try (LocalBlob plain = hold()) {
+        var unused = pass.read(Layers.of(plain.path()));
+        recheck(plain.path());
+      }
+      return;
+    }
+    if (mayHavePlain() && gives(pass, () -> Layers.of(path(Form.PLAIN)), this::hasPlain)) {
+      return;
+    }
+    if (!isDiff() || !hasDiff()) {
+      throw lost((isDiff() ? "its diff" : "its copy") + " is damaged or missing");
+    }
+    try (ParentFile linked = overLinks().orElse(null)) {
+      if (linked != null && gives(pass, linked::layers, this::hasDiffAndLinks)) {
+        return;
+      }
+    }
+    try (LocalBlob parent = fetchParent()) {
+      if (!gives(
+          pass,
+          () -> Layers.of(parent.path()).with(diff()),
+          () -> hasDiff() && hasParentsBytes(parent.path()))) {
+        throw lost("its diff and its parent do not give the accepted bytes");
+      }
+    }
+  }
+
+  /**
+   * @param partsAreIntact decides until the CRC of the whole file is known
+   */
+  private boolean gives(Pass pass, Source source, PendingFiles.Check partsAreIntact)
+      throws IOException {
+    Optional<Integer> whole = files.checksum(name, Form.PLAIN).map(Checksum::getSparseCrc);
+    int crc;
+    try {
+      crc = pass.read(source.open());
+    } catch (IOException e) {
+      if (PendingFiles.holds(
+          whole.isPresent() ? () -> source.open().crc() == whole.get() : partsAreIntact)) {
+        throw e; // the failure was not this file's
+      }
+      return false;
+    }
+    boolean right = whole.isPresent() ? crc == whole.get() : partsAreIntact.run();
+    if (right) {
+      files.expect(name, Form.PLAIN, crc);
+    }
+    return right;
+  }
+
+  /**
+   * Returns this file as the parent of a later one; empty if it is damaged.
+   *
+   * @param checked whether to read its bytes, too
+   */
+  Optional<ParentFile> asParent(boolean checked) throws IOException {
+    if (isInherited()) {
+      return isLinkUntouched()
+          ? Optional.of(ParentFile.of(files.held(path(Form.LINK)), files.checksum(name, Form.LINK)))
+          : Optional.empty();
+    }
+    if (checked ? hasPlain() : mayHavePlain()) {
+      return Optional.of(
+          ParentFile.of(files.held(path(Form.PLAIN)), files.checksum(name, Form.PLAIN)));
+    }
+    return isDiff() && (checked ? hasDiffAndLinks() : hasDiff()) ? overLinks() : Optional.empty();
+  }
+
+  private Optional<ParentFile> overLinks() throws IOException {
+    Map<Form, ParentFile.Link> links = new EnumMap<>(Form.class);
+    if (isLinkUntouched() || Files.exists(path(Form.LINK_PACK))) {
+      linkedForms()
+          .forEach(
+              form ->
+                  links.put(
+                      form,
+                      new ParentFile.Link(files.held(path(form)), files.checksum(name, form))));
+    }
+    return links.isEmpty()
+        ? Optional.empty()
+        : Optional.of(new ParentFile(links, Optional.of(diff())));
+  }
+
+  private List<Form> linkedForms() {
+    return ParentFile.FORMS.stream()
+        .filter(form -> files.checksum(name, form).isPresent() || Files.exists(path(form)))
+        .toList();
+  }
+
+  private boolean hasDiffAndLinks() throws IOException {
+    boolean intact = hasDiff();
+    for (Form form : linkedForms()) {
+      intact =
+          intact && (form == Form.LINK ? hasParentsBytes(path(form)) : files.isIntact(name, form));
+    }
+    return intact;
+  }
+
   /** Checks the result of {@link #hold} again after its use, so that no damage falls between. */
   void recheck(Path held) throws IOException {
     if (!(isInherited() ? hasParentsBytes(held) : hasPlain())) {
@@ -65,10 +196,14 @@ record PendingFile(SnapshotJournal journal, Publication entry, PendingFiles file
 
   /** Whether the copy, or the merged diff, is there and right. */
   boolean hasPlain() throws IOException {
+    return mayHavePlain() && files.isIntact(name, Form.PLAIN);
+  }
+
+  private boolean mayHavePlain() throws IOException {
     // A crash may have come between a merge and the record of its checksum.
     boolean unrecorded =
         files.checksum(name, Form.DIFF).isPresent() && files.checksum(name, Form.PLAIN).isEmpty();
-    return !unrecorded && files.isIntact(name, Form.PLAIN) && hasItsSize(path(Form.PLAIN));
+    return !unrecorded && hasItsSize(path(Form.PLAIN));
   }
 
   private boolean hasItsSize(Path file) throws IOException {
@@ -84,19 +219,9 @@ record PendingFile(SnapshotJournal journal, Publication entry, PendingFiles file
   }
 
   /** Whether the link looks as it did at the pause. Reads no bytes. */
-  boolean isLinkUntouched() throws IOException {
+  private boolean isLinkUntouched() throws IOException {
     return hasItsSize(path(Form.LINK))
         && PendingFiles.modifiedNanos(path(Form.LINK)) == entry.getLinkedNanosOrThrow(name);
-  }
-
-  /** Whether the diff over the link gives the accepted bytes. */
-  boolean isRightOverLink() throws IOException {
-    Optional<Checksum> whole = files.checksum(name, Form.PLAIN);
-    return hasDiff()
-        && isLinkUntouched()
-        && (whole.isPresent()
-            ? whole.get().getSparseCrc() == diff().crcOver(path(Form.LINK))
-            : hasParentsBytes(path(Form.LINK)));
   }
 
   /** The set that describes the linked file. */
@@ -107,8 +232,12 @@ record PendingFile(SnapshotJournal journal, Publication entry, PendingFiles file
   }
 
   private boolean hasParentsBytes(Path file) throws IOException {
+    // The link beneath a diff may be from an earlier snapshot than its parent.
     Optional<Checksum> expected =
-        files.checksum(name, Form.LINK).or(() -> journal.checksum(linkedSet(), name));
+        files
+            .checksum(name, Form.LINK)
+            .filter(any -> isInherited() || file.equals(path(Form.LINK)))
+            .or(() -> journal.checksum(linkedSet(), name));
     return expected.isPresent()
         ? PendingFiles.matches(file, expected.get())
         : !file.equals(path(Form.LINK)) || isLinkUntouched();
@@ -150,17 +279,16 @@ record PendingFile(SnapshotJournal journal, Publication entry, PendingFiles file
       if (hasPlain()) {
         return;
       }
-      if (!hasDiff()) {
-        throw lost("its diff is damaged or missing");
-      }
-      if (!mergeOnto(path(Form.LINK))) {
-        try (LocalBlob parent = fetchParent()) {
-          if (!mergeOnto(parent.path())) {
-            throw lost("its diff and its parent do not give the accepted bytes");
-          }
+      long reserved = path(Form.RESERVE).toFile().length();
+      Files.deleteIfExists(path(Form.PLAIN));
+      Files.deleteIfExists(path(Form.RESERVE));
+      try {
+        keepAsPlain(written());
+      } finally {
+        if (reserved > 0 && Files.notExists(path(Form.PLAIN))) {
+          var unused = files.tryReserve(name, Form.RESERVE, reserved);
         }
       }
-      files.recount();
     }
     try {
       journal.update(entry, unchanged -> {}); // saves the checksum
@@ -169,39 +297,30 @@ record PendingFile(SnapshotJournal journal, Publication entry, PendingFiles file
     }
   }
 
-  /** Returns false if that does not give the accepted bytes. */
-  private boolean mergeOnto(Path parent) throws IOException {
-    if (!hasItsSize(parent)) {
-      return false;
-    }
-    long reserved = path(Form.RESERVE).toFile().length();
-    for (Form form : List.of(Form.PLAIN, Form.MERGING, Form.RESERVE)) {
-      Files.deleteIfExists(path(form));
-    }
+  /** Writes the plain bytes into a new file. */
+  private Path written() throws IOException {
+    Path target = files.room.newFile();
     try {
-      files.room.freeDisk(SparseFiles.dataBytes(parent));
-      int crc = diff().merge(parent, path(Form.MERGING));
-      Optional<Checksum> whole = files.checksum(name, Form.PLAIN);
-      boolean right =
-          whole.isPresent()
-              ? whole.get().getSparseCrc() == crc
-              : hasDiff() && hasParentsBytes(parent);
-      if (right) {
-        files.expect(name, Form.PLAIN, crc);
-        DurableFiles.syncFile(path(Form.MERGING));
-        DurableFiles.move(path(Form.MERGING), path(Form.PLAIN));
-      }
-      return right && hasPlain();
-    } catch (IOException e) {
-      if (hasParentsBytes(parent)) {
-        throw e;
-      }
-      return false;
-    } finally {
-      if (Files.deleteIfExists(path(Form.MERGING))) {
-        var unused = files.tryReserve(name, Form.RESERVE, reserved);
-      }
+      read(
+          bytes -> {
+            files.room.freeDisk(bytes.dataBytes());
+            return bytes.writeTo(target);
+          });
+      return target;
+    } catch (IOException | RuntimeException e) {
+      DurableFiles.discard(target);
+      throw e;
     }
+  }
+
+  private void keepAsPlain(Path merged) throws IOException {
+    try {
+      DurableFiles.syncFile(merged);
+      DurableFiles.move(merged, path(Form.PLAIN));
+    } finally {
+      DurableFiles.discard(merged);
+    }
+    files.recount();
   }
 
   private StatusRuntimeException lost(String why) {

@@ -9,6 +9,7 @@ import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.agent.v1.Publication.Checksum;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.packing.BadPackException;
 import dev.assetmanagerd.storage.cache.CacheRoom;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.file.DiskFailure;
@@ -19,6 +20,7 @@ import dev.assetmanagerd.storage.file.SparseReader;
 import dev.assetmanagerd.storage.place.DiffCopy;
 import dev.assetmanagerd.storage.stream.Digests;
 import dev.assetmanagerd.storage.stream.SparseDigest;
+import java.io.EOFException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -45,7 +47,9 @@ final class PendingFiles {
     DIFF,
     /** The parent's file: an inherited one, or what a diff is merged onto. */
     LINK,
-    MERGING,
+    /** Instead of that link: the parent's pack, and the base of that pack. */
+    LINK_PACK,
+    LINK_BASE,
     /** Keeps space on the disk until the merge begins. A sparse file cannot use it in place. */
     RESERVE,
     /** Keeps the space that the pack is written into. */
@@ -101,7 +105,11 @@ final class PendingFiles {
   }
 
   void expect(String name, Form form, int crc) {
-    expect(name, form, Checksum.newBuilder().setSparseCrc(crc).build());
+    expect(name, form, checksumOf(crc));
+  }
+
+  static Checksum checksumOf(int crc) {
+    return Checksum.newBuilder().setSparseCrc(crc).build();
   }
 
   /** Reads a file. Without a checksum, the file only has to exist. */
@@ -110,19 +118,33 @@ final class PendingFiles {
   }
 
   static boolean matches(Path file, Checksum expected) throws IOException {
+    return holds(
+        () ->
+            switch (expected.getKindCase()) {
+              case SPARSE_CRC -> SparseCrc.of(file) == expected.getSparseCrc();
+              case SPARSE_DIGEST -> SparseDigest.of(file).equals(expected.getSparseDigest());
+              case SHA256 -> {
+                Digests digests = Digests.sha256();
+                SparseReader.copy(file, 0, Long.MAX_VALUE, digests);
+                yield digests.finish().sha256().equals(expected.getSha256());
+              }
+              case KIND_NOT_SET -> Files.exists(file);
+            });
+  }
+
+  interface Check {
+    boolean run() throws IOException;
+  }
+
+  /** Runs a check, which also fails if damage keeps it from reading its files. */
+  static boolean holds(Check check) throws IOException {
     try {
-      return switch (expected.getKindCase()) {
-        case SPARSE_CRC -> SparseCrc.of(file) == expected.getSparseCrc();
-        case SPARSE_DIGEST -> SparseDigest.of(file).equals(expected.getSparseDigest());
-        case SHA256 -> {
-          Digests digests = Digests.sha256();
-          SparseReader.copy(file, 0, Long.MAX_VALUE, digests);
-          yield digests.finish().sha256().equals(expected.getSha256());
-        }
-        case KIND_NOT_SET -> Files.exists(file);
-      };
+      return check.run();
     } catch (IOException e) {
-      if (e instanceof NoSuchFileException || DiskFailure.of(e) == DiskFailure.IO_ERROR) {
+      if (e instanceof NoSuchFileException
+          || e instanceof EOFException
+          || e instanceof BadPackException
+          || DiskFailure.of(e) == DiskFailure.IO_ERROR) {
         return false;
       }
       throw e;
@@ -145,7 +167,7 @@ final class PendingFiles {
 
   /** Flushes what was taken from the VM and its parent. */
   void flush() throws IOException {
-    for (Path file : DurableFiles.list(directory, "*.{plain,diff,link}")) {
+    for (Path file : DurableFiles.list(directory, "*.{plain,diff,link,link_pack,link_base}")) {
       DurableFiles.syncFile(file);
     }
     DurableFiles.syncDirectory(directory);

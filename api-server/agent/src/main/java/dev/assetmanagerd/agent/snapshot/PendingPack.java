@@ -4,6 +4,7 @@ import dev.assetmanagerd.agent.snapshot.PendingFiles.Form;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.packing.BadPackException;
+import dev.assetmanagerd.packing.Layers;
 import dev.assetmanagerd.packing.Packs;
 import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.storage.cache.CacheFullException;
@@ -13,7 +14,9 @@ import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicReference;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -36,31 +39,24 @@ record PendingPack(PendingFile file) {
    * @param base names a member of the parent that the pack may build on
    */
   Pack write(Optional<Pack> base) throws IOException {
-    // A diff is packed without merging it.
-    if (file.isDiff() && file.isLinkUntouched()) {
-      try {
-        Pack pack = write(new Packs.Source(file.diff(), Optional.of(file.path(Form.LINK))), base);
-        if (file.isRightOverLink()) {
-          return pack;
-        }
-      } catch (IOException e) {
-        if (file.isRightOverLink()) {
-          throw e;
-        }
-      }
-    }
-    try (LocalBlob plain = file.hold()) {
-      Pack pack = write(Packs.Source.of(plain.path()), base);
-      file.recheck(plain.path());
-      return pack;
-    }
+    AtomicReference<Pack> pack = new AtomicReference<>();
+    file.read(
+        bytes -> {
+          Packs.Written written = write(bytes, base);
+          pack.set(written.file().getPack());
+          return written.sourceCrc();
+        });
+    Pack last = Objects.requireNonNull(pack.get());
+    return last.getBaseChecksum().isEmpty()
+        ? last
+        : last.toBuilder().setBaseId(base.orElseThrow().getBaseId()).build();
   }
 
-  private Pack write(Packs.Source source, Optional<Pack> base) throws IOException {
+  private Packs.Written write(Layers source, Optional<Pack> base) throws IOException {
     try {
       // The cache sets a damaged base aside, so the second round fetches it.
       for (int round = 0; base.isPresent() && round < 2; round++) {
-        Optional<Pack> pack = writeOnBase(source, base.get());
+        Optional<Packs.Written> pack = writeOnBase(source, base.get());
         if (pack.isPresent()) {
           return pack.get();
         }
@@ -76,22 +72,22 @@ record PendingPack(PendingFile file) {
   }
 
   /** Returns nothing if this host's copy of the base was damaged. */
-  private Optional<Pack> writeOnBase(Packs.Source source, Pack base) throws IOException {
+  private Optional<Packs.Written> writeOnBase(Layers source, Pack base) throws IOException {
     DurableSets sets = file.journal().durableSets();
     Asset member =
         KnownSets.member(file.journal().current(file.entry().getParent()), base.getBaseChecksum());
     try (LocalBlob bytes = sets.holdBase(member, source.dataBytes())) {
       long before = PendingFiles.modifiedNanos(bytes.path());
-      Pack pack =
+      Packs.Written pack =
           writeFile(
               source,
               Optional.of(
                   new Packs.Base(bytes.path(), base.getBaseChecksum(), base.getBasePacked())));
-      if (pack.getBaseChecksum().isEmpty()) {
+      if (pack.file().getPack().getBaseChecksum().isEmpty()) {
         return Optional.of(pack);
       }
       return sets.verify(member) && before == PendingFiles.modifiedNanos(bytes.path())
-          ? Optional.of(pack.toBuilder().setBaseId(base.getBaseId()).build())
+          ? Optional.of(pack)
           : Optional.empty();
     } catch (IOException e) {
       if (sets.verify(member)) {
@@ -101,7 +97,7 @@ record PendingPack(PendingFile file) {
     }
   }
 
-  private Pack writeFile(Packs.Source source, Optional<Packs.Base> base) throws IOException {
+  private Packs.Written writeFile(Layers source, Optional<Packs.Base> base) throws IOException {
     Path packing = file.path(Form.PACKING);
     Files.deleteIfExists(file.path(Form.PACK)); // the cache may have a link to it
     // Most packs are far smaller than their limit, so a try without the space is worth it.
@@ -111,7 +107,7 @@ record PendingPack(PendingFile file) {
                 .tryReserve(file.name(), Form.PACKING, Packs.maxBytes(source.dataBytes()));
     try {
       SparseCrc crc = new SparseCrc();
-      Pack pack = Packs.write(source, base, packing, crc).getPack();
+      Packs.Written pack = Packs.write(source, base, packing, crc);
       file.files().expect(file.name(), Form.PACK, crc.finish());
       DurableFiles.syncFile(packing);
       DurableFiles.move(packing, file.path(Form.PACK));

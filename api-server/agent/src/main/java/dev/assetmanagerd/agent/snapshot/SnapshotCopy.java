@@ -2,7 +2,6 @@ package dev.assetmanagerd.agent.snapshot;
 
 import com.google.common.collect.Iterables;
 import dev.assetmanagerd.agent.snapshot.PendingFiles.Form;
-import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.api.v1.Asset;
@@ -12,19 +11,24 @@ import dev.assetmanagerd.client.CallFailure;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SettingsFile;
 import dev.assetmanagerd.manifest.SnapshotRequests;
+import dev.assetmanagerd.packing.BadPackException;
+import dev.assetmanagerd.packing.Layers;
 import dev.assetmanagerd.packing.Packs;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.SnapshotFile;
+import dev.assetmanagerd.storage.cache.CacheFullException;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.file.SparseFiles;
-import dev.assetmanagerd.storage.place.DiffCopy;
+import dev.assetmanagerd.storage.file.SparseFiles.Data;
 import dev.assetmanagerd.storage.place.Diffs;
 import dev.assetmanagerd.storage.place.VmFile;
 import dev.assetmanagerd.storage.place.VmFiles;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
+import java.io.EOFException;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
@@ -39,8 +43,8 @@ import java.util.Set;
 /**
  * Takes the files of one snapshot from a VM's directory, while the VM is paused. For one thread.
  */
-final class SnapshotCopy {
-  /** How long a paused VM waits for room that fetches or uploads have. */
+final class SnapshotCopy implements AutoCloseable {
+  /** How long a paused VM waits for room, while no upload ends. */
   private static final Duration ROOM_TIMEOUT = Duration.ofSeconds(3);
 
   /** The journal keeps the ranges of a diff in memory. */
@@ -57,6 +61,9 @@ final class SnapshotCopy {
 
   /** For each new file, the most data that it can have. */
   private final Map<String, Long> dataBytes = new HashMap<>();
+
+  /** For each diff, what it is laid over. */
+  private final Map<String, ParentFile> parents = new HashMap<>();
 
   /**
    * @param entry has the request, and gets the content
@@ -81,15 +88,7 @@ final class SnapshotCopy {
     for (SnapshotFile wanted : entry.getRequest().getFilesList()) {
       add(wanted, directory.file(Offer.sourceOf(wanted)));
     }
-    new MomentCheck(history)
-        .run(
-            name -> {
-              try (LocalBlob old = journal.holdIfHere(history.parent, name).orElse(null)) {
-                return old == null
-                    ? Optional.empty()
-                    : Optional.of(SparseFiles.findData(old.path()));
-              }
-            });
+    new MomentCheck(history).run(this::dataOfParent);
     for (SetFile file : history.origin.getVariant().getFilesList()) {
       boolean readOnlyDisk = !file.getShared() && !history.isWritable(file);
       if (!history.isMentioned(file.getName()) && (Manifests.isInherited(file) || readOnlyDisk)) {
@@ -122,6 +121,14 @@ final class SnapshotCopy {
             .sum();
     if (!UploadAttempt.isPacked(entry)) {
       Packs.warningOfZeros(zeros).ifPresent(history.findings::remark);
+    }
+  }
+
+  private Optional<List<Data>> dataOfParent(String name) throws IOException {
+    try (ParentFile old = journal.asParent(history.parent, name, false).orElse(null)) {
+      return old == null ? Optional.empty() : Optional.of(old.layers().data());
+    } catch (BadPackException | NoSuchFileException e) {
+      return Optional.empty(); // a damaged parent must not stop a full snapshot
     }
   }
 
@@ -180,11 +187,19 @@ final class SnapshotCopy {
               + " bytes");
     }
     source.findExactHoles();
-    DirectoryRecord.Diff diff = history.addDiff(name, source.data());
-    entry.putDiffs(name, diff);
+    history.addDiff(name, source.data());
     boolean sincePrepare = history.record.hasPrepared() && history.record.getSequence() == 0;
     try {
-      link(history.parent, name, sincePrepare);
+      Optional<ParentFile> here = journal.asParent(history.parent, name, true);
+      here.ifPresent(old -> parents.put(name, old));
+      if (here.isPresent()
+          && PendingFiles.holds(() -> here.get().layers().sizeBytes() == source.sizeBytes())) {
+        here.get().linkInto(entry, files, name);
+      } else {
+        Optional.ofNullable(parents.remove(name)).ifPresent(ParentFile::close);
+        link(history.parent, name, sincePrepare);
+        parents.put(name, ParentFile.of(files.held(files.path(name, Form.LINK)), Optional.empty()));
+      }
     } catch (StatusRuntimeException e) {
       if (CallFailure.of(e).isNodeFailure()
           || e.getStatus().getCode() == Status.Code.RESOURCE_EXHAUSTED) {
@@ -197,11 +212,10 @@ final class SnapshotCopy {
                   ApiErrors.quoted(history.parent.getId()),
                   e.getStatus().getDescription()));
     }
+    ParentFile old = Objects.requireNonNull(parents.get(name));
+    entry.putDiffs(name, KnownSets.diff(old.rangesWith(source.data())).build());
     dataBytes.put(
-        name,
-        Math.min(
-            source.sizeBytes(),
-            source.dataBytes() + SparseFiles.dataBytes(files.path(name, Form.LINK))));
+        name, Math.min(source.sizeBytes(), source.dataBytes() + old.layers().dataBytes()));
   }
 
   /** Takes the file that the VM has, which may differ from that of its set. */
@@ -240,14 +254,17 @@ final class SnapshotCopy {
   }
 
   /**
+   * Links the plain bytes of a set's file.
+   *
    * @param prepared whether the directory has got this very file, which helps if the cache lacks it
    */
   private void link(KnownSet set, String name, boolean prepared) throws IOException {
     Path link = files.path(name, Form.LINK);
     Optional<VmFile> own = directory.find(name);
-    try (LocalBlob here = journal.holdIfHere(set, name).orElse(null)) {
-      if (here != null) {
-        Files.createLink(link, here.path());
+    try (ParentFile here = journal.asParent(set, name, true).orElse(null)) {
+      if (here != null && here.diff().isEmpty() && here.links().containsKey(Form.LINK)) {
+        here.linkInto(entry, files, name);
+        return;
       } else if (prepared && own.isPresent() && history.isAsPrepared(name, own.get())) {
         if (!own.get().linkTo(link) && !own.get().cloneTo(link)) {
           files.room.freeDisk(own.get().dataBytes());
@@ -274,8 +291,8 @@ final class SnapshotCopy {
       file.requireUnchanged();
     }
     long merged = entry.getDiffsMap().keySet().stream().mapToLong(this::dataBytes).sum();
-    if (merged > 0) {
-      files.room.grow(merged, ROOM_TIMEOUT);
+    if (merged > 0 && !UploadAttempt.isPacked(entry)) {
+      grow(merged);
     }
     for (var file : toCopy.entrySet()) {
       reserve(file.getKey(), file.getValue());
@@ -286,71 +303,125 @@ final class SnapshotCopy {
    * Without this space, pending snapshots could fill the disk so that none of them can leave it.
    */
   private void reserve(String name, VmFile source) throws IOException {
-    boolean diff = entry.containsDiffs(name);
-    long bytes = diff ? dataBytes(name) : SparseFiles.dataBytes(files.path(name, Form.PLAIN));
-    boolean reserved = !diff || files.tryReserve(name, Form.RESERVE, bytes);
-    if (reserved && UploadAttempt.isPacked(entry)) {
-      // A reflink also has the zeros that the monitor has written.
-      boolean tight = !diff && Packs.maxBytes(bytes) > files.directory().toFile().getUsableSpace();
+    boolean reserved;
+    if (entry.containsDiffs(name)) {
       reserved =
-          files.tryReserve(
-              name, Form.PACKING, Packs.maxBytes(tight ? source.nonZeroBytes() : bytes));
+          UploadAttempt.isPacked(entry)
+              ? files.tryReserve(name, Form.PACKING, Packs.maxBytes(bytesToPack(name)))
+              : files.tryReserve(name, Form.RESERVE, dataBytes(name));
+    } else {
+      long bytes = SparseFiles.dataBytes(files.path(name, Form.PLAIN));
+      // A reflink also has the zeros that the monitor has written.
+      boolean tight = Packs.maxBytes(bytes) > files.directory().toFile().getUsableSpace();
+      reserved =
+          !UploadAttempt.isPacked(entry)
+              || files.tryReserve(
+                  name, Form.PACKING, Packs.maxBytes(tight ? source.nonZeroBytes() : bytes));
     }
     if (!reserved) {
       throw JournalFiles.noRoom(files.directory());
     }
   }
 
+  /**
+   * A pack has all changes since its base. If those are more than half of the file, it has no base.
+   */
+  private long bytesToPack(String name) throws IOException {
+    List<Data> own = KnownSets.ranges(entry.getDiffsOrThrow(name));
+    return journal
+        .changesSinceBase(history.parent, name)
+        .map(earlier -> Diffs.bytes(Diffs.union(own, earlier)))
+        .filter(changed -> changed <= dataBytes(name) / 2)
+        .orElse(dataBytes(name));
+  }
+
+  /** In a burst, each upload that ends makes room for the next pause. */
+  private void grow(long bytes) throws IOException {
+    while (true) {
+      long ends = journal.ends();
+      try {
+        files.room.grow(bytes, ROOM_TIMEOUT);
+        return;
+      } catch (CacheFullException e) {
+        if (journal.ends() == ends || e.reason() == CacheFullException.Reason.LARGER_THAN_CACHE) {
+          throw e;
+        }
+        Answers.checkAwaited();
+      }
+    }
+  }
+
   /** Monitors write the zeros of unused memory. Those must not displace anything that VMs need. */
   private void copy(String name, VmFile source) throws IOException {
-    Form form = entry.containsDiffs(name) ? Form.DIFF : Form.PLAIN;
+    ParentFile old = parents.get(name);
+    Form form = old == null ? Form.PLAIN : Form.DIFF;
     Path target = files.path(name, form);
-    if (source.cloneTo(target) && files.room.tryGrow(source.dataBytes())) {
+    if ((old == null || old.diff().isEmpty())
+        && source.cloneTo(target)
+        && files.room.hasPlentyFor(source.dataBytes())
+        && files.room.tryGrow(source.dataBytes())) {
       files.expect(name, form, source.crc()); // the page cache has the source, but not the clone
       return;
     }
     Files.deleteIfExists(target);
-    if (UploadAttempt.isPacked(entry) && !entry.containsDiffs(name) && copyAsDiff(name, source)) {
-      return;
+    if (old != null) {
+      copyDiff(name, source, source.data(), old);
+    } else if (!(UploadAttempt.isPacked(entry) && copyAsDiff(name, source))) {
+      grow(files.room.isFree(source.dataBytes()) ? source.dataBytes() : source.nonZeroBytes());
+      files.expect(name, form, source.copyTo(target));
     }
-    files.room.grow(
-        files.room.isFree(source.dataBytes()) ? source.dataBytes() : source.nonZeroBytes(),
-        ROOM_TIMEOUT);
+  }
+
+  private void copyDiff(String name, VmFile source, List<Data> changes, ParentFile old)
+      throws IOException {
+    long bytes = Diffs.bytes(old.rangesWith(changes));
+    grow(
+        files.room.isFree(bytes)
+            ? bytes
+            : Math.min(bytes, bytes - Diffs.bytes(changes) + source.nonZeroBytes()));
     files.expect(
-        name,
-        form,
-        form == Form.DIFF ? source.copyRangesTo(target, source.data()) : source.copyTo(target));
+        name, Form.DIFF, source.copyRangesTo(files.path(name, Form.DIFF), changes, old.diff()));
   }
 
   /** Comparing is quicker than writing and flushing. Returns false if the parent does not help. */
   private boolean copyAsDiff(String name, VmFile source) throws IOException {
     if (KnownSets.file(history.parent, name)
-            .filter(old -> old.getSizeBytes() == source.sizeBytes())
-            .isEmpty()
-        || !history.parent.getPublication().isEmpty()) {
+        .filter(old -> old.getSizeBytes() == source.sizeBytes())
+        .isEmpty()) {
       return false;
     }
-    try (LocalBlob old = journal.holdIfHere(history.parent, name).orElse(null)) {
+    try (ParentFile old = journal.asParent(history.parent, name, false).orElse(null)) {
       if (old == null) {
         return false;
       }
-      long modified = PendingFiles.modifiedNanos(old.path());
-      List<SparseFiles.Data> changes = source.changesSince(old.path());
-      long changed = Diffs.bytes(changes);
-      long before = SparseFiles.dataBytes(old.path());
-      if (changed > before / 2
-          || changes.size() > MAX_RANGES
-          || !files.room.tryGrow(before + 2 * changed)) {
+      Layers before;
+      Layers.Changes changes;
+      try {
+        before = old.layers();
+        changes = Layers.of(source.whole()).changesSince(before);
+      } catch (BadPackException | EOFException | NoSuchFileException e) {
+        return false; // a damaged parent must not stop a full snapshot
+      }
+      List<Data> own = Diffs.atMost(MAX_RANGES, changes.ranges());
+      List<Data> all = old.rangesWith(own);
+      if (Diffs.bytes(all) > before.dataBytes() / 2 || all.size() > 2 * MAX_RANGES) {
         return false;
       }
-      files.room.freeDisk(changed);
-      DiffCopy diff = new DiffCopy(files.path(name, Form.DIFF), changes, source.sizeBytes());
-      files.expect(name, Form.DIFF, source.copyRangesTo(diff.path(), changes));
-      files.expect(name, Form.PLAIN, source.requireSameAs(diff, old.path()));
-      Files.createLink(files.path(name, Form.LINK), old.path());
-      entry.putLinkedNanos(name, modified).putDiffs(name, KnownSets.diff(changes).build());
-      dataBytes.put(name, Math.min(source.sizeBytes(), before + changed));
+      copyDiff(name, source, own, old);
+      // Writes through a mapping may leave the times of the file as they are.
+      if (source.crc() != changes.crc()) {
+        throw source.changed();
+      }
+      files.expect(name, Form.PLAIN, changes.crc());
+      old.linkInto(entry, files, name);
+      entry.putDiffs(name, KnownSets.diff(all).build());
+      dataBytes.put(name, Math.min(source.dataBytes(), before.dataBytes() + Diffs.bytes(own)));
       return true;
     }
+  }
+
+  @Override
+  public void close() {
+    parents.values().forEach(ParentFile::close);
   }
 }

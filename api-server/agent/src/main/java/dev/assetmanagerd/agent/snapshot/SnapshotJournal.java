@@ -11,23 +11,29 @@ import dev.assetmanagerd.agent.v1.PublicationOrBuilder;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.host.files.SetFiles;
+import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.LocalBlob;
-import io.grpc.StatusRuntimeException;
+import dev.assetmanagerd.storage.file.SparseFiles.Data;
 import java.io.IOException;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * The snapshots that this agent has accepted, with a file for each. An entry is pending until it is
@@ -35,7 +41,14 @@ import java.util.function.Predicate;
  * key. Thread-safe; only changes wait for the disk.
  */
 public final class SnapshotJournal {
-  private static final int MAX_PENDING = 256;
+  private static final int MAX_PENDING = 4096;
+
+  /** A snapshot names a limited number of ancestors, and one of them must be durable. */
+  private static final int MAX_PENDING_ANCESTORS = 256;
+
+  /** The entries are in memory. More than 256 wait only while they are this small together. */
+  private static final long MAX_PENDING_BYTES = 16 << 20;
+
   private static final int MAX_ENDED = 2048;
 
   private final JournalFiles disk;
@@ -49,6 +62,10 @@ public final class SnapshotJournal {
   private final Map<String, Publication> entries = new ConcurrentHashMap<>();
   private final Map<String, PendingFiles> files = new ConcurrentHashMap<>();
 
+  /** The tokens by the numbers of their entries. */
+  private final NavigableMap<Long, String> order = new ConcurrentSkipListMap<>();
+
+  private final AtomicLong ends = new AtomicLong();
   private long lastNumber;
 
   public SnapshotJournal(
@@ -79,6 +96,7 @@ public final class SnapshotJournal {
     this.failPoints = failPoints;
     for (Publication entry : disk.recover(unknown)) {
       entries.put(entry.getToken(), entry);
+      order.put(entry.getNumber(), entry.getToken());
       lastNumber = Math.max(lastNumber, entry.getNumber());
       if (isPending(entry)) {
         PendingFiles own =
@@ -105,15 +123,22 @@ public final class SnapshotJournal {
 
   /** The oldest first. */
   public List<Publication> pending() {
-    return files.keySet().stream()
-        .flatMap(token -> find(token).stream())
-        .filter(SnapshotJournal::isPending)
-        .sorted(Comparator.comparingLong(Publication::getNumber))
-        .toList();
+    return unordered().sorted(Comparator.comparingLong(Publication::getNumber)).toList();
   }
 
   public Optional<Publication> pending(String id) {
-    return pending().stream().filter(entry -> entry.getSet().getId().equals(id)).findAny();
+    return unordered().filter(entry -> entry.getSet().getId().equals(id)).findAny();
+  }
+
+  private Stream<Publication> unordered() {
+    return files.keySet().stream()
+        .map(entries::get)
+        .filter(entry -> entry != null && isPending(entry));
+  }
+
+  /** Counts the snapshots that have ended since the start. */
+  long ends() {
+    return ends.get();
   }
 
   public Optional<Publication> find(String token) {
@@ -121,9 +146,10 @@ public final class SnapshotJournal {
   }
 
   public Optional<Publication> latest(Predicate<Publication> wanted) {
-    return entries.values().stream()
-        .filter(wanted)
-        .max(Comparator.comparingLong(Publication::getNumber));
+    return order.descendingMap().values().stream()
+        .map(entries::get)
+        .filter(entry -> entry != null && wanted.test(entry))
+        .findFirst();
   }
 
   public Collection<Publication> all() {
@@ -149,8 +175,9 @@ public final class SnapshotJournal {
 
   /** The pending snapshots of a VM, the oldest first. */
   public List<Publication> pendingOf(String vm) {
-    return pending().stream()
+    return unordered()
         .filter(entry -> entry.getSet().hasVm() && entry.getSet().getVm().getName().equals(vm))
+        .sorted(Comparator.comparingLong(Publication::getNumber))
         .toList();
   }
 
@@ -175,45 +202,40 @@ public final class SnapshotJournal {
   }
 
   /**
-   * Returns the plain bytes of a set's file if this host has them. A paused VM waits, so nothing is
-   * hashed for a link or a cached file: the caller notes its {@link #checksum} for later.
+   * Returns a set's file if this host has it. A paused VM waits, so nothing is hashed for a file
+   * that the store has, too.
+   *
+   * @param checked whether to read the file of a pending snapshot, for a caller that relies on its
+   *     bytes
    */
-  Optional<LocalBlob> holdIfHere(KnownSet set, String name) throws IOException {
+  Optional<ParentFile> asParent(KnownSet set, String name, boolean checked) throws IOException {
     PendingFile file = pendingFile(set, name).orElse(null);
     if (file == null || !file.files().retain()) {
-      return durableSets.stored().cached(KnownSets.file(current(set), name).orElseThrow());
+      return durableSets.asParent(current(set), KnownSets.file(current(set), name).orElseThrow());
     }
     try {
-      return Optional.of(
-          file.isInherited() && file.isLinkUntouched()
-              ? file.files().held(file.path(Form.LINK))
-              : file.hold());
-    } catch (StatusRuntimeException e) {
-      return Optional.empty(); // a damaged parent must not stop a full snapshot
+      return file.asParent(checked);
     } finally {
       file.files().release();
     }
   }
 
-  /** Returns the plain bytes of a set's file, from wherever they are. */
-  LocalBlob hold(KnownSet set, String name) throws IOException {
-    Optional<LocalBlob> here = holdPending(set, name);
-    if (here.isEmpty()) {
-      here = holdIfHere(set, name);
+  /** The pages in which a set's file differs from the base of its next pack, if that is known. */
+  Optional<List<Data>> changesSinceBase(KnownSet set, String name) throws IOException {
+    PendingFile file = pendingFile(set, name).orElse(null);
+    if (file == null) {
+      Optional<SetFile> stored = KnownSets.file(current(set), name);
+      return stored.isEmpty() ? Optional.empty() : durableSets.changesSinceBase(stored.get());
     }
-    return here.isPresent() ? here.get() : durableSets.hold(current(set), name);
+    return file.isDiff() || file.isInherited()
+        ? changesSinceBase(file.entry().getParent(), name)
+        : Optional.of(List.of());
   }
 
-  /** Returns the checked bytes of a pending snapshot's file; empty if its files are gone. */
-  Optional<LocalBlob> hold(Publication entry, PendingFiles own, String name) throws IOException {
-    if (!own.retain()) {
-      return Optional.empty();
-    }
-    try {
-      return Optional.of(new PendingFile(this, entry, own, name).hold());
-    } finally {
-      own.release();
-    }
+  /** Returns the plain bytes of a set's file, from wherever they are. */
+  LocalBlob hold(KnownSet set, String name) throws IOException {
+    Optional<LocalBlob> pending = holdPending(set, name);
+    return pending.isPresent() ? pending.get() : durableSets.hold(current(set), name);
   }
 
   /** Like {@link #hold(KnownSet, String)}, but does not trust the cache. */
@@ -224,16 +246,24 @@ public final class SnapshotJournal {
 
   private Optional<LocalBlob> holdPending(KnownSet set, String name) throws IOException {
     PendingFile file = pendingFile(set, name).orElse(null);
-    return file == null ? Optional.empty() : hold(file.entry(), file.files(), name);
+    if (file == null || !file.files().retain()) {
+      return Optional.empty();
+    }
+    try {
+      return Optional.of(file.hold());
+    } finally {
+      file.files().release();
+    }
   }
 
-  /** The names in the cache that the next diffs of this host's VMs may be merged onto. */
+  /** The names in the cache that the next diffs of this host's VMs may be laid over. */
   public Set<String> parentsInUse() {
     Set<String> names = new HashSet<>();
     for (DirectoryRecord record : directories.all()) {
       for (SetFile file : current(record.getLast()).getVariant().getFilesList()) {
         if (file.getSecret()) {
           names.add(DurableSets.cacheName(file));
+          names.addAll(Manifests.checksums(file));
         }
       }
     }
@@ -252,9 +282,21 @@ public final class SnapshotJournal {
     if (pending(id).isPresent()) {
       throw ApiErrors.alreadyExists("id: snapshot " + ApiErrors.quoted(id) + " is being uploaded");
     }
-    if (files.size() >= MAX_PENDING) {
+    if (files.size() >= MAX_PENDING
+        || (files.size() >= MAX_PENDING_ANCESTORS
+            && unordered().mapToLong(Publication::getSerializedSize).sum() > MAX_PENDING_BYTES)) {
       throw ApiErrors.resourceExhausted(
-          MAX_PENDING + " snapshots wait for their upload on this host; try again later");
+          files.size() + " snapshots wait for their upload on this host; try again later");
+    }
+  }
+
+  /** Throws if too many snapshots that a new one would come from are pending. */
+  void requireRoomAfter(KnownSet parent) {
+    if (parent.getMarksList().stream().filter(files::containsKey).count()
+        >= MAX_PENDING_ANCESTORS) {
+      throw ApiErrors.resourceExhausted(
+          MAX_PENDING_ANCESTORS
+              + " snapshots of this VM wait for their upload on this host; try again later");
     }
   }
 
@@ -270,6 +312,7 @@ public final class SnapshotJournal {
       disk.add(entry);
       entries.put(entry.getToken(), entry);
       files.put(entry.getToken(), own);
+      order.put(entry.getNumber(), entry.getToken());
     }
     failPoints.hit(FailPoint.PUBLISH_AFTER_JOURNAL);
     directories.put(entry.getDirectory());
@@ -302,6 +345,7 @@ public final class SnapshotJournal {
                 ended.clearParent().clearDiffs().clearDirectory().clearPlan().clearChecksums()));
     failPoints.hit(FailPoint.PUBLISH_AFTER_END);
     Optional.ofNullable(files.remove(entry.getToken())).ifPresent(PendingFiles::release);
+    ends.incrementAndGet();
   }
 
   /** Forgets the oldest entries, and frees the memory for content that nothing refers to. */
@@ -315,12 +359,16 @@ public final class SnapshotJournal {
                 needed.addAll(
                     List.of(
                         record.getPrepared().getPublication(), record.getLast().getPublication())));
-    for (Publication entry : List.copyOf(entries.values())) {
-      long age = needed.contains(entry.getToken()) ? 0 : lastNumber - entry.getNumber();
+    int newer = 0;
+    for (String token : order.descendingMap().values()) {
+      Publication entry = Objects.requireNonNull(entries.get(token));
+      int age = needed.contains(token) ? 0 : newer;
+      newer += isPending(entry) ? 0 : 1;
       if (age > MAX_ENDED) {
-        entries.remove(entry.getToken());
+        order.remove(entry.getNumber());
+        entries.remove(token);
         disk.forget(entry.getToken());
-      } else if (age > MAX_PENDING && entry.hasContent()) {
+      } else if (age > MAX_PENDING_ANCESTORS && entry.hasContent()) {
         entries.put(entry.getToken(), entry.toBuilder().clearContent().build());
       }
     }

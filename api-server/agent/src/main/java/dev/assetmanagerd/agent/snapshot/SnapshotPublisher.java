@@ -262,13 +262,11 @@ public final class SnapshotPublisher {
     try {
       VmHistory history =
           new VmHistory(offer, record, journal::current, () -> namedParent(scope, request));
+      journal.requireRoomAfter(history.parent);
       PendingFiles files = journal.begin(entry.getToken(), entry.getSet().getId());
-      try {
-        copy(
-            new SnapshotCopy(journal, offer.directory(), history, files, entry),
-            entry,
-            files,
-            history);
+      try (SnapshotCopy copy =
+          new SnapshotCopy(journal, offer.directory(), history, files, entry)) {
+        copy(copy, entry, files, history);
         entry
             .setDirectory(history.after(entry.getContent()))
             .getResponseBuilder()

@@ -3,6 +3,7 @@ package dev.assetmanagerd.agent.snapshot;
 import com.google.common.collect.Iterables;
 import com.google.common.collect.Lists;
 import dev.assetmanagerd.agent.catalog.ClusterAssets;
+import dev.assetmanagerd.agent.cluster.Bucket;
 import dev.assetmanagerd.agent.cluster.Cluster;
 import dev.assetmanagerd.agent.lease.LeaseQueue;
 import dev.assetmanagerd.agent.snapshot.PendingFiles.Form;
@@ -10,10 +11,12 @@ import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
 import dev.assetmanagerd.agent.v1.DescribeAssetsRequest;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.Publication.Checksum;
 import dev.assetmanagerd.agent.v1.PublicationOrBuilder;
 import dev.assetmanagerd.agent.v1.ResolveAssetsResponse;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.client.CallFailure;
 import dev.assetmanagerd.client.ErrorReason;
@@ -26,10 +29,12 @@ import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.set.v1.SnapshotDetails;
+import dev.assetmanagerd.set.v1.StoredPacks;
 import dev.assetmanagerd.set.v1.Variant;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.file.ByteSink;
+import dev.assetmanagerd.storage.file.SparseCrc;
 import dev.assetmanagerd.storage.index.ByteCounts;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
@@ -45,10 +50,12 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -57,6 +64,7 @@ import org.slf4j.LoggerFactory;
 final class UploadAttempt implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(UploadAttempt.class);
   private static final Duration TIMEOUT = Duration.ofHours(24);
+  private static final Duration SIGN_TIMEOUT = Duration.ofSeconds(15);
   private static final int IDS_PER_CALL = 100;
 
   private final ClusterAssets assets;
@@ -71,6 +79,9 @@ final class UploadAttempt implements AutoCloseable {
 
   /** By which the node has verified the uploaded files, by their names. */
   private final Map<String, String> sparseDigests = new HashMap<>();
+
+  /** The files whose copies this attempt has found intact. */
+  private final Set<String> checked = new HashSet<>();
 
   private String node;
 
@@ -99,18 +110,6 @@ final class UploadAttempt implements AutoCloseable {
     }
     set.getManifestBuilder().addVariants(variant).addAllProofs(entry.getContent().getProofsList());
     return (entry.getLeaseReleased() ? set.clearLease() : set).build();
-  }
-
-  /** After this, the snapshot does not depend on its parent's files. Needs no cluster. */
-  void mergeDiffs() {
-    for (String name : entry.getDiffsMap().keySet()) {
-      try {
-        file(name).hold().close();
-      } catch (IOException | StatusRuntimeException e) {
-        // The upload may do without the merge, and otherwise reports the failure.
-        log.debug("cannot merge {} of snapshot {} yet", name, entry.getSet().getId(), e);
-      }
-    }
   }
 
   private PendingFile file(String name) {
@@ -196,6 +195,9 @@ final class UploadAttempt implements AutoCloseable {
   }
 
   private Pack pack(String name) throws IOException {
+    if (!file(name).isDiff() && !file(name).isInherited()) {
+      checked.add(name);
+    }
     return new PendingPack(file(name))
         .write(
             KnownSets.file(parent, name)
@@ -239,11 +241,12 @@ final class UploadAttempt implements AutoCloseable {
             List.copyOf(sent.values()),
             new ByteCounts());
     try {
+      Optional<Asset> direct =
+          isPacked(entry)
+              ? viaBucket(upload, request, List.copyOf(sent.keySet()), headers)
+              : Optional.empty();
       Asset set =
-          upload.send(
-              ClientInterceptors.intercept(
-                  channel(), MetadataUtils.newAttachHeadersInterceptor(headers)),
-              ByteSink.NONE);
+          direct.isPresent() ? direct.get() : upload.send(channel(headers, TIMEOUT), ByteSink.NONE);
       sent.forEach((name, file) -> sparseDigests.put(name, upload.sparseDigest(file.path())));
       return set;
     } catch (StatusRuntimeException e) {
@@ -270,21 +273,48 @@ final class UploadAttempt implements AutoCloseable {
     }
   }
 
-  private Channel channel() {
-    return new Channel() {
-      @Override
-      public <Q, S> ClientCall<Q, S> newCall(MethodDescriptor<Q, S> method, CallOptions options) {
-        return assets
-            .cluster()
-            .nodes()
-            .newCall(node, method, options.withDeadline(Deadlines.after(TIMEOUT)));
+  private Optional<Asset> viaBucket(
+      SetUpload upload, CreateSetRequest request, List<String> names, Metadata headers)
+      throws IOException {
+    Bucket bucket = assets.cluster().bucket();
+    if (names.isEmpty() || !bucket.isUsable()) {
+      return Optional.empty();
+    }
+    Metadata withoutKey = new Metadata();
+    withoutKey.merge(headers);
+    withoutKey.discardAll(CallHeaders.IDEMPOTENCY_KEY);
+    Optional<StoredPacks> stored =
+        new BucketUpload(bucket, channel(withoutKey, SIGN_TIMEOUT), files).send(request, names);
+    try {
+      return stored.isEmpty()
+          ? Optional.empty()
+          : Optional.of(upload.register(channel(headers, TIMEOUT), stored.get()));
+    } catch (StatusRuntimeException e) {
+      if (ErrorReason.of(e) != ErrorReason.CHECKSUM_MISMATCH) {
+        throw e;
       }
+      return Optional.empty();
+    }
+  }
 
-      @Override
-      public String authority() {
-        return node;
-      }
-    };
+  private Channel channel(Metadata headers, Duration timeout) {
+    Channel plain =
+        new Channel() {
+          @Override
+          public <Q, S> ClientCall<Q, S> newCall(
+              MethodDescriptor<Q, S> method, CallOptions options) {
+            return assets
+                .cluster()
+                .nodes()
+                .newCall(node, method, options.withDeadline(Deadlines.after(timeout)));
+          }
+
+          @Override
+          public String authority() {
+            return node;
+          }
+        };
+    return ClientInterceptors.intercept(plain, MetadataUtils.newAttachHeadersInterceptor(headers));
   }
 
   /**
@@ -330,29 +360,38 @@ final class UploadAttempt implements AutoCloseable {
   }
 
   private void adopt(SetFile file) throws IOException {
-    String digest = sparseDigests.get(file.getName());
-    Path plain = files.path(file.getName(), Form.PLAIN);
+    String name = file.getName();
+    String digest = sparseDigests.get(name);
     if (digest == null) {
       return;
     }
+    Sha256 member = new Sha256(file.getChecksum());
+    if (file.hasPack()) {
+      adopt(name, Form.PACK, member, digest);
+    }
     // An inherited file has no plain copy here. VMs have links to it, so its mode must stay.
-    boolean hasPlain = file(file.getName()).hasPlain();
-    if (file.hasPack() ? files.isIntact(file.getName(), Form.PACK) : hasPlain) {
-      files
-          .room
-          .adopt(
-              file.hasPack() ? files.path(file.getName(), Form.PACK) : plain,
-              new Sha256(file.getChecksum()),
-              digest,
-              true)
-          .close();
+    if (checked.contains(name) || file(name).hasPlain()) {
+      adopt(
+          name,
+          Form.PLAIN,
+          file.hasPack() ? SetFiles.nameOf(file) : member,
+          file.hasPack() ? file.getPack().getSparseDigest() : digest);
     }
-    if (file.hasPack() && hasPlain) {
-      files
-          .room
-          .adopt(plain, SetFiles.nameOf(file), file.getPack().getSparseDigest(), true)
-          .close();
-    }
+  }
+
+  private void adopt(String name, Form form, Sha256 cacheName, String sparseDigest)
+      throws IOException {
+    Path file = files.path(name, form);
+    Optional<Checksum> known = files.checksum(name, form);
+    files
+        .room
+        .adopt(
+            file,
+            cacheName,
+            sparseDigest,
+            known.isPresent() ? known.get().getSparseCrc() : SparseCrc.of(file),
+            true)
+        .close();
   }
 
   @Override

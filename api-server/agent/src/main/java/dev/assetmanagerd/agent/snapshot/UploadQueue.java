@@ -25,12 +25,13 @@ import io.micrometer.core.instrument.Counter;
 import java.io.IOException;
 import java.time.Clock;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutorService;
+import java.util.concurrent.ThreadPoolExecutor;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -39,7 +40,7 @@ import org.slf4j.LoggerFactory;
 /** Uploads the pending snapshots of the journal, and never gives one up. Thread-safe. */
 public final class UploadQueue implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(UploadQueue.class);
-  private static final int THREADS = 2;
+
   private static final long POLL_MILLIS = 100;
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(5);
   private static final Backoff RETRIES = Backoff.ofMillis(200, 10_000);
@@ -62,11 +63,28 @@ public final class UploadQueue implements AutoCloseable {
     boolean refused;
     boolean discarding;
     boolean damaged;
-    boolean merged;
+    boolean ended;
 
-    Job(Publication accepted) {
+    /** Whether it has failed in an outage. It is not tried again while that lasts. */
+    boolean away;
+
+    /** The jobs that it may have to wait for. */
+    List<Job> earlier;
+
+    Job(Publication accepted, Collection<Job> others) {
       this.accepted = accepted;
       this.damaged = accepted.getDamaged();
+      this.earlier =
+          others.stream()
+              .filter(
+                  other ->
+                      isParent(other)
+                          || Lineage.isOfSameVm(accepted.getSet(), other.accepted.getSet()))
+              .toList();
+    }
+
+    private boolean isParent(Job other) {
+      return other.accepted.getToken().equals(accepted.getParent().getPublication());
     }
 
     /** A VM's snapshots become durable in their order. Others wait only to get a base. */
@@ -76,10 +94,10 @@ public final class UploadQueue implements AutoCloseable {
       boolean sameVm = Lineage.isOfSameVm(own, other);
       return earlier.accepted.getNumber() < accepted.getNumber()
           && !earlier.damaged
+          && !earlier.ended
           && (sameVm
               ? !earlier.refused || SnapshotJournal.comesFrom(accepted, earlier.accepted)
-              : !earlier.refused
-                  && earlier.accepted.getToken().equals(accepted.getParent().getPublication()));
+              : !earlier.refused && isParent(earlier));
     }
   }
 
@@ -88,7 +106,7 @@ public final class UploadQueue implements AutoCloseable {
   private final LeaseQueue leases;
   private final FailPoints failPoints;
   private final Counter refusals;
-  private final ExecutorService threads = Threads.pool("agent-snapshot-%d", THREADS);
+  private final ThreadPoolExecutor threads;
 
   /** By the numbers of their entries. */
   private final Map<Long, Job> jobs = new TreeMap<>();
@@ -97,8 +115,10 @@ public final class UploadQueue implements AutoCloseable {
       ClusterAssets assets,
       SnapshotJournal journal,
       LeaseQueue leases,
+      int uploadsAtOnce,
       FailPoints failPoints,
       Meters meters) {
+    this.threads = Threads.pool("agent-snapshot-%d", uploadsAtOnce);
     this.assets = assets;
     this.journal = journal;
     this.leases = leases;
@@ -125,7 +145,7 @@ public final class UploadQueue implements AutoCloseable {
 
   public void start() {
     wake();
-    for (int i = 0; i < THREADS; i++) {
+    for (int i = 0; i < threads.getMaximumPoolSize(); i++) {
       threads.execute(this::work);
     }
   }
@@ -134,7 +154,10 @@ public final class UploadQueue implements AutoCloseable {
   synchronized void wake() {
     journal
         .pending()
-        .forEach(entry -> jobs.computeIfAbsent(entry.getNumber(), number -> new Job(entry)));
+        .forEach(
+            entry ->
+                jobs.computeIfAbsent(
+                    entry.getNumber(), number -> new Job(entry, List.copyOf(jobs.values()))));
     notifyAll();
   }
 
@@ -148,7 +171,7 @@ public final class UploadQueue implements AutoCloseable {
                 try {
                   Asset set = upload(job);
                   ended(job).complete(set);
-                  expandDiffs(job.accepted);
+
                 } catch (IOException | RuntimeException e) {
                   failed(job, e);
                 }
@@ -162,11 +185,13 @@ public final class UploadQueue implements AutoCloseable {
 
   private synchronized Job take(Context.CancellableContext context) throws InterruptedException {
     while (true) {
+      boolean away = assets.cluster().nodes().outage().isPresent();
       for (Job job : jobs.values()) {
         if (job.running == null
             && !job.discarding
             && job.due.isExpired()
-            && jobs.values().stream().noneMatch(job::waitsFor)) {
+            && !(away && job.away)
+            && job.earlier.stream().noneMatch(job::waitsFor)) {
           job.running = context;
           return job;
         }
@@ -179,10 +204,7 @@ public final class UploadQueue implements AutoCloseable {
     Publication entry = journal.find(job.accepted.getToken()).orElseThrow();
     try (UploadAttempt upload =
         new UploadAttempt(assets, journal, entry, journal.files(entry).orElseThrow())) {
-      if (!job.merged && !problem(entry).isEmpty()) {
-        job.merged = true;
-        upload.mergeDiffs(); // it may stay for long
-      }
+
       Optional<String> lost = new Lineage(journal).lost(entry);
       if (lost.isPresent()) {
         throw Status.ABORTED.withDescription(lost.get()).asRuntimeException();
@@ -215,21 +237,6 @@ public final class UploadQueue implements AutoCloseable {
     }
   }
 
-  /** The VM's next pause or resume needs the plain files, but nobody waits for them yet. */
-  private void expandDiffs(Publication entry) {
-    for (String name : entry.getDiffsMap().keySet()) {
-      try {
-        journal.durableSets().expand(journal.current(entry.getContent()), name);
-      } catch (IOException | RuntimeException e) {
-        log.warn(
-            "snapshot {} is durable, but its file {} does not stay in the cache: {}",
-            entry.getSet().getId(),
-            name,
-            e.toString());
-      }
-    }
-  }
-
   /** An attempt that began before the release may have taken the lease. */
   private void releaseLease(Publication.Builder ended) {
     if (ended.getSet().hasLease() && (ended.getLeaseReleased() || ended.getDiscarded())) {
@@ -239,6 +246,8 @@ public final class UploadQueue implements AutoCloseable {
 
   private synchronized CompletableFuture<Asset> ended(Job job) {
     jobs.remove(job.accepted.getNumber());
+    job.ended = true;
+    job.earlier = List.of();
     job.running = null;
     notifyAll();
     return job.outcome;
@@ -261,6 +270,7 @@ public final class UploadQueue implements AutoCloseable {
     }
     job.problem = problem;
     job.refused = refused;
+    job.away = away && !refused;
     job.damaged |= status.getCode() == Status.Code.DATA_LOSS;
     job.running = null;
     job.due =
@@ -304,7 +314,7 @@ public final class UploadQueue implements AutoCloseable {
           ? CompletableFuture.completedFuture(ended.getDurable())
           : CompletableFuture.failedFuture(discarded(entry));
     }
-    jobs.values().stream()
+    Stream.concat(job.earlier.stream(), Stream.of(job))
         .filter(other -> other.refused && (other == job || job.waitsFor(other)))
         .forEach(other -> other.due = Deadlines.after(Duration.ZERO));
     return job.outcome.copy();
@@ -320,7 +330,7 @@ public final class UploadQueue implements AutoCloseable {
     Job job = jobs.get(entry.getNumber());
     return job == null
         ? ""
-        : jobs.values().stream()
+        : job.earlier.stream()
             .filter(job::waitsFor)
             .findFirst()
             .map(earlier -> "it waits for " + earlier.accepted.getSet().getId())

@@ -210,7 +210,7 @@ final class VmHistory {
    * A diff always belongs onto the last snapshot. If a monitor adds each diff to one file, that
    * file also has all changes since earlier sets, so the caller may name one of those.
    */
-  Diff addDiff(String name, List<Data> written) {
+  void addDiff(String name, List<Data> written) {
     Diff.Builder diff = KnownSets.diff(written).addParents(parent.getId());
     Diff last = record.getLastDiffsOrDefault(name, Diff.getDefaultInstance());
     if (covers(written, last)) {
@@ -238,7 +238,6 @@ final class VmHistory {
               + record.getDiffDoubt()
               + "; publish a full snapshot");
     }
-    return diff.build();
   }
 
   private static boolean covers(List<Data> written, Diff earlier) {

@@ -247,7 +247,7 @@ class HistoryRulesTest {
             .setSecret(true)
             .setSizeBytes(file.source().sizeBytes());
         if (file.wanted().getDiff()) {
-          var unused = history.addDiff(file.name(), file.source().data());
+          history.addDiff(file.name(), file.source().data());
         }
       }
       new MomentCheck(history).run(name -> Optional.of(dataOfParent));

@@ -172,12 +172,10 @@ abstract class JournalFixture {
   @CanIgnoreReturnValue
   Publication acceptLinked(Publication.Builder entry, PendingFiles files, KnownSet parent)
       throws IOException {
-    try (LocalBlob old = journal.hold(parent, MEMORY)) {
-      entry.putLinkedNanos(
-          MEMORY,
-          PendingFiles.modifiedNanos(Files.createLink(files.path(MEMORY, Form.LINK), old.path())));
+    journal.hold(parent, MEMORY).close();
+    try (ParentFile old = journal.asParent(parent, MEMORY, true).orElseThrow()) {
+      old.linkInto(entry, files, MEMORY);
     }
-    files.expect(MEMORY, Form.LINK, journal.checksum(parent, MEMORY).orElseThrow());
     return journal.accept(entry.setParent(parent), files);
   }
 

@@ -52,7 +52,7 @@ class PendingFileTest extends JournalFixture {
     restart();
     assertLost(1);
     assertLost(2);
-    assertThat(journal.holdIfHere(full.getContent(), MEMORY)).isEmpty();
+    assertThat(journal.asParent(full.getContent(), MEMORY, true)).isEmpty();
   }
 
   @ParameterizedTest

@@ -3,6 +3,7 @@ package dev.assetmanagerd.cli.base;
 import com.google.protobuf.Message;
 import dev.assetmanagerd.client.NodeClient;
 import java.util.List;
+import java.util.Optional;
 import picocli.CommandLine.Option;
 
 /** A command that lists something page by page. */
@@ -34,8 +35,19 @@ public abstract class PagedCommand extends RemoteCommand {
 
   protected abstract Page page(NodeClient client, int size, String token);
 
+  /** Whether it prints all pages unless an option asks for one. */
+  protected boolean printsAllByDefault() {
+    return false;
+  }
+
+  /** A line for people, below the last page. */
+  protected Optional<String> summary() {
+    return Optional.empty();
+  }
+
   @Override
   protected final int run(NodeClient client) {
+    all |= printsAllByDefault() && pageSize == 0 && pageToken.isEmpty();
     int size = pageSize == 0 && all ? LARGEST_PAGE : pageSize;
     Page page = page(client, size, pageToken);
     if (output() == Output.json) {
@@ -62,6 +74,8 @@ public abstract class PagedCommand extends RemoteCommand {
       out().println("],\n\"nextPageToken\":\"" + page.next() + "\"}");
     } else if (!page.next().isEmpty()) {
       err().println("there are more: --all, or --page-token=" + page.next());
+    } else if (forPeople() && pageToken.isEmpty()) {
+      summary().ifPresent(out()::println);
     }
     return ExitCodes.OK;
   }

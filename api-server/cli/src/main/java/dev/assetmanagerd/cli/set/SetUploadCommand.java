@@ -9,6 +9,7 @@ import dev.assetmanagerd.image.FileKind;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SetUpload;
 import dev.assetmanagerd.manifest.SettingsFile;
+import dev.assetmanagerd.packing.Layers;
 import dev.assetmanagerd.packing.Packs;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.Manifest;
@@ -149,7 +150,7 @@ final class SetUploadCommand extends NewSetCommand {
               .map(path -> new Packs.Base(path, below.getBaseChecksum(), below.getBasePacked()));
       Path target = packs.newFile();
       FileTime before = Files.getLastModifiedTime(source);
-      file.mergeFrom(Packs.write(Packs.Source.of(source), bytes, target));
+      file.mergeFrom(Packs.write(Layers.of(source), bytes, target));
       require(
           before.equals(Files.getLastModifiedTime(source)),
           "%s has changed while it was read; upload it when it is complete",

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.cli.set;
 
 import dev.assetmanagerd.cli.base.ChangeCommand;
+import dev.assetmanagerd.cli.base.PagedCommand;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.client.NodeClient;
@@ -12,6 +13,9 @@ import dev.assetmanagerd.set.v1.ListSetsResponse;
 import dev.assetmanagerd.set.v1.PendingSnapshot;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.set.v1.SetSummary;
+import java.time.Duration;
+import java.util.LongSummaryStatistics;
+import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -23,23 +27,33 @@ final class SnapshotCommands {
   @Command(
       name = "list",
       description =
-          "Lists sets and snapshots, the newest first. Stored bytes that several share count for one of them.")
-  static final class ListCommand extends RemoteCommand {
+          "Lists sets and snapshots, the newest first. Stored bytes that several share count for one of them. It prints all pages, unless a page option is given.")
+  static final class ListCommand extends PagedCommand {
     @Option(names = "--vm", paramLabel = "NAME", description = "Only the snapshots of this VM.")
     private String vm = "";
 
+    private final LongSummaryStatistics stored = new LongSummaryStatistics();
+
     @Override
-    protected int run(NodeClient client) {
-      ListSetsResponse.Builder all = ListSetsResponse.newBuilder();
-      ListSetsRequest.Builder request = ListSetsRequest.newBuilder().setVm(vm);
-      do {
-        ListSetsResponse page = client.read(SetServiceGrpc.getListSetsMethod(), request.build());
-        all.addAllSets(page.getSetsList());
-        request.setPageToken(page.getNextPageToken());
-      } while (!request.getPageToken().isEmpty());
+    protected boolean printsAllByDefault() {
+      return true;
+    }
+
+    @Override
+    public Duration defaultTimeout() {
+      return Duration.ofMinutes(10);
+    }
+
+    @Override
+    protected Page page(NodeClient client, int size, String token) {
+      ListSetsResponse page =
+          client.read(
+              SetServiceGrpc.getListSetsMethod(),
+              ListSetsRequest.newBuilder().setVm(vm).setPageSize(size).setPageToken(token).build());
       Table table =
           new Table("ID", "VM", "PARENT", "AGE", "STATE", "FULL", "STORED").ids("ID", "PARENT");
-      for (SetSummary set : all.getSetsList()) {
+      for (SetSummary set : page.getSetsList()) {
+        stored.accept(set.getStoredBytes());
         table.add(
             set.getAsset().getId(),
             set.getVm(),
@@ -49,14 +63,13 @@ final class SnapshotCommands {
             Table.size(set.getFullBytes()),
             Table.size(set.getStoredBytes()));
       }
-      int code = print(all.build(), table);
-      if (forPeople() && all.getSetsCount() > 1) {
-        out()
-            .println(
-                Table.size(all.getSetsList().stream().mapToLong(SetSummary::getStoredBytes).sum())
-                    + " stored in all");
-      }
-      return code;
+      return new Page("sets", page.getSetsList(), table, page.getNextPageToken());
+    }
+
+    @Override
+    protected Optional<String> summary() {
+      return Optional.of(Table.size(stored.getSum()) + " stored in all")
+          .filter(any -> stored.getCount() > 1);
     }
   }
 

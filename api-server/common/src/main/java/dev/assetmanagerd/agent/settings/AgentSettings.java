@@ -24,6 +24,7 @@ public record AgentSettings(
     Duration offlineStarts,
     boolean offlineLeases,
     Duration readMaxAge,
+    int snapshotUploads,
     BlobCacheOptions cache,
     PrepareOptions prepare,
     PrefetchOptions prefetch) {}

@@ -22,6 +22,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Function;
 
 /**
@@ -77,20 +78,33 @@ public record SetFiles(AssetFiles files) {
    */
   public LocalBlob hold(SetFile file, Function<String, Asset> members, Duration timeout)
       throws IOException {
+    return hold(file, members, timeout, false);
+  }
+
+  /**
+   * The same.
+   *
+   * @param movable whether a new expansion is the caller's to move away. If it does not, the file
+   *     joins the cache when it is closed
+   */
+  public LocalBlob hold(
+      SetFile file, Function<String, Asset> members, Duration timeout, boolean movable)
+      throws IOException {
     if (!file.hasPack()) {
       return files.hold(members.apply(file.getChecksum()), timeout);
     }
-    Lock lock = EXPANDING.get(nameOf(file));
+    Lock lock = movable ? new ReentrantLock() : EXPANDING.get(nameOf(file));
     lock.lock();
     try {
       Optional<LocalBlob> cached = cached(file);
-      return cached.isPresent() ? cached.get() : expand(file, members, timeout);
+      return cached.isPresent() ? cached.get() : expand(file, members, timeout, movable);
     } finally {
       lock.unlock();
     }
   }
 
-  private LocalBlob expand(SetFile file, Function<String, Asset> members, Duration timeout)
+  private LocalBlob expand(
+      SetFile file, Function<String, Asset> members, Duration timeout, boolean movable)
       throws IOException {
     String about = "file " + ApiErrors.quoted(file.getName());
     LocalBlobs cache =
@@ -119,14 +133,25 @@ public record SetFiles(AssetFiles files) {
         }
       }
       Optional<Path> base = temporary.stream().skip(1).findAny();
-      room.grow(pack.getDataBytes(), timeout);
+      if (movable) {
+        room.freeDisk(pack.getDataBytes());
+      } else {
+        room.grow(pack.getDataBytes(), timeout);
+      }
       Path target = room.newFile();
       temporary.add(target);
-      Packs.expand(file, temporary.get(0), base, target);
-      LocalBlob expanded =
-          room.adopt(target, nameOf(file), pack.getSparseDigest(), file.getSecret());
-      room.saveIndex();
-      return expanded;
+      int crc = Packs.expand(file, temporary.get(0), base, target);
+      if (!movable) {
+        return adopt(room, target, file, crc);
+      }
+      temporary.remove(target);
+      return new MovableFile(
+          target,
+          left -> {
+            try (CacheRoom later = cache.room()) {
+              adopt(later, left, file, crc).close();
+            }
+          });
     } catch (BadPackException e) {
       // The cache sets a damaged copy aside, so the next call fetches it again.
       for (String checksum : Manifests.checksums(file)) {
@@ -138,5 +163,13 @@ public record SetFiles(AssetFiles files) {
     } finally {
       temporary.forEach(DurableFiles::discard);
     }
+  }
+
+  private static LocalBlob adopt(CacheRoom room, Path expanded, SetFile file, int crc)
+      throws IOException {
+    LocalBlob cached =
+        room.adopt(expanded, nameOf(file), file.getPack().getSparseDigest(), crc, file.getSecret());
+    room.saveIndex();
+    return cached;
   }
 }

@@ -25,7 +25,9 @@ record StoreSource(String name, BlobReader store, String location, Sha256 digest
   @Override
   public Optional<ReadableByteChannel> openIndex() throws IOException {
     try {
-      return Optional.of(store.indexes().open(digest));
+      return Sha256.isUniqueLocation(location)
+          ? Optional.empty()
+          : Optional.of(store.indexes().open(digest));
     } catch (NoSuchFileException e) {
       return Optional.empty();
     }
@@ -33,6 +35,8 @@ record StoreSource(String name, BlobReader store, String location, Sha256 digest
 
   @Override
   public void keepIndex(Path index) throws IOException {
-    store.indexes().put(digest, index);
+    if (!Sha256.isUniqueLocation(location)) {
+      store.indexes().put(digest, index);
+    }
   }
 }

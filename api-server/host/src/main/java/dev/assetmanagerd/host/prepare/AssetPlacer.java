@@ -132,7 +132,7 @@ final class AssetPlacer {
             leased ? fetchers : Runnable::run,
             roomTurn)) {
       for (int i = 0; i < assets.size(); i++) {
-        items.add(layout.entries.get(i).item(fetched.path(i)));
+        items.add(layout.entries.get(i).item(fetched.path(i), fetched.isMovable(i)));
       }
       guest = new GuestSetup(call.request(), layout, fetched);
       layout.emptyDisks.forEach(
@@ -164,7 +164,11 @@ final class AssetPlacer {
         if (leased
             && ApiErrors.isDataLoss(e)
             && IntStream.range(0, assets.size())
-                .anyMatch(i -> files.isCached(assets.get(i)) && Files.notExists(fetched.path(i)))) {
+                .anyMatch(
+                    i ->
+                        files.isCached(assets.get(i))
+                            && !fetched.isMovable(i)
+                            && Files.notExists(fetched.path(i)))) {
           return place(call, layout, leased, awaited); // the file has just left the cache
         }
         throw e;
@@ -252,7 +256,13 @@ final class AssetPlacer {
     }
     new SetFiles(files).checkBeforeResume(file);
     if (file.hasPack()) {
-      return new SetFiles(files).hold(file, checksum -> named.member(file, checksum), timeout);
+      // The clones of a template share its expanded files. A VM's own disk is needed only once.
+      boolean once =
+          named.snapshot().hasVm()
+              && uses.stream().noneMatch(entry -> entry.file().getShared())
+              && uses.size() == 1;
+      return new SetFiles(files)
+          .hold(file, checksum -> named.member(file, checksum), timeout, once);
     }
     boolean signed =
         uses.stream().anyMatch(entry -> signatures.policy().covers(entry.named().asset(), asset));

@@ -155,6 +155,10 @@ final class FetchedFiles implements AutoCloseable {
     return files.get(number).join().path();
   }
 
+  boolean isMovable(int number) {
+    return files.get(number).join().isMovable();
+  }
+
   /** Returns the metadata of the asset at this index. */
   Optional<PlacementSource> companion(int number) {
     return companions.get(number).join();

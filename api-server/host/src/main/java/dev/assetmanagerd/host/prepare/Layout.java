@@ -56,7 +56,7 @@ final class Layout {
       return named.pending().isEmpty() && !file.hasPack();
     }
 
-    PlacementItem item(Path source) {
+    PlacementItem item(Path source, boolean movable) {
       String origin =
           file.getShared()
                   || file.getName().equals(SettingsFile.NAME)
@@ -68,7 +68,7 @@ final class Layout {
                   + Math.max(file.getSizeBytes(), file.getExtendToBytes())
                   + " bytes";
       return new PlacementItem(
-          new PlacementSource.OfFile(source, asset.getChecksum()),
+          new PlacementSource.OfFile(source, asset.getChecksum(), movable),
           file.getName(),
           file.getShared() ? PlacementMode.LINK : PlacementMode.COPY,
           file.getSecret(),

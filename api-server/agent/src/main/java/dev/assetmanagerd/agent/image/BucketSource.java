@@ -1,0 +1,50 @@
+package dev.assetmanagerd.agent.image;
+
+import com.google.common.base.Suppliers;
+import dev.assetmanagerd.agent.cluster.Cluster;
+import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
+import dev.assetmanagerd.agent.v1.SignDownloadRequest;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.storage.cache.BlobSource;
+import dev.assetmanagerd.transfer.v1.SignedRequest;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.nio.channels.ReadableByteChannel;
+import java.time.Duration;
+import java.util.function.Supplier;
+
+/** One fetch of a pack straight from the bucket. Thread-safe. */
+final class BucketSource implements BlobSource {
+  private final Cluster cluster;
+  private final Asset pack;
+  private final Supplier<SignedRequest> signed =
+      Suppliers.memoizeWithExpiration(this::sign, Duration.ofMinutes(5));
+
+  BucketSource(Cluster cluster, Asset pack) {
+    this.cluster = cluster;
+    this.pack = pack;
+  }
+
+  @Override
+  public String name() {
+    return "bucket";
+  }
+
+  private SignedRequest sign() {
+    return cluster.ask(
+        AgentServiceGrpc.getSignDownloadMethod(),
+        SignDownloadRequest.newBuilder()
+            .setAssetId(pack.getId())
+            .setChecksum(pack.getChecksum())
+            .build());
+  }
+
+  @Override
+  public ReadableByteChannel open(long offset, long length) throws IOException {
+    try {
+      return cluster.bucket().get(signed.get(), offset, length);
+    } catch (StatusRuntimeException e) {
+      throw new IOException(e.getMessage(), e);
+    }
+  }
+}

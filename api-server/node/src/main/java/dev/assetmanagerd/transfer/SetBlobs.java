@@ -1,0 +1,230 @@
+package dev.assetmanagerd.transfer;
+
+import com.google.common.cache.Cache;
+import com.google.common.cache.CacheBuilder;
+import com.google.common.collect.Streams;
+import com.google.protobuf.ByteString;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.asset.AssetSettings;
+import dev.assetmanagerd.asset.StoreInUse;
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.client.ErrorReason;
+import dev.assetmanagerd.image.ImageContent;
+import dev.assetmanagerd.log.v1.BlobReserved;
+import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.RegisterAsset;
+import dev.assetmanagerd.log.v1.ReserveUniqueBlobs;
+import dev.assetmanagerd.set.v1.SignSnapshotResponse;
+import dev.assetmanagerd.storage.blob.BlobReader;
+import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.transfer.BlobPublisher.Content;
+import dev.assetmanagerd.transfer.v1.SignedRequest;
+import io.grpc.Context;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Executor;
+import java.util.concurrent.FutureTask;
+import java.util.stream.Stream;
+
+/**
+ * Stores the packs of a snapshot and its manifest. A fleet pauses many VMs a second, so these blobs
+ * share one log entry, and their requests to the store run side by side. Thread-safe; blocks.
+ */
+public final class SetBlobs {
+  private static final int MAX_SEEN = 10_000;
+
+  /**
+   * One blob of a set.
+   *
+   * @param asset has the checksum and the size of the bytes
+   */
+  public record Part(Asset asset, List<ByteString> signatures, Content bytes) {}
+
+  private final RegistryAccess registry;
+  private final BlobPublisher publisher;
+  private final BlobReader reader;
+  private final AssetSettings settings;
+  private final DirectPacks direct;
+  private final Executor threads;
+
+  /**
+   * The locations that the bucket had a moment ago. Most VMs share their kernel and their bases.
+   */
+  private final Cache<String, Boolean> seen =
+      CacheBuilder.newBuilder()
+          .maximumSize(MAX_SEEN)
+          .expireAfterWrite(Duration.ofMinutes(1))
+          .build();
+
+  public SetBlobs(
+      RegistryAccess registry,
+      BlobPublisher publisher,
+      BlobReader reader,
+      AssetSettings settings,
+      DirectPacks direct,
+      Executor threads) {
+    this.registry = registry;
+    this.publisher = publisher;
+    this.reader = reader;
+    this.settings = settings;
+    this.direct = direct;
+    this.threads = threads;
+  }
+
+  /** Returns a member whose blob the store has lost, if there is one. */
+  public Optional<Asset> findLost(Collection<Asset> members) throws IOException {
+    List<Callable<Optional<Asset>>> checks = new ArrayList<>();
+    for (Asset member : members) {
+      if (member.getBackend() == settings.backend()
+          && seen.getIfPresent(member.getLocation()) == null) {
+        checks.add(() -> isThere(member) ? Optional.empty() : Optional.of(member));
+      }
+    }
+    return all(checks).stream().flatMap(Optional::stream).findFirst();
+  }
+
+  private boolean isThere(Asset member) throws IOException {
+    boolean there = publisher.isThere(member.getLocation(), member.getSizeBytes());
+    if (there && member.getBackend() == StorageBackend.STORAGE_BACKEND_S3) {
+      seen.put(member.getLocation(), true);
+    }
+    return there;
+  }
+
+  /**
+   * Returns the commands that register the parts, in their order.
+   *
+   * @param reservationIds from {@link #sign}, if the caller has any
+   */
+  public List<RegisterAsset.Builder> put(
+      CallScope scope, List<Part> parts, List<String> reservationIds) throws IOException {
+    StoreInUse store = settings.store().get();
+    List<Asset> assets = parts.stream().map(Part::asset).toList();
+    List<BlobReserved> reserved =
+        found(store, assets, reservationIds).orElseGet(() -> reserve(scope, store, assets));
+    List<Callable<RegisterAsset.Builder>> puts = new ArrayList<>();
+    Streams.forEachPair(
+        parts.stream(),
+        reserved.stream(),
+        (part, blob) ->
+            puts.add(
+                () -> publisher.put(store, part.asset(), part.signatures(), part.bytes(), blob)));
+    return all(puts);
+  }
+
+  private List<BlobReserved> reserve(CallScope scope, StoreInUse store, List<Asset> assets) {
+    ReserveUniqueBlobs.Builder command = ReserveUniqueBlobs.newBuilder();
+    assets.forEach(asset -> command.addBlobs(publisher.reservation(store, asset)));
+    return registry
+        .proposeAndWait(
+            scope,
+            Command.newBuilder().setReserveUniqueBlobs(command),
+            registry.deadlineAfterTransfer())
+        .getBlobsReserved()
+        .getBlobsList();
+  }
+
+  /** Empty unless each asset still has its reservation. */
+  private Optional<List<BlobReserved>> found(
+      StoreInUse store, List<Asset> assets, List<String> ids) {
+    List<BlobReserved> found = new ArrayList<>();
+    for (int i = 0; i < Math.min(ids.size(), assets.size()); i++) {
+      String id = ids.get(i);
+      Asset.Builder asset = store.record(assets.get(i)).toBuilder();
+      registry
+          .readLocal(view -> view.blobs().reservation(id))
+          .filter(held -> held.isFor(asset.setLocation(held.location()).build()))
+          .ifPresent(
+              held ->
+                  found.add(
+                      BlobReserved.newBuilder()
+                          .setReservationId(id)
+                          .setLocation(held.location())
+                          .build()));
+    }
+    return Optional.of(found).filter(all -> all.size() == assets.size());
+  }
+
+  /** Reserves the blobs of a snapshot, and signs a request for each pack, or for none. */
+  public SignSnapshotResponse sign(CallScope scope, List<Asset> packs, Asset set)
+      throws IOException {
+    SignSnapshotResponse.Builder response = SignSnapshotResponse.newBuilder();
+    if (!direct.isOffered()) {
+      return response.build();
+    }
+    List<BlobReserved> reserved =
+        reserve(
+            scope, settings.store().get(), Stream.concat(packs.stream(), Stream.of(set)).toList());
+    reserved.forEach(
+        blob -> response.getStoredBuilder().addReservationIds(blob.getReservationId()));
+    for (int i = 0; i < packs.size(); i++) {
+      Optional<SignedRequest> put = direct.signPut(packs.get(i), reserved.get(i).getLocation());
+      if (put.isEmpty()) {
+        return SignSnapshotResponse.getDefaultInstance();
+      }
+      response.addPuts(put.get()).getStoredBuilder().addChecksums(packs.get(i).getChecksum());
+    }
+    return response.build();
+  }
+
+  /**
+   * Returns a pack that a host has put into the bucket. Only the store's own word counts for that.
+   */
+  public Content inBucket(Sha256 digest, long sizeBytes) {
+    return new Content() {
+      @Override
+      public long sizeBytes() {
+        return sizeBytes;
+      }
+
+      @Override
+      public Sha256 digest() {
+        return digest;
+      }
+
+      @Override
+      public ImageContent inspect() throws IOException {
+        throw new IOException("this node does not have the bytes of " + digest);
+      }
+
+      @Override
+      public void put(String location) throws IOException {
+        if (reader
+            .stat(location)
+            .filter(
+                blob -> blob.sizeBytes() == sizeBytes && blob.digest().equals(Optional.of(digest)))
+            .isEmpty()) {
+          throw ErrorReason.CHECKSUM_MISMATCH.addTo(
+              ApiErrors.invalid(
+                  "stored.checksums",
+                  digest.hex(),
+                  "is not in the bucket; send its bytes to a node"));
+        }
+      }
+    };
+  }
+
+  /** Waits for all tasks, also after a failure, because the caller then deletes their files. */
+  private <T> List<T> all(List<Callable<T>> tasks) throws IOException {
+    List<FutureTask<T>> running = tasks.stream().map(FutureTask::new).toList();
+    running.stream()
+        .skip(1)
+        .forEach(task -> threads.execute(Context.current().wrap((Runnable) task)));
+    running.forEach(FutureTask::run); // takes those that no other thread has begun
+    running.forEach(task -> Await.failure(task, Await.FOREVER));
+    List<T> results = new ArrayList<>();
+    for (FutureTask<T> task : running) {
+      results.add(Await.result(task, Await.FOREVER, Await::asIoOrThrow));
+    }
+    return results;
+  }
+}

@@ -1,0 +1,281 @@
+package dev.assetmanagerd.clustertests.bench;
+
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import com.google.gson.JsonObject;
+import com.google.gson.JsonParser;
+import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.clustertests.ChildProcess;
+import dev.assetmanagerd.clustertests.ClusterOptions;
+import dev.assetmanagerd.clustertests.Encryption;
+import dev.assetmanagerd.clustertests.TestCluster;
+import dev.assetmanagerd.clustertests.network.Host;
+import dev.assetmanagerd.s3server.RealServer;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.stream.IntStream;
+import org.awaitility.Awaitility;
+
+/** Nodes over MinIO, and agents whose VMs are forks of one template. Thread-safe. */
+final class VmFleet implements AutoCloseable {
+  static final int PAGE = 4096;
+  static final int MIB = 1 << 20;
+  static final String ASSETS = "asset.v1.AssetManagerService/";
+  static final String SETS = "assetmanagerd.set.v1.SetService/";
+  static final String VMS = "assetmanagerd.vm.v1.VmService/";
+
+  /** What a guest and Firecracker leave: a diff of the memory, and a new state. */
+  static final String SAVED =
+      "{'name': 'memory', 'source': 'memory.new', 'shared': true, 'diff': true}, {'name': 'state'}";
+
+  private static final HttpClient HTTP =
+      HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+
+  final TestCluster cluster;
+  final String bucket;
+  private final Agents agents;
+  private final List<VmHost> hosts = new ArrayList<>();
+
+  interface Task {
+    void run(int number) throws Exception;
+  }
+
+  /**
+   * @param store MinIO, or a proxy before it
+   */
+  VmFleet(ClusterOptions nodes, URI store, String launcher) throws IOException {
+    this.bucket = RealServer.MINIO.shared().newBucket();
+    this.cluster = TestCluster.start(FleetBench.onS3(nodes, bucket, store), Path.of(launcher));
+    this.agents = new Agents(cluster, nodes.directory().resolve("agents"), 0, launcher);
+  }
+
+  VmHost startHost(Map<String, String> settings) throws IOException {
+    Host host = agents.get(hosts.size());
+    Map<String, String> all = new HashMap<>(settings);
+    all.put("SCRUB_RATE", "0");
+    all.put("CACHE_PEERS", "false");
+    hosts.add(new VmHost(agents.startReal(host, Encryption.NONE, all), host, agents.jails(host)));
+    return hosts.get(hosts.size() - 1);
+  }
+
+  /** Runs tasks with the numbers from one up to another, some at once. */
+  static void each(int from, int to, int atOnce, Task task) throws Exception {
+    ExecutorService threads = Executors.newFixedThreadPool(atOnce);
+    try {
+      List<Future<?>> running = new ArrayList<>();
+      for (int number : IntStream.range(from, to).toArray()) {
+        running.add(
+            threads.submit(
+                () -> {
+                  task.run(number);
+                  return number;
+                }));
+      }
+      for (Future<?> one : running) {
+        one.get();
+      }
+    } finally {
+      threads.shutdownNow();
+    }
+  }
+
+  static String send(HttpRequest.Builder request) throws IOException, InterruptedException {
+    HttpResponse<String> response =
+        HTTP.send(request.build(), HttpResponse.BodyHandlers.ofString());
+    if (response.statusCode() >= 300) {
+      throw new IOException(response.uri() + ": " + response.body());
+    }
+    return response.body();
+  }
+
+  /**
+   * @param json has single quotes
+   */
+  @CanIgnoreReturnValue
+  static JsonObject call(String address, String method, String json)
+      throws IOException, InterruptedException {
+    return JsonParser.parseString(
+            send(
+                HttpRequest.newBuilder(URI.create("http://" + address + "/" + method))
+                    .header("Content-Type", "application/json")
+                    .header("Connect-Timeout-Ms", "300000")
+                    .POST(HttpRequest.BodyPublishers.ofString(json.replace('\'', '"')))))
+        .getAsJsonObject();
+  }
+
+  @CanIgnoreReturnValue
+  JsonObject call(String method, String json) throws IOException, InterruptedException {
+    return call(cluster.leader().apiAddress(), method, json);
+  }
+
+  /** Sums up all series of a metric. */
+  static double metric(int port, String name) throws IOException, InterruptedException {
+    return send(HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + port + "/metrics")))
+        .lines()
+        .filter(line -> line.matches("assetmanager_" + name + "[ {].*"))
+        .mapToDouble(line -> Double.parseDouble(line.substring(line.lastIndexOf(' '))))
+        .sum();
+  }
+
+  double metric(String name) throws IOException, InterruptedException {
+    return metric(cluster.leader().metricsPort(), name);
+  }
+
+  void uploadKernel(String id, int bytes) throws IOException, InterruptedException {
+    var unused =
+        send(
+            HttpRequest.newBuilder(cluster.leader().uri("/assets/" + id + "?type=kernel"))
+                .PUT(HttpRequest.BodyPublishers.ofByteArray(text(bytes))));
+  }
+
+  /** Returns the seconds until a channel has moved, which it does when all hosts have the asset. */
+  double warmMove(String channel, String id) throws IOException, InterruptedException {
+    long begin = System.nanoTime();
+    String service = "assetmanagerd.channel.v1.ChannelService/";
+    call(
+        service + "MoveChannel",
+        "{'name': '%s', 'assetId': '%s', 'warm': {'timeoutSeconds': 60}}".formatted(channel, id));
+    Awaitility.await(channel + " has moved")
+        .atMost(Duration.ofMinutes(1))
+        .until(
+            () ->
+                String.valueOf(
+                        call(service + "GetChannel", "{'name': '" + channel + "'}")
+                            .getAsJsonObject("channel")
+                            .get("current"))
+                    .contains(id));
+    return (System.nanoTime() - begin) / 1e9;
+  }
+
+  /** zstd halves these bytes, as it does the memory of a Linux guest. */
+  static byte[] text(int length) {
+    byte[] bytes = new byte[length];
+    ThreadLocalRandom.current().nextBytes(bytes);
+    for (int i = 0; i < length; i++) {
+      bytes[i] &= 15;
+    }
+    return bytes;
+  }
+
+  /** An agent, with the VMs of its host. */
+  record VmHost(ChildProcess process, Host host, Path jails) {
+    @CanIgnoreReturnValue
+    JsonObject call(String method, String json) throws IOException, InterruptedException {
+      return VmFleet.call(host.apiAddress(), method, json);
+    }
+
+    double metric(String name) throws IOException, InterruptedException {
+      return VmFleet.metric(host.metricsPort(), name);
+    }
+
+    /** The bytes that the agent has made the kernel write to disks. */
+    long written() throws IOException {
+      return Files.readAllLines(Path.of("/proc/" + process.pid() + "/io")).stream()
+          .filter(line -> line.startsWith("write_bytes: "))
+          .mapToLong(line -> Long.parseLong(line.substring(line.indexOf(' ') + 1)))
+          .sum();
+    }
+
+    long cpuMillis() {
+      return ProcessHandle.of(process.pid())
+          .orElseThrow()
+          .info()
+          .totalCpuDuration()
+          .orElseThrow()
+          .toMillis();
+    }
+
+    /** Publishes a snapshot that VMs fork from. */
+    void template(String id, int memoryBytes, int diskBytes)
+        throws IOException, InterruptedException {
+      Path directory = Files.createDirectories(jails.resolve(id));
+      Files.write(directory.resolve("memory"), text(memoryBytes));
+      Files.write(directory.resolve("disk"), text(diskBytes));
+      Files.write(directory.resolve("state"), text(PAGE));
+      call(
+          SETS + "PublishSnapshot",
+          "{'id': '%s', 'directory': '%s', 'packed': true, 'files': [{'name': 'memory', 'shared': true}, {'name': 'disk'}, {'name': 'state'}]}"
+              .formatted(id, directory));
+      awaitDurable(id);
+      remove(id);
+    }
+
+    void prepare(String reference, String vm) throws IOException, InterruptedException {
+      call(
+          ASSETS + "PrepareAssets",
+          "{'assetIds': ['%s'], 'targetPath': '%s'}".formatted(reference, jails.resolve(vm)));
+    }
+
+    /** Changes some pages of the memory, and one of the disk and of the state. */
+    void run(String vm, IntStream pages) throws IOException {
+      Path directory = jails.resolve(vm);
+      Files.deleteIfExists(directory.resolve("memory.new"));
+      try (RandomAccessFile diff =
+          new RandomAccessFile(directory.resolve("memory.new").toFile(), "rw")) {
+        diff.setLength(Files.size(directory.resolve("memory")));
+        for (int page : pages.toArray()) {
+          diff.seek((long) page * PAGE);
+          diff.write(text(PAGE));
+        }
+      }
+      for (String name : List.of("disk", "state")) {
+        Files.write(directory.resolve(name), text(PAGE), StandardOpenOption.WRITE);
+      }
+    }
+
+    @CanIgnoreReturnValue
+    String publish(String vm) throws IOException, InterruptedException {
+      return call(
+              SETS + "PublishSnapshot",
+              "{'directory': '%s', 'vm': {'name': '%s'}, 'files': [%s, {'name': 'disk'}]}"
+                  .formatted(jails.resolve(vm), vm, SAVED))
+          .get("id")
+          .getAsString();
+    }
+
+    void awaitDurable(String id) throws IOException, InterruptedException {
+      call(SETS + "AwaitSnapshot", "{'id': '" + id + "'}");
+    }
+
+    void awaitUploads() {
+      Awaitility.await("all snapshots are durable")
+          .atMost(Duration.ofMinutes(3))
+          .until(() -> metric("agent_snapshots_pending") == 0);
+    }
+
+    /** Returns the id of the durable snapshot. */
+    @CanIgnoreReturnValue
+    String pause(String vm, IntStream pages) throws IOException, InterruptedException {
+      run(vm, pages);
+      String id = publish(vm);
+      awaitDurable(id);
+      return id;
+    }
+
+    void remove(String vm) throws IOException {
+      DurableFiles.deleteRecursively(jails.resolve(vm));
+    }
+  }
+
+  @Override
+  public void close() {
+    hosts.forEach(host -> host.process().close());
+    agents.close();
+    cluster.close();
+  }
+}
