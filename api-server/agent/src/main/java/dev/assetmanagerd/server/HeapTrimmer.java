@@ -1,5 +1,7 @@
 package dev.assetmanagerd.server;
 
+import java.lang.management.ManagementFactory;
+import com.sun.management.HotSpotDiagnosticMXBean;
 import dev.assetmanagerd.base.Threads;
 import java.time.Duration;
 
@@ -11,6 +13,12 @@ final class HeapTrimmer implements Runnable {
   private static final Duration INTERVAL = Duration.ofSeconds(10);
   private static final double GROWTH = 1.15;
 
+  private static final String MIN_FREE = "MinHeapFreeRatio";
+  private static final String MAX_FREE = "MaxHeapFreeRatio";
+
+  private final HotSpotDiagnosticMXBean jvm = ManagementFactory.getPlatformMXBean(HotSpotDiagnosticMXBean.class);
+  private final String minFree = jvm.getVMOption(MIN_FREE).getValue();
+  private final String maxFree = jvm.getVMOption(MAX_FREE).getValue();
   private long trimmedBytes;
 
   static void start() {
@@ -20,7 +28,12 @@ final class HeapTrimmer implements Runnable {
   @Override
   public void run() {
     if (Runtime.getRuntime().totalMemory() > GROWTH * trimmedBytes) {
+      jvm.setVMOption(MIN_FREE, minFree);
+      jvm.setVMOption(MAX_FREE, maxFree);
       System.gc();
+      // A heap that may hardly grow is collected whole for each few MiB of a burst.
+      jvm.setVMOption(MAX_FREE, "100");
+      jvm.setVMOption(MIN_FREE, "50");
       trimmedBytes = Runtime.getRuntime().totalMemory();
     }
   }

@@ -34,6 +34,8 @@ public final class LogDefaults extends ContextAwareBase implements Configurator 
     root.setLevel(Level.OFF);
     logs.getLogger("dev.assetmanagerd").setLevel(Level.WARN);
     logs.getLogger("audit").setLevel(Level.INFO);
+    // At DEBUG, the HTTP client would log signed URLs, and the bytes of VMs.
+    logs.getLogger("org.apache.hc").setLevel(Level.ERROR);
     // gRPC asks for an option of TCP at the Unix socket of the SPIFFE agent too, to no effect.
     logs.getLogger("io.netty.bootstrap.Bootstrap").setLevel(Level.ERROR);
     // On a host with only loopback, Netty names its connections at random, which is as good.

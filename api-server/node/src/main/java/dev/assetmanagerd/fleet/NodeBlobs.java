@@ -1,5 +1,8 @@
 package dev.assetmanagerd.fleet;
 
+import com.google.common.cache.Cache;
+import com.google.common.cache.CacheBuilder;
+import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.agent.v1.BlobServiceGrpc;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
@@ -31,6 +34,7 @@ import java.util.function.Predicate;
  * takes no lease, so it writes nothing to the log. The agent verifies the bytes.
  *
  * @param expected whether a prefetch on this node brings a blob
+ * @param readAgain whether a second fetch of a pack has begun, by its location
  */
 public record NodeBlobs(
     RegistryAccess registry,
@@ -38,10 +42,13 @@ public record NodeBlobs(
     AssetIndexes indexes,
     CachedBlobStreams streams,
     SlowFetches slow,
-    Predicate<Sha256> expected)
-    implements BlobServiceGrpc.AsyncService {
+    Predicate<Sha256> expected, Cache<String, Boolean> readAgain) implements BlobServiceGrpc.AsyncService {
   /** The fetch goes on after this. The agent asks again, and reads the ranges as they arrive. */
   private static final Duration WAIT = Duration.ofMillis(200);
+
+  public NodeBlobs(RegistryAccess registry, AssetFiles files, AssetIndexes indexes, CachedBlobStreams streams, SlowFetches slow, Predicate<Sha256> expected) {
+    this(registry, files, indexes, streams, slow, expected, CacheBuilder.newBuilder().maximumSize(10_000).build());
+  }
 
   @Override
   public void readBlob(
@@ -58,6 +65,10 @@ public record NodeBlobs(
       return Optional.empty(); // the prefetch reads from the node before it, not from the store
     }
     Asset asset = asset(request);
+    Optional<CachedBlob> passed = passedOn(asset, request);
+    if (passed.isPresent()) {
+      return passed;
+    }
     try {
       return Optional.of(opened(asset, files.hold(asset, WAIT), request.getOffset()));
     } catch (InterruptedIOException e) {
@@ -68,6 +79,25 @@ public record NodeBlobs(
       return Optional.empty();
     } catch (IOException e) {
       throw ApiErrors.of(e);
+    }
+  }
+
+  /**
+   * Most packs are read once, by the host that resumes their VM, so the first fetch passes the cache
+   * by. A second one is for a template, or follows wrong bytes.
+   */
+  private Optional<CachedBlob> passedOn(Asset asset, ReadCachedBlobRequest request) {
+    String location = asset.getLocation();
+    if (asset.getBackend() != StorageBackend.STORAGE_BACKEND_S3
+        || asset.getStatus() != AssetStatus.ASSET_STATUS_AVAILABLE
+        || !Sha256.isUniqueLocation(location)
+        || readAgain.asMap().compute(location, (same, again) -> again != null && (again || request.getOffset() == 0))) {
+      return Optional.empty();
+    }
+    try {
+      return Optional.of(new CachedBlob(asset.getSizeBytes(), files.reader(asset).open(location, request.getOffset(), request.getLength()), () -> {}));
+    } catch (IOException e) {
+      return Optional.empty(); // the cache says what is wrong
     }
   }
 

@@ -72,25 +72,23 @@ final class PauseBench {
   }
 
   void run() throws Exception {
-    run(!quick);
-  }
+    run(false, true); }
 
-  void compareOnly() throws Exception {
-    run(false);
-  }
+/** Only compares the times, for one size of disk. */
+void compareOnly(boolean direct) throws Exception { run(direct, false); }
 
-  private void run(boolean withRestore) throws Exception {
-    report.heading("Pauses of a VM, with three nodes over MinIO");
+private void run(boolean direct, boolean whole) throws Exception {
+    report.heading("Pauses of a VM, with three nodes over MinIO" + (direct ? ", straight to the bucket" : ""));
     try (TestCluster cluster =
             TestCluster.start(
-                FleetBench.onS3(ClusterOptions.of(3, directory), bucket, minio.endpoint()),
+                FleetBench.onS3(ClusterOptions.of(3, directory).with("S3_DIRECT_HOSTS", Boolean.toString(direct)), bucket, minio.endpoint()),
                 Path.of(LAUNCHER));
         Agents agents = new Agents(cluster, directory.resolve("agents"), 4);
         VmHost source = start(agents, 0)) {
       try (VmHost target = start(agents, 1)) {
         for (int round = 0; round < (quick ? 1 : 3); round++) {
           compare(source, target, 10);
-          compare(source, target, 100);
+          if (whole) { compare(source, target, 100); }
         }
       }
       report.table(
@@ -98,7 +96,7 @@ final class PauseBench {
           figures.keySet().stream()
               .map(name -> List.of(name, new Spread(figures.get(name)).text("%.2f")))
               .toList());
-      if (withRestore) {
+      if (whole && !quick) {
         Path vm = hundredPauses(source);
         resumeOnAnEmptyHost(agents, 2, vm, "");
         restoreAndMove(cluster);

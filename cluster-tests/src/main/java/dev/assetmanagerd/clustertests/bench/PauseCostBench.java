@@ -122,8 +122,9 @@ final class PauseCostBench {
         "- The node's sockets have carried %.1f MiB since the template, and the host's cache holds %.0f MiB.",
         (double) (socketBytes(fleet.cluster.leader()) - atNode) / MIB,
         host.metric("cache_bytes") / MIB);
+    
+    each(0, 20, 2, number -> host.prepare("large", "fork-" + number)); Uninterruptibles.sleepUninterruptibly(Duration.ofSeconds(12)); // until the replaced packs have left the cache
     double cached = host.metric("cache_bytes");
-    each(0, 20, 2, number -> host.prepare("large", "fork-" + number));
     before = host.written();
     each(
         0,
