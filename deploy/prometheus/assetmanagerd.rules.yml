@@ -402,6 +402,20 @@ groups:
           description: Attempts have been failing for an hour. The assets stay in deletion, and their room is not given back.
           runbook_url: docs/runbooks/BlobDeletionsFailing.md
 
+      # A purge by hand may leave a large backlog, which is fine as long as it shrinks.
+      - alert: DeletionBacklogGrowing
+        expr: |
+          max by (cluster, job) (assetmanager_blobs_condemned + assetmanager_snapshots_expired) > 10000
+          and max by (cluster, job) (assetmanager_blobs_condemned + assetmanager_snapshots_expired)
+            >= max by (cluster, job) (assetmanager_blobs_condemned offset 15m + assetmanager_snapshots_expired offset 15m)
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ or $labels.cluster $labels.job }} does not keep up with its deletions'
+          description: '{{ $value | humanize }} blobs and snapshots wait to be deleted, and that has not shrunk for half an hour.'
+          runbook_url: docs/runbooks/DeletionBacklogGrowing.md
+
   - name: assetmanagerd-backup
     rules:
       # Twice BACKUP_INTERVAL. 0 is a cluster that never had one: BackupNeverMade's.

@@ -221,3 +221,27 @@ tests:
               summary: Blobs of a cannot be deleted
               description: Attempts have been failing for an hour. The assets stay in deletion, and their room is not given back.
               runbook_url: docs/runbooks/BlobDeletionsFailing.md
+
+  - name: DeletionBacklogGrowing  # b works off a large purge
+    interval: 1m
+    input_series:
+      - series: 'assetmanager_blobs_condemned{cluster="a", job="assetmanagerd", instance="a1"}'
+        values: '0+1000x60'
+      - series: 'assetmanager_snapshots_expired{cluster="a", job="assetmanagerd", instance="a1"}'
+        values: '0x60'
+      - series: 'assetmanager_blobs_condemned{cluster="b", job="assetmanagerd", instance="b1"}'
+        values: '0x5 900000-10000x55'
+      - series: 'assetmanager_snapshots_expired{cluster="b", job="assetmanagerd", instance="b1"}'
+        values: '0x60'
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: DeletionBacklogGrowing
+        exp_alerts: []
+      - eval_time: 50m
+        alertname: DeletionBacklogGrowing
+        exp_alerts:
+          - exp_labels: {cluster: a, job: assetmanagerd, severity: warning}
+            exp_annotations:
+              summary: a does not keep up with its deletions
+              description: 50k blobs and snapshots wait to be deleted, and that has not shrunk for half an hour.
+              runbook_url: docs/runbooks/DeletionBacklogGrowing.md

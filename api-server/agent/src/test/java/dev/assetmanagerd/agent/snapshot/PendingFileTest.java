@@ -3,16 +3,21 @@ package dev.assetmanagerd.agent.snapshot;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.protobuf.ByteString;
 import dev.assetmanagerd.agent.snapshot.PendingFiles.Form;
+import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.packing.Packs;
 import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.storage.file.SparseFiles.Data;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -125,5 +130,63 @@ class PendingFileTest extends JournalFixture {
     Harm.FLIP.to(file(2).path(Form.LINK));
     assertLost(1);
     assertPacks(2);
+  }
+
+  /** Makes moment 1 durable, with only its pack and the base of that in the cache. */
+  private KnownSet packedParent() throws IOException {
+    acceptDiff(1, durable());
+    assertPacks(1);
+    Path pack = Files.copy(file(1).path(Form.PACK), temp.resolve("store/pack"));
+    String checksum = Manifests.checksum(ByteString.copyFrom(Files.readAllBytes(pack)));
+    KnownSet.Builder set = durable().toBuilder();
+    Asset member =
+        set.addMembersBuilder()
+            .setId("pack")
+            .setChecksum(checksum)
+            .setSizeBytes(Files.size(pack))
+            .build();
+    set.getVariantBuilder()
+        .getFilesBuilder(0)
+        .setAssetId("pack")
+        .setChecksum(checksum)
+        .setPack(Packs.describe(pack).getPack());
+    journal.durableSets().holdBase(member, 0).close();
+    return set.build();
+  }
+
+  @ParameterizedTest
+  @EnumSource(Harm.class)
+  void diffLiesOverAPackThatIsFetchedAgainIfDamaged(Harm harm) throws IOException {
+    KnownSet parent = packedParent();
+    PendingFiles files = copy(2, Form.DIFF);
+    Publication.Builder entry =
+        draft(2)
+            .setParent(parent)
+            .putDiffs(MEMORY, KnownSets.diff(List.of(new Data(0, PAGE))).build());
+    try (ParentFile old = journal.asParent(parent, MEMORY, true).orElseThrow()) {
+      assertThat(old.links()).containsOnlyKeys(Form.LINK_PACK, Form.LINK_BASE);
+      old.linkInto(entry, files, MEMORY);
+    }
+    var unused = journal.accept(entry, files);
+    assertPacks(2);
+
+    harm.to(file(2).path(Form.LINK_BASE));
+    harm.to(file(2).path(Form.LINK_PACK));
+    restart();
+
+    assertResumes(2);
+  }
+
+  @Test
+  void resumeOfADiffWritesOnlyTheFileThatTheVmGets() throws IOException {
+    acceptDiff(1, durable());
+
+    try (LocalBlob merged = file(1).holdForVm()) {
+      assertThat(merged.isMovable()).isTrue();
+      Files.move(merged.path(), temp.resolve("vm"));
+    }
+
+    assertThat(temp.resolve("vm")).hasBinaryContent(memory(1));
+    assertThat(file(1).path(Form.PLAIN)).doesNotExist();
   }
 }

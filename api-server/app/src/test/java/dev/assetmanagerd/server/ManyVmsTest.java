@@ -1,0 +1,215 @@
+package dev.assetmanagerd.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.google.common.collect.ObjectArrays;
+import dev.assetmanagerd.s3server.Fault;
+import dev.assetmanagerd.s3server.FaultProxy;
+import dev.assetmanagerd.s3server.ProxiedRequest;
+import dev.assetmanagerd.s3server.RealServer;
+import dev.assetmanagerd.s3server.S3Server;
+import java.io.IOException;
+import java.net.http.HttpResponse;
+import java.nio.file.Files;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** What a fleet of paused VMs costs, on a real S3 server. */
+@Tag("slow")
+class ManyVmsTest extends SnapshotFixture {
+  private static final String DIRECT = "assetmanager_cache_received_bytes_total{source=\"bucket\"}";
+  private static final String FROM_NODE =
+      "assetmanager_cache_received_bytes_total{source=\"node\"}";
+
+  @AutoClose private static FaultProxy store;
+
+  @Override
+  Map<String, String> nodeOptions() throws IOException {
+    S3Server minio = RealServer.MINIO.shared();
+    store = FaultProxy.start(minio.endpoint());
+    return Map.of(
+        "STORAGE_BACKEND", "s3",
+        "S3_ENDPOINT", store.endpoint().toString(),
+        "S3_BUCKET", minio.newBucket(),
+        "S3_ACCESS_KEY_ID", S3Server.KEY,
+        "S3_SECRET_ACCESS_KEY", S3Server.SECRET,
+        "S3_DIRECT_HOSTS", "true",
+        "SCRUB_RATE", "0",
+        "UNDELETE_WINDOW", "1h",
+        "REPLACED_WINDOW", "0s");
+  }
+
+  @AfterEach
+  void healStore() {
+    store.heal();
+  }
+
+  private static boolean isSigned(ProxiedRequest request) {
+    return request.query().contains("X-Amz-Signature");
+  }
+
+  private TestAgent host(String id, String... options) throws Exception {
+    TestAgent agent = agent(id, ObjectArrays.concat(options, "CACHE_PEERS=false"));
+    soon(() -> assertThat(hosts()).contains(id));
+    return agent;
+  }
+
+  private static String of(String vm, String files) {
+    return "'vm': {'name': '" + vm + "'}, " + files;
+  }
+
+  private static void pause(TestAgent agent, byte[] memory, int page, String id, String vm)
+      throws Exception {
+    Files.deleteIfExists(vm(agent, "vm/diff"));
+    dirty(agent, memory, page);
+    ok(publish(agent, id, of(vm, DIFF)));
+  }
+
+  @Test
+  void packsPassTheNodeByAndCostFewRequests() throws Exception {
+    TestAgent source = host("direct", ROOMY);
+    TestAgent target = host("direct-target", ROOMY);
+    byte[] memory = bytes(1, 6 * MIB);
+    memory(source, memory);
+    network.take();
+
+    store(source, "direct-0", of("direct", MEMORY));
+    int requests = store.requests().size();
+    pause(source, memory, 3, "direct-1", "direct");
+    ok(outcome(source, "direct-1"));
+
+    assertThat(store.requests().size() - requests).isLessThanOrEqualTo(10);
+    assertThat(resume(target, "vm:direct")).isEqualTo(memory);
+    assertThat(target.metric(DIRECT)).isGreaterThan(6 * MIB);
+    assertThat(network.take()).isLessThan(2 * memory.length / 100);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"refused", "flipped"})
+  void hostThatCannotUseTheBucketGoesThroughTheNode(String how) throws Exception {
+    TestAgent source = host(how, ROOMY);
+    TestAgent target = host(how + "-target", ROOMY);
+    boolean refused = how.equals("refused");
+    store.inject(
+        request -> isSigned(request) && request.method().equals("PUT"),
+        1,
+        refused ? new Fault.Status(403) : new Fault.FlipRequest(999));
+    store.inject(
+        ManyVmsTest::isSigned, 1, refused ? new Fault.Status(403) : new Fault.FlipResponse(999));
+    byte[] memory = bytes(how.length() + (refused ? 1 : 2), 5 * MIB);
+    memory(source, memory);
+
+    store(source, how + "-0", of(how, MEMORY));
+
+    assertThat(resume(target, "vm:" + how)).isEqualTo(memory);
+    assertThat(target.metric(FROM_NODE)).isGreaterThan(5 * MIB);
+    soon(() -> assertThat(hosts()).contains("cannot use the bucket").doesNotContain("X-Amz"));
+  }
+
+  @Test
+  void diffsStackInAnOutageWithoutDisplacingImages() throws Exception {
+    byte[] kernel = upload("kept-kernel", 2 * MIB);
+    TestAgent agent = host("stack", "MAX_CACHE_SIZE=12MiB");
+    prepare(agent, "kept-kernel");
+    byte[] memory = bytes(2, 4 * MIB);
+    memory(agent, memory);
+    store(agent, "stack-0", of("stack", MEMORY));
+    pause(agent, memory, 1, "stack-1", "stack");
+    ok(outcome(agent, "stack-1")); // the cache has this one only as a pack
+
+    cutOff(agent);
+    for (int i = 2; i <= 12; i++) {
+      pause(agent, memory, i % 5, "stack-" + i, "stack");
+    }
+    agent.start();
+
+    assertThat(resume(agent, "stack-12")).isEqualTo(memory);
+    assertThat(agent.kernel("kept-kernel")).isEqualTo(kernel);
+    network.heal();
+    ok(outcome(agent, "stack-12"));
+    assertThat(resume(host("stack-target", ROOMY), "vm:stack")).isEqualTo(memory);
+  }
+
+  @Test
+  void replacedSnapshotsLeaveStoreAndHostButADeletedVmKeepsItsWindow() throws Exception {
+    TestAgent agent = host("replace");
+    byte[] memory = bytes(3, MIB);
+    memory(agent, memory);
+    store(agent, "replace-0", of("replace", MEMORY));
+    store.injectTimes(request -> request.method().equals("DELETE"), 5, new Fault.Status(503));
+    for (int i = 1; i <= 4; i++) {
+      pause(agent, memory, i, "replace-" + i, "replace");
+    }
+    ok(outcome(agent, "replace-4"));
+
+    soon(() -> assertThat(agent.savedIds()).contains("replace-4").doesNotContain("replace-3"));
+    soon(
+        () ->
+            assertThat(node.run("asset", "where", "replace-4"))
+                .containsPattern("replace +present"));
+    ok(sets(node, "DeleteVm", "{'name': 'replace'}"));
+    soon(
+        () ->
+            assertThat(node.run("asset", "deleted"))
+                .contains("replace-4")
+                .doesNotContain("replace-3"));
+    soon(
+        () ->
+            assertThat(node.get(node.metricsPort, "/metrics").body())
+                .containsPattern("assetmanager_blobs_condemned 0")
+                .containsPattern("assetmanager_blob_deletions_failed_total 0"));
+    assertThat(agent.saved().getMissingList()).isEmpty();
+  }
+
+  @Test
+  void burstsOfPausesAndResumesWait() throws Exception {
+    TestAgent source = host("burst");
+    TestAgent target = host("burst-target");
+    Map<String, String> patient = Map.of("Connect-Timeout-Ms", "120000");
+    List<Callable<HttpResponse<String>>> pauses = new ArrayList<>();
+    List<Callable<HttpResponse<String>>> resumes = new ArrayList<>();
+    for (int i = 0; i < 300; i++) {
+      String name = "burst-" + i;
+      Files.writeString(Files.createDirectories(vm(source, name)).resolve("memory"), name);
+      String json =
+          "{'id': '%s', 'directory': '%s', %s}"
+              .formatted(name, vm(source, name), of(name, MEMORY))
+              .replace('\'', '"');
+      pauses.add(
+          () -> source.api.call("assetmanagerd.set.v1.SetService/PublishSnapshot", json, patient));
+      resumes.add(() -> prepare(target, name, name, "", "Connect-Timeout-Ms", "120000"));
+    }
+
+    atOnce(pauses);
+    await()
+        .atMost(Duration.ofMinutes(2))
+        .until(() -> source.metric("assetmanager_agent_snapshots_pending") == 0);
+    atOnce(resumes);
+
+    assertThat(vm(target, "burst-299/memory")).hasContent("burst-299");
+  }
+
+  private static void atOnce(List<Callable<HttpResponse<String>>> calls) throws Exception {
+    ExecutorService threads = Executors.newCachedThreadPool();
+    try {
+      for (Future<HttpResponse<String>> answer : threads.invokeAll(calls)) {
+        ok(answer.get());
+      }
+    } finally {
+      threads.shutdownNow();
+    }
+  }
+}
