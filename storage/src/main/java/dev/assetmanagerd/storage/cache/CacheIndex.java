@@ -2,11 +2,11 @@ package dev.assetmanagerd.storage.cache;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
-import com.google.common.io.CharStreams;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.blob.Sha256;
 import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.StringWriter;
 import java.io.Writer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.file.Files;
@@ -100,7 +100,9 @@ final class CacheIndex {
 
   private static Map<Sha256, Line> withAppended(Map<Sha256, Line> lines, BufferedReader reader)
       throws IOException {
-    String rest = CharStreams.toString(reader);
+    StringWriter text = new StringWriter();
+    reader.transferTo(text);
+    String rest = text.toString();
     try {
       // A crash may have cut the last line.
       rest.substring(0, rest.lastIndexOf('\n') + 1)

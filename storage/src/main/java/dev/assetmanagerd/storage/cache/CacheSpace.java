@@ -1,6 +1,5 @@
 package dev.assetmanagerd.storage.cache;
 
-import com.google.common.collect.Iterables;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.CacheContents.Occupant;
 import dev.assetmanagerd.storage.cache.CacheFullException.Reason;
@@ -162,7 +161,7 @@ final class CacheSpace {
     }
     long extraBytes = left + contents.maxBytes() / EXTRA_SHARE;
     for (Occupant one :
-        Iterables.skip(candidates, choice.victims().size() + choice.busy().size())) {
+        candidates.subList(choice.victims().size() + choice.busy().size(), candidates.size())) {
       Worth worth = worths.getOrDefault(one, Worth.AWAITED);
       extraBytes -= one.bytes();
       if (extraBytes < 0 || worth == Worth.UNUSED || !worth.isSpare()) {

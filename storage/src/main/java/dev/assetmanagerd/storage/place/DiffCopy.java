@@ -1,6 +1,5 @@
 package dev.assetmanagerd.storage.place;
 
-import com.google.common.io.Closer;
 import dev.assetmanagerd.storage.file.Buffers;
 import dev.assetmanagerd.storage.file.SparseCrc;
 import dev.assetmanagerd.storage.file.SparseFiles;
@@ -94,10 +93,12 @@ public record DiffCopy(Path path, List<Data> ranges, long sizeBytes) {
 
   private static void transfer(Map<Path, List<Part>> sources, Output output) throws IOException {
     ByteBuffer buffer = Buffers.take();
-    try (Closer open = Closer.create()) {
+    List<FileChannel> open = new ArrayList<>();
+    try {
       List<Map.Entry<FileChannel, Part>> all = new ArrayList<>();
       for (var source : sources.entrySet()) {
-        FileChannel in = open.register(FileChannel.open(source.getKey()));
+        FileChannel in = FileChannel.open(source.getKey());
+        open.add(in);
         source.getValue().forEach(part -> all.add(Map.entry(in, part)));
       }
       all.sort(Comparator.comparingLong(one -> one.getValue().start()));
@@ -117,6 +118,10 @@ public record DiffCopy(Path path, List<Data> ranges, long sizeBytes) {
         }
       }
       output.take(buffer.flip(), at);
+    } finally {
+      for (FileChannel in : open) {
+        in.close();
+      }
     }
     Buffers.giveBack(buffer);
   }
