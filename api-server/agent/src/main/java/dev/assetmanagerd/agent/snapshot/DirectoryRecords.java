@@ -170,8 +170,10 @@ public final class DirectoryRecords {
               : find(directory)
                   .map(before -> repeated(before, fresh, directory::isNew))
                   .orElseGet(() -> fresh.toBuilder().setDiffDoubt(LOST).build());
-      // After a crash, a VM can use its directory again only if the files there are known.
-      boolean early = directory.isNew(Placement.MANIFEST) && set.getInfo().hasVm();
+      // After a crash, a repeated prepare knows the files only if their record came first.
+      boolean early =
+          directory.isNew(Placement.MANIFEST)
+              && (set.getInfo().hasVm() || find(directory).isEmpty());
       if (early) {
         put(next);
       }
