@@ -21,6 +21,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.awaitility.Awaitility;
 
@@ -97,7 +98,7 @@ final class PauseCostBench {
 
   private void bytes(VmFleet fleet, VmHost host) throws Exception {
     VmHost empty = fleet.startHost(Map.of());
-    long atNode = socketBytes(fleet.cluster.leader());
+    Map<String, Long> atNode = socketBytes(fleet.cluster.leader());
     host.template("large", 64 * MIB, 64 * MIB);
     host.prepare("large", "vm");
     double worst = 0;
@@ -118,12 +119,17 @@ final class PauseCostBench {
     report.line(
         "- Its resume on an empty host fetches %.0f MiB of packs, and writes %.0f MiB more for 128 MiB of files.",
         fetched / MIB, ((double) (empty.written() - before) - fetched) / MIB);
+    long carried =
+        socketBytes(fleet.cluster.leader()).entrySet().stream()
+            .mapToLong(now -> now.getValue() - atNode.getOrDefault(now.getKey(), 0L))
+            .sum();
     report.line(
-        "- The node's sockets have carried %.1f MiB since the template, and the host's cache holds %.0f MiB.",
-        (double) (socketBytes(fleet.cluster.leader()) - atNode) / MIB,
-        host.metric("cache_bytes") / MIB);
-    
-    each(0, 20, 2, number -> host.prepare("large", "fork-" + number)); Uninterruptibles.sleepUninterruptibly(Duration.ofSeconds(12)); // until the replaced packs have left the cache
+        "- For the template, those pauses and that resume, the node's connections have carried %.1f MiB.",
+        (double) carried / MIB);
+
+    each(0, 20, 2, number -> host.prepare("large", "fork-" + number));
+    Uninterruptibles.sleepUninterruptibly(
+        Duration.ofSeconds(12)); // until the replaced packs have left the cache
     double cached = host.metric("cache_bytes");
     before = host.written();
     each(
@@ -141,15 +147,21 @@ final class PauseCostBench {
         (host.metric("cache_bytes") - cached) / MIB);
   }
 
-  /** The bytes that the node's open connections have sent and received. */
-  private static long socketBytes(Node node) throws Exception {
+  /** The bytes that each open connection of the node has sent and received. */
+  private static Map<String, Long> socketBytes(Node node) throws Exception {
     Process ss = new ProcessBuilder("ss", "-tinpOH").start();
     return new String(ss.getInputStream().readAllBytes(), UTF_8)
         .lines()
         .filter(line -> line.contains("pid=" + node.pid() + ","))
-        .flatMap(line -> Pattern.compile("bytes_(?:acked|received):(\\d+)").matcher(line).results())
-        .mapToLong(count -> Long.parseLong(count.group(1)))
-        .sum();
+        .collect(
+            Collectors.toMap(
+                line -> line.replaceFirst("\\S+ +\\d+ +\\d+ +(\\S+) +(\\S+).*", "$1 $2"),
+                line ->
+                    Pattern.compile("bytes_(?:acked|received):(\\d+)")
+                        .matcher(line)
+                        .results()
+                        .mapToLong(count -> Long.parseLong(count.group(1)))
+                        .sum()));
   }
 
   /** A call that is refused ends the benchmark. */
