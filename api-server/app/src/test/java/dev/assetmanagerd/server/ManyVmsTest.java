@@ -79,7 +79,7 @@ class ManyVmsTest extends SnapshotFixture {
   }
 
   @Test
-  void packsPassTheNodeByAndCostFewRequests() throws Exception {
+  void packsBypassTheNodeAndCostFewRequests() throws Exception {
     TestAgent source = host("direct", ROOMY);
     TestAgent target = host("direct-target", ROOMY);
     byte[] memory = bytes(1, 6 * MIB);

@@ -44,7 +44,7 @@ public final class AgentOptions {
 
   public static final Option<Integer> SNAPSHOT_UPLOADS =
       ALL.add("SNAPSHOT_UPLOADS", OptionTypes.integer(1, 64), "8")
-          .help("How many snapshots the agent uploads at once.");
+          .help("How many snapshots the agent uploads at once, from 1 to 64.");
 
   private AgentOptions() {}
 }

@@ -2,10 +2,10 @@ package dev.assetmanagerd.fleet;
 
 import com.google.common.cache.Cache;
 import com.google.common.cache.CacheBuilder;
-import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.agent.v1.BlobServiceGrpc;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.AssetIndexes;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
@@ -42,12 +42,27 @@ public record NodeBlobs(
     AssetIndexes indexes,
     CachedBlobStreams streams,
     SlowFetches slow,
-    Predicate<Sha256> expected, Cache<String, Boolean> readAgain) implements BlobServiceGrpc.AsyncService {
+    Predicate<Sha256> expected,
+    Cache<String, Boolean> readAgain)
+    implements BlobServiceGrpc.AsyncService {
   /** The fetch goes on after this. The agent asks again, and reads the ranges as they arrive. */
   private static final Duration WAIT = Duration.ofMillis(200);
 
-  public NodeBlobs(RegistryAccess registry, AssetFiles files, AssetIndexes indexes, CachedBlobStreams streams, SlowFetches slow, Predicate<Sha256> expected) {
-    this(registry, files, indexes, streams, slow, expected, CacheBuilder.newBuilder().maximumSize(10_000).build());
+  public NodeBlobs(
+      RegistryAccess registry,
+      AssetFiles files,
+      AssetIndexes indexes,
+      CachedBlobStreams streams,
+      SlowFetches slow,
+      Predicate<Sha256> expected) {
+    this(
+        registry,
+        files,
+        indexes,
+        streams,
+        slow,
+        expected,
+        CacheBuilder.newBuilder().maximumSize(10_000).build());
   }
 
   @Override
@@ -83,19 +98,26 @@ public record NodeBlobs(
   }
 
   /**
-   * Most packs are read once, by the host that resumes their VM, so the first fetch passes the cache
-   * by. A second one is for a template, or follows wrong bytes.
+   * Most packs are read once, by the host that resumes their VM, so the first fetch bypasses the
+   * cache. A second one is for a template, or follows wrong bytes.
    */
   private Optional<CachedBlob> passedOn(Asset asset, ReadCachedBlobRequest request) {
     String location = asset.getLocation();
     if (asset.getBackend() != StorageBackend.STORAGE_BACKEND_S3
         || asset.getStatus() != AssetStatus.ASSET_STATUS_AVAILABLE
         || !Sha256.isUniqueLocation(location)
-        || readAgain.asMap().compute(location, (same, again) -> again != null && (again || request.getOffset() == 0))) {
+        || readAgain
+            .asMap()
+            .compute(
+                location, (same, again) -> again != null && (again || request.getOffset() == 0))) {
       return Optional.empty();
     }
     try {
-      return Optional.of(new CachedBlob(asset.getSizeBytes(), files.reader(asset).open(location, request.getOffset(), request.getLength()), () -> {}));
+      return Optional.of(
+          new CachedBlob(
+              asset.getSizeBytes(),
+              files.reader(asset).open(location, request.getOffset(), request.getLength()),
+              () -> {}));
     } catch (IOException e) {
       return Optional.empty(); // the cache says what is wrong
     }

@@ -215,7 +215,7 @@ public final class Bucket implements AutoCloseable {
                   new HttpHost(request.getScheme(), request.getAuthority()), request, null);
     } catch (IOException e) {
       if (Answers.isAwaited() && !Thread.currentThread().isInterrupted()) {
-        avoid(e.toString());
+        avoid("it does not answer, or cannot be reached (" + e.getMessage() + ")");
       }
       throw e;
     }

@@ -9,6 +9,7 @@ import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.host.files.MovableFile;
 import dev.assetmanagerd.packing.Layers;
 import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.storage.file.SparseCrc;
 import dev.assetmanagerd.storage.place.DiffCopy;
 import dev.assetmanagerd.storage.place.Diffs;
 import io.grpc.StatusRuntimeException;
@@ -154,7 +155,18 @@ record PendingFile(SnapshotJournal journal, Publication entry, PendingFiles file
       return Optional.of(
           ParentFile.of(files.held(path(Form.PLAIN)), files.checksum(name, Form.PLAIN)));
     }
-    return isDiff() && (checked ? hasDiffAndLinks() : hasDiff()) ? overLinks() : Optional.empty();
+    if (!isDiff() || !(checked ? hasDiffAndLinks() : hasDiff())) {
+      return Optional.empty();
+    }
+    // Format level 7 has recorded none, and the later snapshot cannot ask its own parent for it.
+    if (isLinkUntouched() && files.checksum(name, Form.LINK).isEmpty()) {
+      Optional<Checksum> known = journal.checksum(linkedSet(), name);
+      files.expect(
+          name,
+          Form.LINK,
+          known.isPresent() ? known.get() : PendingFiles.checksumOf(SparseCrc.of(path(Form.LINK))));
+    }
+    return overLinks();
   }
 
   private Optional<ParentFile> overLinks() throws IOException {

@@ -282,13 +282,22 @@ public final class SnapshotPublisher {
         if (full || e instanceof CacheFullException) {
           throw ApiErrors.resourceExhausted(
               "files: MAX_CACHE_SIZE or the disk of the cache leaves no room for them: "
-                  + e.getMessage());
+                  + e.getMessage()
+                  + pendingNote());
         }
         throw e;
       }
     } catch (IOException e) {
       throw explained(e);
     }
+  }
+
+  private String pendingNote() {
+    int count = journal.pending().size();
+    return count == 0
+        ? ""
+        : ". Snapshots that wait for their upload take room too; \"set pending\" lists these "
+            + count;
   }
 
   private static StatusRuntimeException explained(IOException e) {

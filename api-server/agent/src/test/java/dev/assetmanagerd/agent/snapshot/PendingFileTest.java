@@ -13,6 +13,7 @@ import dev.assetmanagerd.packing.Packs;
 import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.storage.file.SparseCrc;
 import dev.assetmanagerd.storage.file.SparseFiles.Data;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -188,5 +189,21 @@ class PendingFileTest extends JournalFixture {
 
     assertThat(temp.resolve("vm")).hasBinaryContent(memory(1));
     assertThat(file(1).path(Form.PLAIN)).doesNotExist();
+  }
+
+  @Test
+  void diffOverAnEntryWithoutChecksumsKnowsWhatItsLinkMustContain() throws IOException {
+    Publication full = acceptFull(1);
+    restartWithOldEntry(full);
+    Publication.Builder second =
+        draft(2)
+            .setParent(full.getContent())
+            .putDiffs(MEMORY, KnownSets.diff(List.of(new Data(0, PAGE))).build());
+    restartWithOldEntry(acceptLinked(second, copy(2, Form.DIFF), full.getContent()));
+
+    try (ParentFile parent = file(2).asParent(true).orElseThrow()) {
+      assertThat(parent.links().get(Form.LINK).checksum())
+          .contains(PendingFiles.checksumOf(SparseCrc.of(file(1).path(Form.PLAIN))));
+    }
   }
 }

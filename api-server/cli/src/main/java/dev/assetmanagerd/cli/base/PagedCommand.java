@@ -18,7 +18,7 @@ public abstract class PagedCommand extends RemoteCommand {
    */
   public record Page(String name, List<? extends Message> items, Table table, String next) {}
 
-  @Option(names = "--all", description = "Prints all pages, not only one.")
+  @Option(names = "--all", description = "Prints all pages.")
   private boolean all;
 
   @Option(
