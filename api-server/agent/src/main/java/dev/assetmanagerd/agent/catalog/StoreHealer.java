@@ -145,8 +145,14 @@ public final class StoreHealer {
     Lock lock = sending.get(digest);
     lock.lock();
     try (LocalBlob copy = cache.holdCached(digest, asset.getSizeBytes()).orElse(null)) {
+      // The loss itself makes the set stale for a moment.
       Optional<KnownAsset> set =
-          catalog.find(asset.getId()).filter(known -> SetContent.isSet(asset));
+          catalog
+              .lastKnown(asset.getId())
+              .filter(
+                  known ->
+                      SetContent.isSet(asset)
+                          && known.getAsset().getChecksum().equals(asset.getChecksum()));
       if (set.isPresent()) {
         send(asset, urgent, Channels.newChannel(set.get().getMetadata().newInput()));
       } else if (copy != null) {
