@@ -577,7 +577,7 @@ final class RandomCommands {
     String plain = checksum(content).substring(0, 2) + "/" + checksum(content);
     int number = random.nextInt(6);
     if (random.nextInt(10) == 0) {
-      return plain + "." + (BlobName.FIRST_UNIQUE + 20 * number);
+      return plain + "." + (BlobName.FIRST_UNIQUE + 20L * number);
     }
     return number < 4 ? plain : plain + "." + (number - 2);
   }

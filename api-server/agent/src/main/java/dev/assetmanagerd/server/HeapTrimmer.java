@@ -1,8 +1,8 @@
 package dev.assetmanagerd.server;
 
-import java.lang.management.ManagementFactory;
 import com.sun.management.HotSpotDiagnosticMXBean;
 import dev.assetmanagerd.base.Threads;
+import java.lang.management.ManagementFactory;
 import java.time.Duration;
 
 /**
@@ -16,7 +16,8 @@ final class HeapTrimmer implements Runnable {
   private static final String MIN_FREE = "MinHeapFreeRatio";
   private static final String MAX_FREE = "MaxHeapFreeRatio";
 
-  private final HotSpotDiagnosticMXBean jvm = ManagementFactory.getPlatformMXBean(HotSpotDiagnosticMXBean.class);
+  private final HotSpotDiagnosticMXBean jvm =
+      ManagementFactory.getPlatformMXBean(HotSpotDiagnosticMXBean.class);
   private final String minFree = jvm.getVMOption(MIN_FREE).getValue();
   private final String maxFree = jvm.getVMOption(MAX_FREE).getValue();
   private long trimmedBytes;

@@ -23,7 +23,8 @@ public final class Main {
           "footprint");
 
   /** Parts of "cold", "fleet" and "vms". */
-  private static final List<String> PARTS = List.of("writes", "swarm", "crowd", "costs", "steady", "peer");
+  private static final List<String> PARTS =
+      List.of("writes", "swarm", "crowd", "costs", "steady", "peer");
 
   private Main() {}
 
@@ -71,12 +72,16 @@ public final class Main {
       case "sets" -> new SetBench(report, options.directory().resolve("sets")).run();
       case "pauses" -> new PauseBench(report, options.directory().resolve("pauses"), quick).run();
       case "vms" -> {
-        for (String part : List.of("crowd", "costs", "steady", "peer")) { run(part, options, report, quick); } }
-case "peer" -> {
-  for (boolean direct : List.of(true, false)) {
-    new PauseBench(report, options.directory().resolve("direct-" + direct), quick).compareOnly(direct);
-  }
-}
+        for (String part : List.of("crowd", "costs", "steady", "peer")) {
+          run(part, options, report, quick);
+        }
+      }
+      case "peer" -> {
+        for (boolean direct : List.of(true, false)) {
+          new PauseBench(report, options.directory().resolve("direct-" + direct), quick)
+              .compareOnly(direct);
+        }
+      }
       case "crowd" -> new CrowdedHostBench(report, options.directory().resolve(name), quick).run();
       case "costs" -> new PauseCostBench(report, options.directory().resolve(name)).run();
       case "steady" -> new SteadyPauses(report, options.directory().resolve(name), quick).run();

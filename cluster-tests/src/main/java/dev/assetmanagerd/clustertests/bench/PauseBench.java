@@ -72,23 +72,33 @@ final class PauseBench {
   }
 
   void run() throws Exception {
-    run(false, true); }
+    run(false, true);
+  }
 
-/** Only compares the times, for one size of disk. */
-void compareOnly(boolean direct) throws Exception { run(direct, false); }
+  /** Only compares the times, for one size of disk. */
+  void compareOnly(boolean direct) throws Exception {
+    run(direct, false);
+  }
 
-private void run(boolean direct, boolean whole) throws Exception {
-    report.heading("Pauses of a VM, with three nodes over MinIO" + (direct ? ", straight to the bucket" : ""));
+  private void run(boolean direct, boolean whole) throws Exception {
+    report.heading(
+        "Pauses of a VM, with three nodes over MinIO" + (direct ? ", straight to the bucket" : ""));
     try (TestCluster cluster =
             TestCluster.start(
-                FleetBench.onS3(ClusterOptions.of(3, directory).with("S3_DIRECT_HOSTS", Boolean.toString(direct)), bucket, minio.endpoint()),
+                FleetBench.onS3(
+                    ClusterOptions.of(3, directory)
+                        .with("S3_DIRECT_HOSTS", Boolean.toString(direct)),
+                    bucket,
+                    minio.endpoint()),
                 Path.of(LAUNCHER));
         Agents agents = new Agents(cluster, directory.resolve("agents"), 4);
         VmHost source = start(agents, 0)) {
       try (VmHost target = start(agents, 1)) {
         for (int round = 0; round < (quick ? 1 : 3); round++) {
           compare(source, target, 10);
-          if (whole) { compare(source, target, 100); }
+          if (whole) {
+            compare(source, target, 100);
+          }
         }
       }
       report.table(
