@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.IntStream;
 import org.awaitility.Awaitility;
@@ -65,11 +66,12 @@ final class CrowdedHostBench {
       report.line(
           "With %d VMs, a warm move takes %.1f s.",
           snapshots.size(), fleet.warmMove("kernel/stable", "kernel"));
-      for (String id :
-          List.of("kernel", "template", snapshots.get(0), snapshots.get(snapshots.size() - 1))) {
+      String oldest = Objects.requireNonNull(snapshots.get(0));
+      String newest = Objects.requireNonNull(snapshots.get(snapshots.size() - 1));
+      for (String id : List.of("kernel", "template", oldest, newest)) {
         Awaitility.await("the host is known to have " + id).until(() -> isAt(fleet, host, id));
       }
-      if (isAt(fleet, other, snapshots.get(0))) {
+      if (isAt(fleet, other, oldest)) {
         throw new AssertionError("`where` names a host that lacks the snapshot");
       }
       report.line("`where` is right for images, and for the oldest and the newest snapshot.");
