@@ -41,15 +41,22 @@ class ManyVmsTest extends SnapshotFixture {
     S3Server minio = RealServer.MINIO.shared();
     store = FaultProxy.start(minio.endpoint());
     return Map.of(
-        "STORAGE_BACKEND", "s3",
-        "S3_ENDPOINT", store.endpoint().toString(),
-        "S3_BUCKET", minio.newBucket(),
-        "S3_ACCESS_KEY_ID", S3Server.KEY,
-        "S3_SECRET_ACCESS_KEY", S3Server.SECRET,
-        "S3_DIRECT_HOSTS", "true",
-        "SCRUB_RATE", "0",
-        "UNDELETE_WINDOW", "1h",
-        "REPLACED_WINDOW", "0s");
+        "STORAGE_BACKEND",
+        "s3",
+        "S3_ENDPOINT",
+        store.endpoint().toString(),
+        "S3_BUCKET",
+        minio.newBucket(),
+        "S3_ACCESS_KEY_ID",
+        S3Server.KEY,
+        "S3_SECRET_ACCESS_KEY",
+        S3Server.SECRET,
+        "SCRUB_RATE",
+        "0",
+        "UNDELETE_WINDOW",
+        "1h",
+        "REPLACED_WINDOW",
+        "0s");
   }
 
   @AfterEach

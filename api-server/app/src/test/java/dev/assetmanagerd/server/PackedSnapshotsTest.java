@@ -14,6 +14,8 @@ import java.util.Arrays;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import picocli.CommandLine;
 
 /** A pause stores what has changed, and a VM's name keeps its newest snapshot. */
@@ -28,6 +30,25 @@ class PackedSnapshotsTest extends SnapshotFixture {
 
   private List<String> ids(String vm) {
     return node.run("set", "list", "--vm=" + vm, "-o", "name").lines().toList();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void largeFirstPauseKeepsItsBytesWhateverTheVmDoesNext(boolean runsOn) throws Exception {
+    String id = "early-" + runsOn;
+    TestAgent agent = agent(id, ROOMY);
+    byte[] memory = bytes(runsOn ? 11 : 12, 40 * MIB);
+    Path file = memory(agent, memory);
+
+    ok(publish(agent, id, "'vm': {'name': '" + id + "'}, " + MEMORY));
+    if (runsOn) {
+      write(file, 39L * MIB, bytes(13, PAGE));
+    } else {
+      Files.delete(file);
+    }
+    ok(outcome(agent, id));
+
+    assertThat(Arrays.mismatch(resume(agent(id + "-target", ROOMY), id), memory)).isEqualTo(-1);
   }
 
   @Test

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.client;
 
+import com.google.common.base.CharMatcher;
 import com.google.common.base.Splitter;
 import com.google.common.net.HostAndPort;
 import com.google.common.net.InetAddresses;
@@ -55,8 +56,15 @@ public record Endpoint(String host, int port) {
 
   /** Whether the node is on this host, so that calls do not leave it. */
   public boolean isLocal() {
-    return host.equals("localhost")
-        || (InetAddresses.isInetAddress(host) && InetAddresses.forString(host).isLoopbackAddress());
+    return isLoopback(host);
+  }
+
+  /** Takes an IPv6 address with or without brackets, and looks up no name. */
+  public static boolean isLoopback(String host) {
+    String bare = CharMatcher.anyOf("[]").trimFrom(host);
+    return InetAddresses.isInetAddress(bare)
+        ? InetAddresses.forString(bare).isLoopbackAddress()
+        : bare.equals("localhost");
   }
 
   @Override

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.config;
 
+import dev.assetmanagerd.client.Endpoint;
 import dev.assetmanagerd.storage.s3.S3Checksums;
 import dev.assetmanagerd.storage.s3.S3Credentials;
 import java.io.IOException;
@@ -27,8 +28,8 @@ public final class S3Options {
       ALL.add("S3_ENDPOINT", OptionTypes.URL)
           .help("URL of an S3-compatible server. Not set: the AWS endpoint of the region.");
 
-  public static final Option<PathStyle> S3_PATH_STYLE =
-      ALL.add("S3_PATH_STYLE", OptionTypes.choice(PathStyle.class), "auto")
+  public static final Option<AutoSwitch> S3_PATH_STYLE =
+      ALL.add("S3_PATH_STYLE", OptionTypes.choice(AutoSwitch.class), "auto")
           .help(
               "Whether requests name the bucket in their path instead of the host name. `auto`:"
                   + " only if S3_ENDPOINT is set.");
@@ -66,11 +67,13 @@ public final class S3Options {
       ALL.add("S3_PART_SIZE", OptionTypes.size("bytes", 5 << 20, 1 << 30), "16777216")
           .help("Size in bytes of the parts in which larger blobs are stored and fetched.");
 
-  public static final Option<Boolean> S3_DIRECT_HOSTS =
-      ALL.add("S3_DIRECT_HOSTS", OptionTypes.BOOL, "false")
+  public static final Option<AutoSwitch> S3_DIRECT_HOSTS =
+      ALL.add("S3_DIRECT_HOSTS", OptionTypes.choice(AutoSwitch.class), "auto")
           .help(
               "Whether agents move the packs of snapshots straight to and from the bucket, with requests"
-                  + " that a node signs. An agent that cannot reach the bucket uses the nodes.");
+                  + " that a node signs. An agent that cannot reach the bucket uses the nodes. `auto`: yes,"
+                  + " unless S3_ENDPOINT lacks the TLS that the nodes have, or is on a loopback address"
+                  + " while the nodes are not.");
 
   private S3Options() {}
 
@@ -85,7 +88,26 @@ public final class S3Options {
         values.get(S3_CHECKSUMS),
         values.get(S3_CHUNKED_ENCODING),
         values.get(S3_PART_SIZE),
-        values.get(S3_DIRECT_HOSTS));
+        directHosts(values));
+  }
+
+  private static boolean directHosts(Values values) {
+    return switch (values.get(S3_DIRECT_HOSTS)) {
+      case AUTO ->
+          values.find(S3_ENDPOINT).map(endpoint -> suitsHosts(values, endpoint)).orElse(true);
+      case TRUE -> true;
+      case FALSE -> false;
+    };
+  }
+
+  /**
+   * Packs have the memory of VMs. They must stay encrypted, and reach no other server on a host.
+   */
+  private static boolean suitsHosts(Values values, URI endpoint) {
+    return (endpoint.getScheme().equals("https")
+            || values.get(TlsOptions.TLS_MODE) == TlsMode.DISABLED)
+        && (!Endpoint.isLoopback(endpoint.getHost())
+            || Endpoint.isLoopback(values.get(ServerOptions.ADDRESS)));
   }
 
   private static boolean pathStyle(Values values) {

@@ -1,9 +1,9 @@
 package dev.assetmanagerd.setup;
 
-import com.google.common.net.InetAddresses;
 import com.linecorp.armeria.client.ClientFactory;
 import com.linecorp.armeria.client.ClientTlsConfig;
 import dev.assetmanagerd.access.AccessControl;
+import dev.assetmanagerd.client.Endpoint;
 import dev.assetmanagerd.config.AgentOptions;
 import dev.assetmanagerd.config.HostPort;
 import dev.assetmanagerd.config.NodeConfig;
@@ -169,7 +169,7 @@ public final class NodeSecurity implements AutoCloseable {
                     .map(HostPort::host)
                     .orElse(config.cluster().raftAddress()))
             .distinct()
-            .filter(host -> !isLoopback(host))
+            .filter(host -> !Endpoint.isLoopback(host))
             .toList();
     if (hosts.isEmpty()) {
       return;
@@ -188,12 +188,6 @@ public final class NodeSecurity implements AutoCloseable {
                   TlsOptions.ALLOW_PLAIN_TEXT));
     }
     log.warn("{}", danger);
-  }
-
-  private static boolean isLoopback(String host) {
-    return InetAddresses.isInetAddress(host)
-        ? InetAddresses.forString(host).isLoopbackAddress()
-        : host.equals("localhost");
   }
 
   /** The node's certificate and its rules for those of others; empty if TLS is disabled. */

@@ -107,7 +107,7 @@ class NodeConfigTest {
     all.put("S3_CHECKSUMS", "when_required");
     all.put("S3_CHUNKED_ENCODING", "false");
     all.put("S3_PART_SIZE", "8388608");
-    all.put("S3_DIRECT_HOSTS", "true");
+    all.put("S3_DIRECT_HOSTS", "false");
     all.put("HTTP_SOURCE_HOSTS", "Images.test, *.cdn.test, a.test:8443, b.test:*");
     all.put("HTTP_SOURCE_ALLOW_PRIVATE", "true");
     all.put("HTTP_SOURCE_ALLOW_PLAIN", "true");
@@ -615,6 +615,24 @@ class NodeConfigTest {
             "BACKUP_LOCATION", backups);
 
     assertThat(config.backups().location()).map(BackupLocation::text).contains(backups);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "https://s3.example, spiffe, 0.0.0.0, true",
+    "http://s3.example, spiffe, 0.0.0.0, false",
+    "http://s3.example, disabled, 127.0.0.1, true",
+    "https://[::1]:9000, spiffe, 0.0.0.0, false",
+    "http://localhost:9000, disabled, 127.0.0.1, true"
+  })
+  void hostsUseTheBucketUnlessThatExposesTheirPacks(
+      String endpoint, String tls, String address, boolean direct) throws Exception {
+    assertThat(
+            read("S3_ENDPOINT", endpoint, "TLS_MODE", tls, "ADDRESS", address)
+                .storage()
+                .s3()
+                .directHosts())
+        .isEqualTo(direct);
   }
 
   @Test

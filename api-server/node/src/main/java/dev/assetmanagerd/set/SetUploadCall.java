@@ -57,7 +57,7 @@ final class SetUploadCall implements InboundStream.Handler<UploadSetRequest, Cre
       throw outOfOrder();
     }
     if (spools.size() == filesEnded) {
-      spools.add(node.uploads().openSpool());
+      spools.add(file.hasPack() ? node.uploads().openPackSpool() : node.uploads().openSpool());
     }
     switch (message.getDataCase()) {
       case CHUNK -> append(file, chunks.plain(message.getChunk()));

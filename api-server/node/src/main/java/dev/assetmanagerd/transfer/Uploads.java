@@ -94,6 +94,10 @@ public final class Uploads implements AutoCloseable {
     return Spool.open(blobs, nodeId, settings.maxBytes(), executor);
   }
 
+  public Spool openPackSpool() throws IOException {
+    return Spool.openPack(blobs, nodeId, settings.maxBytes(), executor);
+  }
+
   /** Stores complete, verified bytes as a blob and registers the asset. Blocks. */
   Asset publish(
       CallScope scope,

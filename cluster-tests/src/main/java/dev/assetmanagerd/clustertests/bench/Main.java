@@ -24,7 +24,7 @@ public final class Main {
 
   /** Parts of "cold", "fleet" and "vms". */
   private static final List<String> PARTS =
-      List.of("writes", "swarm", "crowd", "costs", "steady", "peer");
+      List.of("writes", "swarm", "crowd", "costs", "steady", "level", "peer", "direct");
 
   private Main() {}
 
@@ -72,19 +72,19 @@ public final class Main {
       case "sets" -> new SetBench(report, options.directory().resolve("sets")).run();
       case "pauses" -> new PauseBench(report, options.directory().resolve("pauses"), quick).run();
       case "vms" -> {
-        for (String part : List.of("crowd", "costs", "steady", "peer")) {
+        for (String part : List.of("crowd", "costs", "steady", "peer", "direct")) {
           run(part, options, report, quick);
         }
       }
-      case "peer" -> {
-        for (boolean direct : List.of(true, false)) {
-          new PauseBench(report, options.directory().resolve("direct-" + direct), quick)
-              .compareOnly(direct);
-        }
-      }
+      case "peer", "direct" ->
+          new PauseBench(report, options.directory().resolve(name), quick)
+              .compareOnly(name.equals("direct"));
       case "crowd" -> new CrowdedHostBench(report, options.directory().resolve(name), quick).run();
       case "costs" -> new PauseCostBench(report, options.directory().resolve(name)).run();
-      case "steady" -> new SteadyPauses(report, options.directory().resolve(name), quick).run();
+      case "steady" ->
+          SteadyPauses.ofLargeFleet(report, options.directory().resolve(name), quick).run();
+      case "level" ->
+          SteadyPauses.ofLongRun(report, options.directory().resolve(name), quick).run();
       case "footprint" -> new FootprintBench(options, report).run();
       case "failover" -> new FailoverBench(options, report).run();
       default -> throw new IllegalArgumentException(name);

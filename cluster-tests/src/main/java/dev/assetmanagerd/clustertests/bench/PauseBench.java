@@ -72,7 +72,7 @@ final class PauseBench {
   }
 
   void run() throws Exception {
-    run(false, true);
+    run(true, true);
   }
 
   /** Only compares the times, for one size of disk. */

@@ -38,19 +38,31 @@ import org.awaitility.Awaitility;
 final class SteadyPauses {
   private static final String LAUNCHER = System.getProperty("bench.launcher.new");
   private static final int ACTIVE = 20;
-  private static final int PER_SECOND = 4;
+
   private static final int STEPS = 10;
 
   private final Report report;
   private final Path directory;
   private final int registered;
   private final int stepSeconds;
+  private final int perSecond;
 
-  SteadyPauses(Report report, Path directory, boolean quick) {
+  private SteadyPauses(
+      Report report, Path directory, int registered, int stepSeconds, int perSecond) {
     this.report = report;
     this.directory = directory;
-    this.registered = quick ? 2_000 : 100_000;
-    this.stepSeconds = quick ? 5 : 120;
+    this.registered = registered;
+    this.stepSeconds = stepSeconds;
+    this.perSecond = perSecond;
+  }
+
+  static SteadyPauses ofLargeFleet(Report report, Path directory, boolean quick) {
+    return new SteadyPauses(report, directory, quick ? 2_000 : 100_000, quick ? 5 : 120, 4);
+  }
+
+  /** Outlasts the hour for which the registry remembers the answer to a save. */
+  static SteadyPauses ofLongRun(Report report, Path directory, boolean quick) {
+    return new SteadyPauses(report, directory, 100, quick ? 20 : 540, 1);
   }
 
   static void save(VmHost host, String vm) throws IOException, InterruptedException {
@@ -62,13 +74,12 @@ final class SteadyPauses {
   void run() throws Exception {
     report.heading(
         "%d pauses a second on three nodes, with %d VMs and backups"
-            .formatted(PER_SECOND, registered));
+            .formatted(perSecond, registered));
     ClusterOptions nodes =
         ClusterOptions.of(3, directory)
-            .with("S3_DIRECT_HOSTS", "true")
             .with("UNDELETE_WINDOW", "24h")
             .with("REPLACED_WINDOW", "1m")
-            .with("AUDIT_MAX_EVENTS", "10000")
+            .with("AUDIT_MAX_EVENTS", "" + 1000 * perSecond)
             .with(
                 "BACKUP_LOCATION",
                 "file://" + Files.createDirectories(directory.resolve("backups")))
@@ -153,14 +164,14 @@ final class SteadyPauses {
     if (backsUp) {
       Threads.start("backup", backup);
     }
-    RateLimiter pace = RateLimiter.create(PER_SECOND);
+    RateLimiter pace = RateLimiter.create(perSecond);
     List<Double> millis = new CopyOnWriteArrayList<>();
     each(
         0,
         ACTIVE,
         ACTIVE,
         number -> {
-          for (int i = 0; i < stepSeconds * PER_SECOND / ACTIVE; i++) {
+          for (int i = 0; i < stepSeconds * perSecond / ACTIVE; i++) {
             pace.acquire();
             long begin = System.nanoTime();
             save(host, "vm-" + number);
@@ -180,7 +191,7 @@ final class SteadyPauses {
     for (String name : List.of("deleted_assets", "snapshots_expired", "blobs_condemned")) {
       row.add("%.0f".formatted(fleet.metric(name)));
     }
-    row.add("%.1f".formatted(fleet.metric("registry_bytes") / MIB));
+    row.add("%.2f".formatted(fleet.metric("registry_bytes") / MIB));
     return row;
   }
 

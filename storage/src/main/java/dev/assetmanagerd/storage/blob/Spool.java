@@ -10,10 +10,10 @@ import dev.assetmanagerd.storage.stream.SteppedFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Executor;
-import java.util.stream.Stream;
 
 /**
  * Receives an upload: counts, hashes and writes its bytes to a staged file, through a {@link
@@ -27,8 +27,16 @@ public final class Spool implements ByteSink, AutoCloseable {
   private final StagedIndex index;
   private final Pipeline pipeline;
   private final Optional<BlobWriter.Preview> preview;
+  private final Hashes hashes;
   private long sizeBytes;
   private boolean finished;
+
+  /** What a spool computes. */
+  private enum Hashes {
+    NONE,
+    DIGESTS,
+    DIGESTS_AND_INDEX
+  }
 
   private Spool(
       IoSteps steps,
@@ -36,21 +44,21 @@ public final class Spool implements ByteSink, AutoCloseable {
       String nodeId,
       long limitBytes,
       Executor executor,
-      boolean hashed,
+      Hashes hashes,
       Optional<BlobWriter.Preview> preview)
       throws IOException {
     this.preview = preview;
+    this.hashes = hashes;
     this.limitBytes = limitBytes;
     this.index = new StagedIndex(steps, directory.resolve(StagedName.next(nodeId)));
     this.file = SteppedFile.create(steps, directory.resolve(StagedName.next(nodeId)));
-    this.pipeline =
-        new Pipeline(
-            executor,
-            hashed
-                ? Stream.concat(
-                        Stream.of(file, sha256, sparse.andThen(index.sink())), preview.stream())
-                    .toList()
-                : List.of(file));
+    List<ByteSink> stages = new ArrayList<>(List.of(file));
+    if (hashes != Hashes.NONE) {
+      stages.add(sha256);
+      stages.add(hashes == Hashes.DIGESTS ? sparse : sparse.andThen(index.sink()));
+      preview.ifPresent(stages::add);
+    }
+    this.pipeline = new Pipeline(executor, stages);
   }
 
   /**
@@ -68,7 +76,20 @@ public final class Spool implements ByteSink, AutoCloseable {
         nodeId,
         limitBytes,
         executor,
-        true,
+        Hashes.DIGESTS_AND_INDEX,
+        store.preview());
+  }
+
+  /** Opens a spool for a pack. That shares no blocks with other blobs, so it gets no index. */
+  public static Spool openPack(BlobWriter store, String nodeId, long limitBytes, Executor executor)
+      throws IOException {
+    return new Spool(
+        store.steps(),
+        store.stagingDirectory(),
+        nodeId,
+        limitBytes,
+        executor,
+        Hashes.DIGESTS,
         store.preview());
   }
 
@@ -76,7 +97,13 @@ public final class Spool implements ByteSink, AutoCloseable {
   public static Spool open(Path directory, String nodeId, long limitBytes, Executor executor)
       throws IOException {
     return new Spool(
-        IoSteps.DIRECT, directory, nodeId, limitBytes, executor, true, Optional.empty());
+        IoSteps.DIRECT,
+        directory,
+        nodeId,
+        limitBytes,
+        executor,
+        Hashes.DIGESTS_AND_INDEX,
+        Optional.empty());
   }
 
   /** Opens a spool that hashes nothing. End it with {@link #finishFile}. */
@@ -88,7 +115,7 @@ public final class Spool implements ByteSink, AutoCloseable {
         nodeId,
         limitBytes,
         executor,
-        false,
+        Hashes.NONE,
         Optional.empty());
   }
 
@@ -147,7 +174,9 @@ public final class Spool implements ByteSink, AutoCloseable {
         sizeBytes,
         digest,
         sizeBytes < SparseDigest.MIN_BLOB_BYTES ? "" : sparse.finish(),
-        sizeBytes < BlockIndex.MIN_BLOB_BYTES ? Optional.empty() : Optional.of(index.finish()));
+        hashes == Hashes.DIGESTS || sizeBytes < BlockIndex.MIN_BLOB_BYTES
+            ? Optional.empty()
+            : Optional.of(index.finish()));
   }
 
   /**

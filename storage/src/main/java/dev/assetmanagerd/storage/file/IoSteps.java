@@ -71,4 +71,9 @@ public interface IoSteps {
    * takes too long.
    */
   long maxUnflushedBytes();
+
+  /** Whether files become blobs where they lie. Others are deleted soon, and need no flush. */
+  default boolean keepsFiles() {
+    return true;
+  }
 }

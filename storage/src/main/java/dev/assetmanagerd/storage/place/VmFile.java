@@ -28,6 +28,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -195,6 +196,26 @@ public final class VmFile {
     } finally {
       copied.cancel(true);
     }
+  }
+
+  /** Reads the data of a file, which may change meanwhile. */
+  public interface Reader<T> {
+    T read(DiffCopy data) throws IOException;
+  }
+
+  /** Starts a thread that reads this file, and may go on after its directory is closed. */
+  public <T> Future<T> readInBackground(String thread, Reader<T> reader) throws IOException {
+    List<Data> ranges = data();
+    HeldPath own = held.duplicate();
+    FutureTask<T> task =
+        new FutureTask<>(
+            () -> {
+              try (own) {
+                return reader.read(new DiffCopy(own.path(), ranges, sizeBytes()));
+              }
+            });
+    Threads.start(thread, task);
+    return task;
   }
 
   /** Describes all data of this file, for reading it while it is held. */

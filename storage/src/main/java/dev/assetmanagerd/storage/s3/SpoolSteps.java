@@ -38,4 +38,9 @@ record SpoolSteps(Path directory) implements IoSteps {
   public long maxUnflushedBytes() {
     return DIRECT.maxUnflushedBytes();
   }
+
+  @Override
+  public boolean keepsFiles() {
+    return false;
+  }
 }

@@ -25,6 +25,7 @@ public final class SteppedFile implements ByteSink {
   private final FileChannel channel;
   private final StepGuard guard;
   private final long maxUnflushedBytes;
+  private final boolean kept;
   private final SparseAppender appender;
   private final EarlyFlush early;
   private long unflushedBytes;
@@ -33,6 +34,7 @@ public final class SteppedFile implements ByteSink {
   public SteppedFile(IoSteps steps, Path path, FileChannel channel) throws IOException {
     this.path = path;
     this.channel = channel;
+    this.kept = steps.keepsFiles();
     this.appender = new SparseAppender(channel, channel.size(), path);
     this.early = new EarlyFlush(path);
     this.guard = new StepGuard(steps, "delete " + path, this::remove);
@@ -76,7 +78,7 @@ public final class SteppedFile implements ByteSink {
         "write",
         () -> {
           appender.write(data);
-          early.wrote(appender.sizeBytes() - more, more);
+          early.wrote(appender.sizeBytes() - more, kept ? more : 0);
         });
     unflushedBytes += more;
     if (unflushedBytes >= maxUnflushedBytes) {
@@ -96,7 +98,9 @@ public final class SteppedFile implements ByteSink {
         "flush a file",
         () -> {
           appender.finish();
-          channel.force(true);
+          if (kept) {
+            channel.force(true);
+          }
         });
     unflushedBytes = 0;
   }

@@ -221,6 +221,13 @@ final class SwarmSource implements BlobSource {
         // the nodes.
         boolean alone = hurry ? Iterables.isEmpty(usable) : parent().isEmpty();
         if ((alone || waited > (hurry ? URGENT_PEER_WAIT : PEER_WAIT).toNanos()) && fromNode()) {
+          log.debug(
+              "asset {} is read from the node after {} ms, because {}",
+              asset.getId(),
+              waited / 1_000_000,
+              !alone
+                  ? "no peer has it yet"
+                  : peers.isEmpty() ? "it has no peer" : "no peer answers");
           return;
         }
         LockSupport.parkNanos((hurry ? URGENT_POLLS : POLLS).pause(polls).toNanos());

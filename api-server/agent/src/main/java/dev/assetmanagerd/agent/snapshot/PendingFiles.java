@@ -54,6 +54,8 @@ final class PendingFiles {
     RESERVE,
     /** Keeps the space that the pack is written into. */
     PACKING,
+    /** Becomes the pack, if it is right. */
+    EARLY_PACK,
     PACK
   }
 
@@ -63,6 +65,10 @@ final class PendingFiles {
   private static final ImmutableSet<String> COUNTED = ImmutableSet.of("plain", "diff", "pack");
 
   final CacheRoom room;
+
+  /** By the names of the files of the set. */
+  final Map<String, EarlyPack> earlyPacks = new ConcurrentHashMap<>();
+
   private final Path directory;
   private final AtomicInteger holders = new AtomicInteger(1);
 

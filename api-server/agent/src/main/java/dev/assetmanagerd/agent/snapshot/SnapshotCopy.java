@@ -368,6 +368,9 @@ final class SnapshotCopy implements AutoCloseable {
       copyDiff(name, source, source.data(), old);
     } else if (!(UploadAttempt.isPacked(entry) && copyAsDiff(name, source))) {
       grow(files.room.isFree(source.dataBytes()) ? source.dataBytes() : source.nonZeroBytes());
+      if (UploadAttempt.isPacked(entry) && KnownSets.file(history.parent, name).isEmpty()) {
+        EarlyPack.tryStart(files, name, source);
+      }
       files.expect(name, form, source.copyTo(target));
     }
   }

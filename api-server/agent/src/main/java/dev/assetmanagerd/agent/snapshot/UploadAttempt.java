@@ -195,6 +195,11 @@ final class UploadAttempt implements AutoCloseable {
   }
 
   private Pack pack(String name) throws IOException {
+    EarlyPack early = files.earlyPacks.remove(name);
+    Optional<Pack> ready = early == null ? Optional.empty() : early.take();
+    if (ready.isPresent()) {
+      return ready.get();
+    }
     if (!file(name).isDiff() && !file(name).isInherited()) {
       checked.add(name);
     }
