@@ -412,7 +412,7 @@ final class SnapshotCopy implements AutoCloseable {
       }
       copyDiff(name, source, own, old);
       // Writes through a mapping may leave the times of the file as they are.
-      if (source.crc() != changes.crc()) {
+      if (Layers.of(source.whole()).crc() != changes.crc()) {
         throw source.changed();
       }
       files.expect(name, Form.PLAIN, changes.crc());
