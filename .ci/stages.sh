@@ -28,7 +28,8 @@ stage_lint() {
   deploy/grafana/check
   deploy/ansible/check
   shellcheck -x .ci/* proto/generate-* cluster-tests/clients/run-examples.sh cluster-tests/pull/{fetch-debian,fetch-postgres,make-programs,postgres-life} \
-    api-server/host/src/main/resources/dev/assetmanagerd/rootfs/init.sh docs/examples/{upload-debian-kernel,qemu-vm,firecracker-tour}
+    api-server/host/src/main/resources/dev/assetmanagerd/rootfs/init.sh deploy/package/src/root/usr/lib/assetmanagerd/before-stop \
+    docs/examples/{upload-debian-kernel,qemu-vm,firecracker-tour}
   flake8 --max-line-length 120 docs/examples deploy/ansible/roles
   gofmt -d cluster-tests/pull/probe docs/examples/go | diff /dev/null -
   CGO_ENABLED=0 go vet cluster-tests/pull/probe/main.go
@@ -133,10 +134,12 @@ stage_nfs() {
 
 stage_ansible() {
   apt_install systemd-container openssh-client
+  # lint checks the collection with Debian's Ansible, the oldest that it supports.
+  once ansible micromamba create -q -y -p "$tools/ansible/conda" -c conda-forge ansible-core=2.19
   build
   # The version of a package comes from git.
   git clone -q . "$work/release"
   git -C "$work/release" checkout -q $last_release
   (cd "$work/release" && mvn -B -ntp -q package -Pfull -DskipTests -pl deploy/package -am)
-  deploy/ansible/tests/run {"$work/release",.}/deploy/package/target/assetmanagerd_*_all.deb
+  PATH=$tools/ansible/conda/bin:$PATH deploy/ansible/tests/run {"$work/release",.}/deploy/package/target/assetmanagerd_*_all.deb
 }

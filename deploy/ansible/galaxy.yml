@@ -1,7 +1,7 @@
 ---
 namespace: assetmanagerd
 name: cluster
-version: 1.2.5
+version: 1.3.0
 readme: README.md
 authors:
   - The assetmanagerd authors

@@ -1,5 +1,6 @@
 ---
-# -e assetmanagerd_restore_from=FILE|URL: a cluster that has lost its majority begins again from a backup. What was written later is lost.
+# -e assetmanagerd_restore_from=FILE|URL: a cluster that has lost its majority begins again from a backup. VMs come from the store;
+# all else that was written later is lost. With -e assetmanagerd_restore_without_backup=true, it begins with the VMs alone.
 - name: Restore the backup on every host
   hosts: "{{ assetmanagerd_group | default('assetmanagerd') }}"
   become: true
@@ -9,8 +10,8 @@
   tasks:
     - name: See that a backup is named
       ansible.builtin.assert:
-        that: assetmanagerd_restore_from | default('') | length > 0
-        fail_msg: "Name the backup: -e assetmanagerd_restore_from=FILE, or a URL"
+        that: (assetmanagerd_restore_from | length > 0) != assetmanagerd_restore_without_backup | bool
+        fail_msg: "Name the backup: -e assetmanagerd_restore_from=FILE, or a URL. If there is none: -e assetmanagerd_restore_without_backup=true"
         quiet: true
 
     - name: Look at the host
@@ -35,6 +36,7 @@
       vars:
         # Else the new leader deletes what was leased or stored after the backup, before anybody has looked at it.
         assetmanagerd__for_now: {GC_ENABLED: false}
+        assetmanagerd__restores: true
 
     - name: Restore the backup
       ansible.builtin.import_role:
@@ -52,11 +54,18 @@
       ansible.builtin.import_role:
         name: assetmanagerd.cluster.assetmanagerd
         tasks_from: bootstrap
+      vars:
+        assetmanagerd__restores: true
 
     - name: See that the cluster is well
       ansible.builtin.import_role:
         name: assetmanagerd.cluster.assetmanagerd
         tasks_from: verify
+
+    - name: Recover the VMs
+      ansible.builtin.import_role:
+        name: assetmanagerd.cluster.assetmanagerd
+        tasks_from: recover
 
 - name: Install the proxy for clients
   hosts: "{{ assetmanagerd_proxy_group | default('assetmanagerd_proxy' if 'assetmanagerd_proxy' in groups else '!all') }}"
@@ -80,7 +89,9 @@
       ansible.builtin.debug:
         msg:
           - The cluster is restored. It collects no garbage yet, for that may delete what was leased or stored after the backup.
+          - "VMs: {{ assetmanagerd__recovery.stdout | default('') or 'nothing to recover' }}"
           - Have hosts take the leases that "assetmanagerd session reconcile" misses.
           - Register what "assetmanagerd gc sweep --dry-run" names and you want to keep.
           - Then run the playbook assetmanagerd.cluster.upgrade. It restarts the nodes, one after the other, with garbage collection as configured.
       run_once: true
+      failed_when: assetmanagerd__recovery.rc | default(0) != 0

@@ -7,6 +7,11 @@
   vars:
     assetmanagerd__renew_all: true
   tasks:
+    - name: Leave out a dead host
+      ansible.builtin.import_role:
+        name: assetmanagerd.cluster.assetmanagerd
+        tasks_from: reach
+
     - name: Replace the proxy's certificates
       ansible.builtin.import_role:
         name: assetmanagerd.cluster.assetmanagerd_proxy
@@ -23,6 +28,11 @@
   vars:
     assetmanagerd__renew_all: true
   tasks:
+    - name: Leave out a dead host
+      ansible.builtin.import_role:
+        name: assetmanagerd.cluster.assetmanagerd
+        tasks_from: reach
+
     - name: Replace the agent's certificates
       ansible.builtin.import_role:
         name: assetmanagerd.cluster.assetmanagerd_agent
@@ -43,3 +53,24 @@
       ansible.builtin.import_role:
         name: assetmanagerd.cluster.assetmanagerd
         tasks_from: rotate
+
+- name: Revoke the former certificates
+  hosts: "{{ assetmanagerd_group | default('assetmanagerd') }}"
+  become: true
+  gather_facts: false
+  tasks:
+    - name: Revoke the former certificates
+      ansible.builtin.import_role:
+        name: assetmanagerd.cluster.assetmanagerd
+        tasks_from: revoke
+
+- name: Name the hosts that were left out
+  hosts: all
+  gather_facts: false
+  tasks:
+    - name: See that the host was reached
+      ansible.builtin.fail:
+        msg: >-
+          {{ inventory_hostname }} was not reached, and keeps its former certificates; all other hosts are done.
+          Repeat this with --limit {{ inventory_hostname }} when it is back. If it is lost, run "assetmanagerd host revoke".
+      when: assetmanagerd__ping.unreachable | default(false)

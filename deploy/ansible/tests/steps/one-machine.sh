@@ -48,6 +48,48 @@ step_one_machine() {
   on 6 assetmanagerd doctor || fail "doctor finds a problem"
 }
 
+confined=(-e assetmanagerd_allow_snapshots=true -e assetmanagerd_agent_orchestrator_group=orchestrator
+  -e '{"assetmanagerd_config": {"LOCAL_STORAGE_PATH": "/srv/assetmanagerd/blobs", "CONFINE_VMS": true}, "assetmanagerd_extra_packages": ["busybox-static"]}')
+
+step_shutdown() {
+  step "that machine pauses a VM as it powers off, loses all but its store, and gets the VM back"
+  local inventories=(one) jail=/srv/assetmanagerd/jails/web keys=/etc/unkey/assetmanagerd sum
+  local agent="--endpoint 127.0.0.1:8093 --tls-ca $keys/ca.crt"
+  local orchestrator="$agent --tls-cert $keys/orchestrator.crt --tls-key $keys/orchestrator.key"
+  doctor 6 vm-access | grep "'warning'.*VMs of all hosts" || fail "doctor does not name the risk"
+  play site "${alone[@]}" "${confined[@]}" --skip-tags trial
+  play upgrade "${alone[@]}" "${confined[@]}"
+  grep -q "no backups are made" "$WORK/site.log" || fail "site does not say that backups are off"
+  doctor 6 vm-access | grep "'ok'" || fail "doctor still finds a risk"
+  on 6 "test -x /bin/busybox && [ \$(stat -c %G:%a $keys/orchestrator.key) = orchestrator:640 ]" || fail "a package or the key is wrong"
+  on 6 'mkdir -p /root/app && echo kernel >/root/app/vmlinux && assetmanagerd set upload /root/app --shared vmlinux --empty disk=16MiB --id app'
+  on 6 assetmanagerd vm create web --from app --host solo-agent
+  on 6 "! HOME=/nowhere assetmanagerd vm prepare web --target $jail $agent" || fail "every user gets the VM"
+  on 6 "assetmanagerd vm prepare web --target $jail $orchestrator"
+  sum=$(on 6 "head -c 200M /dev/urandom | tee $jail/memory | sha256sum")
+  on_stdin 6 'cat >/etc/systemd/system/orchestrator.service && systemctl start orchestrator' <<END
+[Unit]
+Wants=assetmanagerd-agent.socket
+After=assetmanagerd-agent.socket
+[Service]
+ExecStart=sleep infinity
+# Longer than systemd waits for the agent by itself.
+ExecStop=sleep 20
+ExecStop=assetmanagerd vm save web memory --release --no-wait $orchestrator
+END
+  on 6 systemctl poweroff --no-block || true
+  "$here/hosts" reboot 6 find "$WORK"/host6/root/var/lib/assetmanagerd{,-agent} "$WORK"/host6/root/etc/systemd/system/*.wants/assetmanagerd* \
+    -not -type d -delete
+  await_ssh 6
+  on 6 'rm -r /srv/assetmanagerd/{jails,agent-cache,cache}/* /var/lib/assetmanagerd/*'
+
+  refused site "run the playbook assetmanagerd.cluster.restore" "${alone[@]}" "${confined[@]}"
+  play restore "${alone[@]}" "${confined[@]}" -e assetmanagerd_restore_without_backup=true
+  on 6 "assetmanagerd vm prepare web --target $jail $orchestrator"
+  [[ $(on 6 "sha256sum <$jail/memory") == "$sum" ]] || fail "the VM has another memory"
+  on 6 "assetmanagerd vm delete web --force --erase && rm -r $jail"
+}
+
 step_store_move() {
   step "that machine moves its store to a share, and root needs no options for it"
   local inventories=(one)

@@ -36,6 +36,7 @@ step_restore() {
   for host in 2 3; do await_ssh "$host"; done
   begin=$SECONDS
   play restore -e assetmanagerd_restore_from="$WORK/backup.tar.gz" "${upgrade[@]}"
+  grep -q "VMs: the cluster owns the store" "$WORK/restore.log" || fail "restore has not recovered the VMs"
   echo "restored in $((SECONDS - begin)) s"
   as_in_the_inventory
   cli 2 asset get kernel
@@ -51,6 +52,24 @@ step_same_version() {
   as_in_the_inventory
 }
 
+step_retire_host() {
+  step "retire_host: it waits for the host's VM, and then shuts the host out"
+  local agent=(--endpoint 127.0.0.1:8093 --tls-ca /etc/unkey/assetmanagerd/ca.crt) vm=(--target /srv/assetmanagerd/jails/last)
+  local options=("${upgrade[@]}" -e assetmanagerd_retired_host=vm1)
+  on 5 cat /etc/assetmanagerd-agent/agent.{crt,key} | on_stdin 1 'cat >/root/vm1.pem'
+  on 1 'mkdir -p /root/app && echo kernel >/root/app/vmlinux && assetmanagerd set upload /root/app --shared vmlinux --empty disk=16MiB --id app'
+  cli 1 vm create last --from app
+  await on 5 assetmanagerd vm prepare last "${vm[@]}" "${agent[@]}"
+  refused retire_host "it owns last" "${options[@]}" -e assetmanagerd_agent_drain_timeout=10s
+  on 5 assetmanagerd vm save last --release --no-wait "${agent[@]}"
+  play retire_host "${options[@]}"
+  [[ $(cli 1 asset get kernel --tls-cert /root/vm1.pem --tls-key /root/vm1.pem 2>&1) == *revoked* ]] || fail "the host still has access"
+  [[ -z $(on 5 'ss --no-header --listening --tcp sport = :8093; pgrep java; ls -d /var/lib/assetmanagerd-agent 2>/dev/null; ls /srv/assetmanagerd/agent-cache') ]] ||
+    fail "the agent is left"
+  on 1 assetmanagerd vm prepare last "${vm[@]}" --endpoint 127.0.0.1:8093
+  play retire_host "${options[@]}"
+}
+
 step_purge() {
   step "purge: program and settings go, what was stored stays"
   said=$(on 3 apt-get purge --yes assetmanagerd 2>&1) || fail "not purged: $said"
@@ -58,6 +77,4 @@ step_purge() {
   on 3 'test -n "$(ls -A /var/lib/assetmanagerd)" -a ! -e /etc/assetmanagerd/assetmanagerd.env -a ! -e /usr/lib/assetmanagerd' || fail "purged too much, or too little"
   [[ $(on 3 systemctl is-active assetmanagerd || true) == inactive ]] || fail "n3 runs on"
   cli 1 asset get kernel
-  on 5 apt-get purge --yes assetmanagerd >/dev/null
-  [[ -z $(on 5 'ss --no-header --listening --tcp sport = :8093; pgrep java; ls -d /var/lib/assetmanagerd-agent 2>/dev/null') ]] || fail "the agent is left"
 }

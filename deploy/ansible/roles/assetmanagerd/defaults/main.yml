@@ -13,6 +13,7 @@ assetmanagerd_health_port: 9467
 
 assetmanagerd_package_file: ""
 assetmanagerd_package_version: ""
+assetmanagerd_extra_packages: []
 
 assetmanagerd_data_dir: /var/lib/assetmanagerd
 assetmanagerd_files_dir: /srv/assetmanagerd
@@ -32,6 +33,7 @@ assetmanagerd_allow_snapshots: false
 
 assetmanagerd_authority_dir: "{{ hostvars[groups[assetmanagerd_group][0]].inventory_dir }}/authority/{{ assetmanagerd_cluster_id }}"
 assetmanagerd_certificate_days: 365
+assetmanagerd_revoke_replaced: false
 assetmanagerd_renew_days: "{{ assetmanagerd_certificate_days | int // 3 }}"
 assetmanagerd_contexts_file: >-
   {{ lookup('ansible.builtin.env', 'ASSETMANAGERD_CONTEXTS_FILE')
@@ -48,6 +50,7 @@ assetmanagerd_ready_timeout: 300
 # For the playbooks "backup", "restore" and "replace_host".
 assetmanagerd_backup_to: ""
 assetmanagerd_restore_from: ""
+assetmanagerd_restore_without_backup: false
 assetmanagerd_restore_options: --check-blobs
 assetmanagerd_restore_over_living: false
 assetmanagerd_replaced_node: "{{ assetmanagerd_node_id }}"

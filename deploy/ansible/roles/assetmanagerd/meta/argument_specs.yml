@@ -44,6 +44,11 @@ argument_specs:
         description: A .deb on the controller; a relative path may begin beside the inventory. Not set, the package comes from the hosts' package sources.
         type: str
         default: ""
+      assetmanagerd_extra_packages:
+        description: Further Debian packages for nodes and agents, such as C(busybox-static).
+        type: list
+        elements: str
+        default: []
       assetmanagerd_package_version:
         description: Version to take from the package sources. Not set, whatever is installed stays, or the newest is installed.
         type: str
@@ -97,6 +102,10 @@ argument_specs:
       assetmanagerd_renew_days:
         description: A run renews managed certificates with fewer days left. The default is a third of their time.
         type: int
+      assetmanagerd_revoke_replaced:
+        description: Whether the playbook C(rotate_certs) revokes the managed certificates that it has replaced, except those of nodes.
+        type: bool
+        default: false
       assetmanagerd_contexts_file:
         description: The controller's file that gets a context with managed certificates. The default is that of the command line. Empty, none.
         type: str

@@ -19,6 +19,28 @@
     - not assetmanagerd__bare
     - assetmanagerd__data.results | map(attribute='stat.exists') | select | length == 0
 
+# A program without this command exits with 2. The node itself reports a store that it cannot read.
+- name: Ask whether the store belongs to a cluster
+  ansible.builtin.command: "{{ assetmanagerd__as_node }} node check-store"
+  register: assetmanagerd__store
+  changed_when: false
+  failed_when: false
+  when:
+    - not assetmanagerd__running
+    - not assetmanagerd__restores
+    - not ansible_check_mode
+    - assetmanagerd__cluster.rc | default(3) == 3
+    - assetmanagerd__data.results | map(attribute='stat.exists') | select | length == 0
+
+- name: See that no new cluster is founded over the store of another
+  ansible.builtin.assert:
+    that: assetmanagerd__store.rc | default(0) != 5
+    fail_msg: >-
+      {{ assetmanagerd_node_id }} is empty and finds no cluster, but {{ assetmanagerd__store.stdout | default('') }}.
+      If its nodes are only down, start them. If they are lost, run the playbook assetmanagerd.cluster.restore.
+      A new cluster needs a store of its own.
+    quiet: true
+
 - name: Join the cluster
   ansible.builtin.include_tasks: join.yml
   when: assetmanagerd__cluster.rc | default(3) == 0

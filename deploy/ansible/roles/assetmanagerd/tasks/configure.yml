@@ -94,7 +94,7 @@
       file: "{{ assetmanagerd__env_file }}"
       required: NODE_ID
       others: "{{ assetmanagerd__voters | difference([inventory_hostname]) }}"
-      if_new: "{{ not assetmanagerd_restore_from | default('') }}"
+      if_new: "{{ not assetmanagerd__restores }}"
 
 - name: Look for a secret key that the diff would show
   ansible.builtin.command: grep --quiet S3_SECRET_ACCESS_KEY= {{ assetmanagerd__env_file | quote }}

@@ -21,6 +21,12 @@
       vars:
         assetmanagerd__certificate: {file: "{{ assetmanagerd__authority_dir }}/operator", id: control-machine, kind: operators}
 
+    - name: Issue the certificate of the program that assigns VMs to hosts
+      ansible.builtin.import_tasks: issue.yml
+      vars:
+        assetmanagerd__certificate: {file: "{{ assetmanagerd__authority_dir }}/scheduler", id: scheduler, kind: schedulers}
+      when: assetmanagerd__confines
+
     - name: Make a place for contexts
       ansible.builtin.file:
         path: "{{ contexts_file | dirname }}"

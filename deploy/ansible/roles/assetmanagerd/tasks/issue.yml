@@ -49,6 +49,7 @@
       ansible.builtin.shell: |
         set -eu
         umask 022
+        [ ! -e "$FILE.crt" ] || cat "$FILE.crt"
         echo "$AUTHORITY" >"$CA_FILE.new"
         echo "$CERTIFICATE" >"$FILE.crt.new"
         if [ -n "$GROUP" ]; then
@@ -65,3 +66,9 @@
         AUTHORITY: "{{ assetmanagerd__authority }}"
         CERTIFICATE: "{{ assetmanagerd__signed.stdout }}"
       changed_when: true
+      register: assetmanagerd__installed
+
+    - name: Keep the former certificate, to revoke it
+      ansible.builtin.set_fact:
+        assetmanagerd__replaced: "{{ assetmanagerd__replaced | default([]) + [assetmanagerd__installed.stdout] }}"
+      when: assetmanagerd_revoke_replaced | bool and assetmanagerd__certificate.kind != 'nodes'

@@ -30,7 +30,7 @@
   check_mode: true
   register: assetmanagerd__package
   # What a dry run has not copied cannot be compared.
-  when: not (ansible_check_mode and assetmanagerd__copied is changed)
+  when: not (ansible_check_mode and assetmanagerd__copied is changed) and not assetmanagerd__lacks_apt
 
 # apt looks at the version alone.
 - name: Compare the contents of a package of the same version

@@ -30,11 +30,12 @@
     owner: root
     group: assetmanagerd
     mode: "0640"
-  when: "'://' not in assetmanagerd_restore_from"
+  when: assetmanagerd_restore_from | length > 0 and '://' not in assetmanagerd_restore_from
 
 - name: Read the backup from end to end
   ansible.builtin.command: "{{ assetmanagerd__as_node }} backup verify {{ assetmanagerd__backup | quote }}"
   changed_when: false
+  when: assetmanagerd_restore_from | length > 0
 
 - name: Set the former data aside
   ansible.builtin.shell: |
@@ -52,4 +53,4 @@
 - name: Restore the backup
   ansible.builtin.command: "{{ assetmanagerd__as_node }} backup restore {{ assetmanagerd_restore_options }} {{ assetmanagerd__backup | quote }}"
   changed_when: true
-  when: assetmanagerd__is_voter
+  when: assetmanagerd__is_voter and assetmanagerd_restore_from | length > 0

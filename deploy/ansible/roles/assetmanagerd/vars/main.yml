@@ -1,6 +1,7 @@
 ---
 assetmanagerd__listeners: "{{ groups[assetmanagerd_listeners_group] | default([]) }}"
-assetmanagerd__voters: "{{ groups[assetmanagerd_group] | difference(assetmanagerd__listeners) }}"
+# Not "difference", whose order changes from run to run.
+assetmanagerd__voters: "{{ groups[assetmanagerd_group] | reject('in', assetmanagerd__listeners) | list }}"
 assetmanagerd__is_voter: "{{ inventory_hostname in assetmanagerd__voters }}"
 assetmanagerd__alone: "{{ assetmanagerd__voters == [inventory_hostname] }}"
 assetmanagerd__role: "{{ assetmanagerd__is_voter | ternary('voter', 'listener') }}"
@@ -14,7 +15,8 @@ assetmanagerd__peers: >-
   /{{ address }}:{{ assetmanagerd_api_port }}{{ '' if loop.last else ',' }}{%- endfor -%}
 
 assetmanagerd__voter_ids: >-
-  {{ assetmanagerd__peers | split(",") | map("split", "=") | map("first") | difference([] if assetmanagerd__is_voter else [assetmanagerd_node_id]) }}
+  {{ assetmanagerd__peers | split(",") | map("split", "=") | map("first")
+     | reject("in", [] if assetmanagerd__is_voter else [assetmanagerd_node_id]) | list }}
 
 # The APIs of all members, this host's own first: the command line asks them in this order.
 assetmanagerd__endpoints: >-
@@ -52,7 +54,10 @@ assetmanagerd__managed: "{{ assetmanagerd_tls_mode == 'managed' }}"
 # TLS_MODE of the program.
 assetmanagerd__tls: "{{ 'file' if assetmanagerd_tls_mode == 'managed' else assetmanagerd_tls_mode }}"
 assetmanagerd__peer_names: "{{ (['*.nodes.assetmanagerd.internal'] if assetmanagerd__managed else []) + assetmanagerd_tls_peer_names }}"
-assetmanagerd__managed_policy: ["*.agents.assetmanagerd.internal=host", "*.operators.assetmanagerd.internal=operator"]
+assetmanagerd__confines: "{{ assetmanagerd_config.CONFINE_VMS | default(false) | string | lower in ['true', 't', 'yes', 'on', '1'] }}"
+assetmanagerd__managed_policy: >-
+  {{ ['*.agents.assetmanagerd.internal=host', '*.operators.assetmanagerd.internal=operator']
+     + (['*.schedulers.assetmanagerd.internal=reader+scheduler'] if assetmanagerd__confines else []) }}
 assetmanagerd__snapshotter: '\g<0>{{ "+snapshotter" if assetmanagerd_allow_snapshots | bool else "" }}'
 assetmanagerd__policy: >-
   {{ ((assetmanagerd__managed_policy if assetmanagerd__managed else []) + assetmanagerd_access_policy)
@@ -81,6 +86,9 @@ assetmanagerd__cli_tls:
     ASSETMANAGERD_TLS_CA: "{{ assetmanagerd__etc }}/tls/ca.crt"
 assetmanagerd__cli: "{{ {'ASSETMANAGERD_ENDPOINTS': assetmanagerd__endpoints} | combine(assetmanagerd__cli_tls[assetmanagerd__tls]) }}"
 
+# A dry run does not install what Ansible needs to ask apt.
+assetmanagerd__lacks_apt: "{{ ansible_check_mode and assetmanagerd__apt | default({}) is changed }}"
+
 # In a dry run on a host without the package there is no user to give files to, and nothing to start.
 assetmanagerd__bare: "{{ ansible_check_mode and (assetmanagerd__package is skipped or (assetmanagerd__package is changed and not assetmanagerd__running)) }}"
 
@@ -91,4 +99,5 @@ assetmanagerd__others: "{{ assetmanagerd__cli | combine({'ASSETMANAGERD_ENDPOINT
 assetmanagerd__as_node: >-
   systemd-run --quiet --pipe --wait --collect --uid=assetmanagerd --gid=assetmanagerd
   --property=EnvironmentFile={{ assetmanagerd__env_file }} /usr/bin/assetmanagerd
+assetmanagerd__restores: false
 assetmanagerd__backup: "{{ assetmanagerd_restore_from if '://' in assetmanagerd_restore_from else '/var/cache/assetmanagerd/restore.tar.gz' }}"

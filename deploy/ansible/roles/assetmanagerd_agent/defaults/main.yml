@@ -10,4 +10,6 @@ assetmanagerd_agent_config: {}
 assetmanagerd_agent_java_options: ""
 assetmanagerd_agent_client_dir: /etc/unkey/assetmanagerd
 assetmanagerd_agent_client_group: root
+assetmanagerd_agent_orchestrator_group: ""
+assetmanagerd_agent_drain_timeout: 10m
 assetmanagerd_agent_trial: true

@@ -33,7 +33,7 @@ argument_specs:
       assetmanagerd_agent_config:
         description:
           - Further options by their names without C(UNKEY_ASSETMANAGERD_), such as C(OFFLINE_STARTS).
-          - The options of C(assetmanagerd_config) that begin with C(PREPARE_), C(SIGNATURE_), C(ACCESS_) or C(ALLOW_) apply too.
+          - The options of C(assetmanagerd_config) that begin with C(PREPARE_), C(SIGNATURE_), C(ACCESS_) or C(ALLOW_) apply too, like C(CONFINE_VMS).
           - The agent cannot see C(/etc/assetmanagerd). Put the files that options name into C(/etc/assetmanagerd-agent).
         type: dict
         default: {}
@@ -49,6 +49,16 @@ argument_specs:
         description: The group that may read that key when it is next issued.
         type: str
         default: root
+      assetmanagerd_agent_orchestrator_group:
+        description:
+          - A group of users on the host. If set, only it may read C(orchestrator.crt) and C(orchestrator.key), which go beside the files of metald.
+          - Then that certificate alone has the role C(snapshotter) at the agent. Needs managed certificates and C(assetmanagerd_allow_snapshots).
+        type: str
+        default: ""
+      assetmanagerd_agent_drain_timeout:
+        description: How long the playbook C(retire_host) waits until nothing is only on the host.
+        type: str
+        default: 10m
       assetmanagerd_agent_trial:
         description: Whether the playbook C(site) ends by preparing a small asset through the agents.
         type: bool

@@ -38,6 +38,33 @@
           kind: clients
           serves: true
 
+    - name: Issue the certificate of the orchestrator
+      when: assetmanagerd_agent_orchestrator_group | length > 0
+      block:
+        - name: Make the orchestrator's group
+          ansible.builtin.group:
+            name: "{{ assetmanagerd_agent_orchestrator_group }}"
+            system: true
+
+        - name: Issue its certificate
+          ansible.builtin.import_role:
+            name: assetmanagerd.cluster.assetmanagerd
+            tasks_from: issue
+          vars:
+            assetmanagerd__certificate:
+              file: "{{ assetmanagerd_agent_client_dir }}/orchestrator"
+              group: "{{ assetmanagerd_agent_orchestrator_group }}"
+              id: "{{ inventory_hostname }}"
+              kind: orchestrators
+
+        # Another group must not wait for the next certificate.
+        - name: Let only that group read its key
+          ansible.builtin.file:
+            path: "{{ assetmanagerd_agent_client_dir }}/orchestrator.key"
+            group: "{{ assetmanagerd_agent_orchestrator_group }}"
+            mode: "0640"
+          when: not ansible_check_mode
+
     - name: Issue the agent's certificate
       ansible.builtin.import_role:
         name: assetmanagerd.cluster.assetmanagerd

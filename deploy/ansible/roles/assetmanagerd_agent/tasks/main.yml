@@ -9,6 +9,7 @@
 - name: Install the tools with which the agent makes and extends disks
   ansible.builtin.apt:
     name: e2fsprogs
+  when: not assetmanagerd__lacks_apt
 
 - name: Look for the agent's service
   ansible.builtin.stat:

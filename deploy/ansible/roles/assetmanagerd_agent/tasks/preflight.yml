@@ -52,6 +52,22 @@
     quiet: true
   when: assetmanagerd_allow_snapshots | bool
 
+- name: See that the orchestrator can get a certificate
+  ansible.builtin.assert:
+    that: assetmanagerd_tls_mode == 'managed' and assetmanagerd_allow_snapshots | bool
+    fail_msg: assetmanagerd_agent_orchestrator_group needs managed certificates and assetmanagerd_allow_snapshots.
+    quiet: true
+  when: assetmanagerd_agent_orchestrator_group | length > 0
+
+- name: See that a certificate can name the agent exactly
+  ansible.builtin.assert:
+    that: assetmanagerd_agent_host_id | string is match('[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$')
+    fail_msg: >-
+      With CONFINE_VMS, the agent's id "{{ assetmanagerd_agent_host_id }}" may have only small letters, digits and hyphens.
+      Set assetmanagerd_agent_host_id.
+    quiet: true
+  when: assetmanagerd_tls_mode == 'managed' and assetmanagerd__confines
+
 - name: Ask whether the agent runs
   ansible.builtin.import_role:
     name: assetmanagerd.cluster.assetmanagerd

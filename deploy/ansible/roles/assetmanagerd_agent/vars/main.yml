@@ -39,9 +39,12 @@ assetmanagerd_agent__basics:
   TLS_MODE: "{{ assetmanagerd__tls }}"
   TLS_PEER_NAMES: "{{ assetmanagerd__peer_names | join(',') }}"
   ACCESS_POLICY: >-
-    {{ ((assetmanagerd__managed_policy + assetmanagerd_agent__consumers if assetmanagerd__managed else []) + assetmanagerd_agent_access_policy)
-       | join(',') | regex_replace('[=+] *consumer(?= *([+,]|$))', assetmanagerd__snapshotter) }}
+    {{ (assetmanagerd_agent__policy ~ ',*.orchestrators.assetmanagerd.internal=consumer+snapshotter') if assetmanagerd_agent_orchestrator_group
+       else assetmanagerd_agent__policy | regex_replace('[=+] *consumer(?= *([+,]|$))', assetmanagerd__snapshotter) }}
   ALLOW_ANONYMOUS: "{{ assetmanagerd__managed }}"
+
+assetmanagerd_agent__policy: >-
+  {{ ((assetmanagerd__managed_policy + assetmanagerd_agent__consumers if assetmanagerd__managed else []) + assetmanagerd_agent_access_policy) | join(',') }}
 
 # metald presents no certificate from a file. Only its own host reaches the agent's API.
 assetmanagerd_agent__consumers: ["anonymous=consumer", "*.clients.assetmanagerd.internal=consumer"]
@@ -49,7 +52,7 @@ assetmanagerd_agent__consumers: ["anonymous=consumer", "*.clients.assetmanagerd.
 # A host that changes from a node to an agent must not lose its signature policy, or the owner of its VMs' disks.
 assetmanagerd_agent__inherited: >-
   {{ (assetmanagerd_config or assetmanagerd_agent__first_node.assetmanagerd_config | default({}))
-     | dict2items | selectattr('key', 'match', '(PREPARE|SIGNATURE|ACCESS|ALLOW)_') | items2dict }}
+     | dict2items | selectattr('key', 'match', '(PREPARE|SIGNATURE|ACCESS|ALLOW)_|CONFINE_VMS') | items2dict }}
 
 assetmanagerd_agent__options: >-
   {{ assetmanagerd_agent__basics | dict2items | selectattr('value') | items2dict

@@ -1,14 +1,24 @@
 package dev.assetmanagerd.model;
 
+import dev.assetmanagerd.prefetch.v1.Agent;
+import dev.assetmanagerd.prefetch.v1.ListHostsResponse;
+import dev.assetmanagerd.prefetch.v1.PendingVm;
 import dev.assetmanagerd.vm.v1.Owner;
 import dev.assetmanagerd.vm.v1.PendingSave;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
 
 /** How the registry, nodes and agents say where a VM is. */
 public final class VmText {
+  private static final long LONG_PENDING_SECONDS = 300;
+  private static final int MAX_NAMED = 20;
+
   private VmText() {}
 
   public static String unknown(String name) {
@@ -52,5 +62,53 @@ public final class VmText {
         : Optional.of(
             "the VM \"%s\" is not free: %s. %s, or use \"vm release --force\" if the host is lost"
                 .formatted(name, String.join(", and ", reasons), advice));
+  }
+
+  /**
+   * Says for each host what would be lost with it, if it is absent or its saves have waited for
+   * long.
+   */
+  public static List<String> atRisk(ListHostsResponse hosts, Instant now) {
+    Set<String> connected =
+        hosts.getAgentsList().stream()
+            .filter(Agent::getConnected)
+            .map(Agent::getId)
+            .collect(Collectors.toSet());
+    Map<String, List<String>> saves = new TreeMap<>();
+    for (PendingVm vm : hosts.getPendingList()) {
+      long age = Math.max(0, now.getEpochSecond() - vm.getAcceptedAt());
+      if (!connected.contains(vm.getHost()) || age > LONG_PENDING_SECONDS) {
+        saves
+            .computeIfAbsent(vm.getHost(), host -> new ArrayList<>())
+            .add(
+                vm.getVm()
+                    + " ("
+                    + (age < 120 ? age + " s" : age < 7200 ? age / 60 + " min" : age / 3600 + " h")
+                    + " old)");
+      }
+    }
+    List<String> warnings = new ArrayList<>();
+    saves.forEach(
+        (host, vms) ->
+            warnings.add(
+                host
+                    + ": only this host has the last save of "
+                    + String.join(", ", vms.subList(0, Math.min(MAX_NAMED, vms.size())))
+                    + (vms.size() > MAX_NAMED ? " and more; see \"vm list --pending\"" : "")));
+    new TreeMap<>(hosts.getOwnedVmsMap())
+        .forEach(
+            (host, count) -> {
+              if (!connected.contains(host)) {
+                warnings.add(
+                    host
+                        + ": it is absent, and owns "
+                        + count
+                        + (count == 1 ? " VM" : " VMs")
+                        + "; see \"vm list --owner "
+                        + host
+                        + '"');
+              }
+            });
+    return warnings;
   }
 }

@@ -36,10 +36,12 @@ import dev.assetmanagerd.registry.table.ChannelRows;
 import dev.assetmanagerd.registry.table.Collectable;
 import dev.assetmanagerd.registry.table.DeletedRows;
 import dev.assetmanagerd.registry.table.DigestRows;
+import dev.assetmanagerd.registry.table.ErasureRows;
 import dev.assetmanagerd.registry.table.LabelRows;
 import dev.assetmanagerd.registry.table.LeaseHosts;
 import dev.assetmanagerd.registry.table.LeaseQueries;
 import dev.assetmanagerd.registry.table.Listing;
+import dev.assetmanagerd.registry.table.NoteRows;
 import dev.assetmanagerd.registry.table.Progress;
 import dev.assetmanagerd.registry.table.PullRows;
 import dev.assetmanagerd.registry.table.QuotaBook;
@@ -144,6 +146,14 @@ public final class RegistryView {
 
   public SnapshotRows snapshots() {
     return new SnapshotRows(context().sql(), formatLevel(), clusterTimeMillis());
+  }
+
+  public NoteRows notes() {
+    return snapshots().vms().notes();
+  }
+
+  public ErasureRows erasures() {
+    return new ErasureRows(open(), formatLevel(), clusterTimeMillis());
   }
 
   /** The rejection that new assets would get for lack of room in a quota, if any. */

@@ -1,8 +1,10 @@
 package dev.assetmanagerd.agent;
 
+import dev.assetmanagerd.access.Caller;
 import dev.assetmanagerd.access.MethodRule;
 import dev.assetmanagerd.access.Role;
 import dev.assetmanagerd.agent.catalog.ClusterAssets;
+import dev.assetmanagerd.agent.catalog.HostSecrets;
 import dev.assetmanagerd.agent.catalog.NewestAssets;
 import dev.assetmanagerd.agent.catalog.OfflineAnswers;
 import dev.assetmanagerd.agent.catalog.RecentAnswers;
@@ -89,6 +91,7 @@ final class AgentApi {
   private final Cluster cluster;
   private final OfflineAnswers offline;
   private final NewestAssets newest;
+  private final HostSecrets secrets;
   private final HostLeases leases;
   private final Preparation preparation;
   private final AssetFiles files;
@@ -105,6 +108,7 @@ final class AgentApi {
   AgentApi(
       ClusterAssets assets,
       NewestAssets newest,
+      HostSecrets secrets,
       HostLeases leases,
       Preparation preparation,
       Snapshots snapshots,
@@ -122,6 +126,7 @@ final class AgentApi {
     this.snapshots = snapshots;
     this.vms = vms;
     this.newest = newest;
+    this.secrets = secrets;
     this.leases = leases;
     this.fetchTimeout = fetchTimeout;
     this.waiting = waiting;
@@ -362,7 +367,8 @@ final class AgentApi {
   }
 
   private Nodes.Reply<GetAssetResponse> fetched(CallScope scope, String id) {
-    Asset asset = assets.resolve(scope, List.of(id)).get(0).asset();
+    Asset asset =
+        secrets.permitted(Caller.current(), assets.resolve(scope, List.of(id))).get(0).asset();
     scope.doing("the bytes of the asset are being fetched to this host");
     try (LocalBlob file = files.hold(asset, Deadlines.left(Deadlines.ofCallOr(fetchTimeout)))) {
       return new Nodes.Reply<>(

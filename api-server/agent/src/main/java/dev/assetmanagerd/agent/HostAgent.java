@@ -4,6 +4,7 @@ import com.google.common.base.Ascii;
 import com.google.common.collect.Sets;
 import dev.assetmanagerd.agent.catalog.ChangeFollower;
 import dev.assetmanagerd.agent.catalog.ClusterAssets;
+import dev.assetmanagerd.agent.catalog.HostSecrets;
 import dev.assetmanagerd.agent.catalog.NewestAssets;
 import dev.assetmanagerd.agent.catalog.OfflineAnswers;
 import dev.assetmanagerd.agent.catalog.OfflineCatalog;
@@ -28,10 +29,12 @@ import dev.assetmanagerd.agent.snapshot.SnapshotPublisher;
 import dev.assetmanagerd.agent.snapshot.Snapshots;
 import dev.assetmanagerd.agent.snapshot.UploadQueue;
 import dev.assetmanagerd.agent.v1.BlobServiceGrpc;
+import dev.assetmanagerd.agent.v1.ReportRequest;
 import dev.assetmanagerd.agent.v1.ReportResponse;
 import dev.assetmanagerd.agent.vm.HostVms;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.host.blob.CachedBlobStreams;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.host.files.SetFiles;
@@ -40,9 +43,9 @@ import dev.assetmanagerd.host.prepare.Preparation;
 import dev.assetmanagerd.manifest.HostFacts;
 import dev.assetmanagerd.node.v1.ReadCachedBlobChunk;
 import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
-import dev.assetmanagerd.prefetch.v1.Agent;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.process.ProgramVersion;
+import dev.assetmanagerd.revocation.v1.Revocations;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.PinnedBlobs;
@@ -98,6 +101,8 @@ public final class HostAgent {
   private final AssetFiles files;
   private final OfflineCatalog catalog;
   private final LeaseQueue leaseQueue;
+  private final HostSecrets secrets;
+  private final ClusterOrders orders;
 
   // For the thread that reports.
   private int policyVersion;
@@ -247,7 +252,8 @@ public final class HostAgent {
                 settings.snapshotUploads(),
                 with.failPoints(),
                 with.meters()));
-    HostAssets hostAssets = new HostAssets(assets, journal, uploads, directories);
+    this.secrets = new HostSecrets(catalog, settings.confinesVms());
+    HostAssets hostAssets = new HostAssets(assets, journal, uploads, directories, secrets);
     Preparation preparation =
         new Preparation(
             hostAssets,
@@ -273,6 +279,8 @@ public final class HostAgent {
                 assets, preparation, journal, directories, uploads, with.signatures()),
             journal,
             uploads);
+    this.orders =
+        new ClusterOrders(settings.directory().resolve("orders"), snapshots, catalog, images);
     this.vms =
         new HostVms(
             settings,
@@ -286,6 +294,7 @@ public final class HostAgent {
         new AgentApi(
             assets,
             newest,
+            secrets,
             leases,
             preparation,
             snapshots,
@@ -337,7 +346,8 @@ public final class HostAgent {
         () -> file.problem().isPresent() ? 1 : 0);
   }
 
-  private void take(ReportResponse response) {
+  private void take(ReportResponse response) throws IOException {
+    secrets.clusterConfines(response.getConfinesVms());
     Set<String> leased = new HashSet<>(response.getLeasedAssetIdsList());
     leaseQueue.granted().forEach(lease -> leased.add(lease.getAcquire().getAssetId()));
     catalog.setLeased(leased);
@@ -346,6 +356,7 @@ public final class HostAgent {
       policyVersion = response.getPolicyVersion();
       follower.describeAll();
     }
+    orders.take(response);
   }
 
   /** Returns what `host list` warns of, and logs what is new. */
@@ -366,8 +377,10 @@ public final class HostAgent {
     return warnings;
   }
 
-  private Agent.Builder status(AgentSettings settings) {
-    return Agent.newBuilder()
+  private ReportRequest.Builder status(AgentSettings settings) {
+    ReportRequest.Builder report = ReportRequest.newBuilder();
+    report
+        .getAgentBuilder()
         .setId(settings.hostId())
         .putAllLabels(settings.prefetch().hostLabels())
         .setVersion(ProgramVersion.text())
@@ -376,7 +389,10 @@ public final class HostAgent {
         .setCacheMaxBytes(cache.maxBytes())
         .setCacheFiles(cache.filesHeld())
         .setOfflineAnswers(offline.count())
+        .setPendingSnapshots(snapshots.countPending())
         .addAllWarnings(warnings());
+    orders.addTo(report);
+    return report;
   }
 
   /** Connects to the cluster, in the background. */
@@ -403,9 +419,23 @@ public final class HostAgent {
           @Override
           public void readBlob(
               ReadCachedBlobRequest request, StreamObserver<ReadCachedBlobChunk> response) {
-            streams.serve(request, (ServerCallStreamObserver<ReadCachedBlobChunk>) response);
+            if (secrets.mayGoToPeer(request.getAssetId(), request.getChecksum())) {
+              streams.serve(request, (ServerCallStreamObserver<ReadCachedBlobChunk>) response);
+            } else {
+              response.onError(ApiErrors.notFound("this host shares no such file"));
+            }
           }
         });
+  }
+
+  /** Gives the listener the revoked certificates now, and after each change. */
+  public void onRevocations(Consumer<Revocations> listener) {
+    orders.tell(listener);
+  }
+
+  /** Whether waiting may make a pending snapshot durable. */
+  public boolean isUploading() {
+    return snapshots.uploads().isBusy();
   }
 
   public BlobCache cache() {

@@ -3,6 +3,7 @@ package dev.assetmanagerd.server;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.config.AgentConfig;
+import dev.assetmanagerd.config.AgentOptions;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.setup.StartException;
 import java.io.IOException;
@@ -10,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.function.BooleanSupplier;
@@ -42,6 +44,13 @@ final class AgentCommand extends DaemonCommand {
       description = "Replace the running agent, while this launcher waits for the result.")
   private long launcher;
 
+  private Duration extraStopTime = Duration.ZERO;
+
+  @Override
+  Duration extraStopTime() {
+    return extraStopTime;
+  }
+
   @Override
   boolean takesOver() {
     return launcher != 0;
@@ -51,6 +60,11 @@ final class AgentCommand extends DaemonCommand {
   int run(Map<String, String> environment) throws ConfigurationException {
     AgentConfig config = AgentConfig.read(environment);
     Path path = Path.of(environment.getOrDefault(RUNTIME_DIRECTORY, ""), "handover");
+    LastUploads lastUploads =
+        new LastUploads(
+            config.common().values().get(AgentOptions.STOP_UPLOAD_TIME),
+            Optional.ofNullable(environment.get(RUNTIME_DIRECTORY)).map(Path::of));
+    extraStopTime = lastUploads.limit();
     return serve(
         config.common(),
         config.settings().directory(),
@@ -58,11 +72,13 @@ final class AgentCommand extends DaemonCommand {
         (failPoints, stop, report) -> {
           var setup = new AgentHandover.Setup(config, path, failPoints, stop, report);
           if (takesOver()) {
-            return takeOver(setup);
+            AgentHandover next = takeOver(setup);
+            return lastUploads.before(next, next::isUploading);
           }
           if (InheritedSocket.isIn(environment) && environment.containsKey(RUNTIME_DIRECTORY)) {
             AgentHandover handover = AgentHandover.start(setup, InheritedSocket.fromSystemd());
-            return warmingUp(handover, handover::wasCalled);
+            return lastUploads.before(
+                warmingUp(handover, handover::wasCalled), handover::isUploading);
           }
           InheritedSocket socket =
               InheritedSocket.isIn(environment) ? InheritedSocket.fromSystemd() : null;
@@ -71,7 +87,7 @@ final class AgentCommand extends DaemonCommand {
             agent.accept(socket);
           }
           report.serving(agent::pulse);
-          return warmingUp(agent, agent::wasCalled);
+          return lastUploads.before(warmingUp(agent, agent::wasCalled), agent::isUploading);
         });
   }
 
@@ -98,7 +114,7 @@ final class AgentCommand extends DaemonCommand {
     };
   }
 
-  private Running takeOver(AgentHandover.Setup setup) throws StartException {
+  private AgentHandover takeOver(AgentHandover.Setup setup) throws StartException {
     // If a reload times out, systemd kills only the launcher.
     CompletableFuture<Void> watch =
         ProcessHandle.of(launcher)
@@ -106,7 +122,7 @@ final class AgentCommand extends DaemonCommand {
             .onExit()
             .thenRun(
                 () -> setup.stop().complete(new Stop("the reload was cancelled", EXIT_FAILED)));
-    Running agent = AgentHandover.takeOver(setup);
+    AgentHandover agent = AgentHandover.takeOver(setup);
     watch.cancel(false);
     setup.report().start();
     try {

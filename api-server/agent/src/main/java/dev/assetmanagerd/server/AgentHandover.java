@@ -65,6 +65,7 @@ final class AgentHandover implements DaemonCommand.Running {
   private final Setup setup;
   private final InheritedSocket socket;
   private volatile AgentServer server;
+  private volatile boolean handedOver;
   private Runnable stopListening = () -> {};
 
   private AgentHandover(Setup setup, InheritedSocket socket, AgentServer server) {
@@ -114,6 +115,11 @@ final class AgentHandover implements DaemonCommand.Running {
           "no agent hands over at %s (%s); restart the service instead".formatted(setup.path(), e),
           e);
     }
+  }
+
+  /** False once another process has taken over. */
+  boolean isUploading() {
+    return !handedOver && server.isUploading();
   }
 
   boolean wasCalled() {
@@ -179,6 +185,7 @@ final class AgentHandover implements DaemonCommand.Running {
       Await.failure(process.onExit(), ANSWER_TIMEOUT);
     }
     if (answer.equals(OPENED)) {
+      handedOver = true;
       setup.report().handOver(process.pid());
       setup.stop().complete(new Stop("process " + process.pid() + " has taken over", 0));
       next.send(SERVE);

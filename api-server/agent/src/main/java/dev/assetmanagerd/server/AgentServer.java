@@ -178,6 +178,7 @@ final class AgentServer implements DaemonCommand.Running {
     security.identity().ifPresent(any -> metrics.certificate(security::identity));
     HostAgent agent = openAgent(own.settings(), security, metrics, failPoints);
     host = agent;
+    agent.onRevocations(security.access().revoked()::set);
     Health checks = new Health(List.of(), List.of(new HealthCheck("cluster", agent::problem)));
     health = checks;
     NodeStatus status =
@@ -368,6 +369,10 @@ final class AgentServer implements DaemonCommand.Running {
 
   boolean wasCalled() {
     return called;
+  }
+
+  boolean isUploading() {
+    return Objects.requireNonNull(host).isUploading();
   }
 
   boolean isConnected() {

@@ -6,9 +6,12 @@ import dev.assetmanagerd.config.HostPort;
 import dev.assetmanagerd.config.JoinAs;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.ProcessEnvironment;
+import dev.assetmanagerd.recovery.NoteFiles;
+import dev.assetmanagerd.setup.BlobStores;
 import dev.assetmanagerd.setup.DataDirectoryLock;
 import dev.assetmanagerd.setup.NodeRebuild;
 import dev.assetmanagerd.setup.NodeSecurity;
+import dev.assetmanagerd.setup.OpenedStore;
 import dev.assetmanagerd.setup.StartException;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -103,6 +106,34 @@ final class NodeCommand implements Runnable {
       return 0;
     } catch (StartException | IOException e) {
       err().println("assetmanagerd: not rebuilt: " + e.getMessage());
+      return ExitCodes.INTERNAL;
+    }
+  }
+
+  @Command(
+      name = "check-store",
+      mixinStandardHelpOptions = true,
+      description = {
+        "Checks that a new cluster may have this node's store.",
+        "The exit code is 5 if a cluster has marked the store as its own."
+      })
+  int checkStore() {
+    try (OpenedStore store =
+        BlobStores.openForReading(NodeConfig.read(ProcessEnvironment.variables()))) {
+      NoteFiles notes = new NoteFiles(store.blobs().files());
+      Optional<String> marker = notes.owner();
+      out()
+          .println(
+              marker.isPresent()
+                  ? "the store belongs to " + notes.describe(marker.get())
+                  : "no cluster has marked the store");
+      out().flush();
+      return marker.isPresent() ? ExitCodes.CONFLICT : ExitCodes.OK;
+    } catch (ConfigurationException e) {
+      e.problems().forEach(problem -> err().println("assetmanagerd: " + problem));
+      return ExitCodes.USAGE;
+    } catch (StartException | IOException e) {
+      err().println("assetmanagerd: the store cannot be read: " + e.getMessage());
       return ExitCodes.INTERNAL;
     }
   }

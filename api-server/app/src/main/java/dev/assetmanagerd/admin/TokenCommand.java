@@ -47,7 +47,7 @@ final class TokenCommand implements Runnable {
               paramLabel = "ROLE",
               required = true,
               description =
-                  "reader, consumer, producer, snapshotter or operator; may be given several times.")
+                  "reader, consumer, producer, snapshotter, scheduler or operator; may be given several times.")
           List<String> roles,
       @Option(
               names = "--days",

@@ -304,7 +304,8 @@ class OnRaftTest {
                       ServiceFixture.UPLOAD_LIMITS),
                   new Placement(List.of(directory.resolve("jail")), Clock.systemUTC()),
                   TestBuilds.waiters(raft, false),
-                  SignatureCheck.none()));
+                  SignatureCheck.none(),
+                  ""));
       leadership.add(module.leadershipListener());
       NettyServerBuilder builder =
           NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))

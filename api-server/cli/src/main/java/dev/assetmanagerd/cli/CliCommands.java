@@ -15,6 +15,7 @@ import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.cli.cluster.AuditCommands;
+import dev.assetmanagerd.cli.cluster.CertificateCommands;
 import dev.assetmanagerd.cli.cluster.ClusterCommands;
 import dev.assetmanagerd.cli.cluster.ContextCommands;
 import dev.assetmanagerd.cli.help.CommandHelp;
@@ -48,6 +49,7 @@ public final class CliCommands {
           .put("quota", QuotaCommands.class)
           .put("cluster", ClusterCommands.class)
           .put("store", StoreCommands.class)
+          .put("certificate", CertificateCommands.class)
           .put("audit", AuditCommands.class)
           .put("context", ContextCommands.class)
           .put("import", ImportCommand.class)

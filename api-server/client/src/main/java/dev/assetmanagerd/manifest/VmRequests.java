@@ -57,4 +57,9 @@ public final class VmRequests {
           "keep", "is " + keep + "; must be from 1 to " + SnapshotRequests.MAX_KEEP);
     }
   }
+
+  /** Checks the host that a VM is assigned to; empty for none. */
+  public static String host(String host) {
+    return Fields.text("host", host, Fields.MAX_NAME_CHARS);
+  }
 }

@@ -1,10 +1,13 @@
 package dev.assetmanagerd.access;
 
+import com.google.protobuf.Message;
+import com.linecorp.armeria.server.ServiceRequestContext;
 import dev.assetmanagerd.process.LineLimit;
 import io.grpc.Context;
 import io.grpc.Contexts;
 import io.grpc.Grpc;
 import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
 import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
 import io.grpc.ServerInterceptor;
@@ -34,6 +37,7 @@ public final class AccessControl implements ServerInterceptor {
 
   private final Callers callers;
   private final TokenCallers tokens;
+  private final Revoked revoked = new Revoked();
   private final LineLimit refusals =
       new LineLimit(REFUSALS_PER_MINUTE, Duration.ofMinutes(1), System::nanoTime);
 
@@ -46,6 +50,17 @@ public final class AccessControl implements ServerInterceptor {
     this.tokens = tokens;
   }
 
+  public Revoked revoked() {
+    return revoked;
+  }
+
+  /** Logs that the current caller reads these assets, which hold the secrets of a VM. */
+  public static void logSecretRead(String method, Message request) {
+    Ids ids = new Ids();
+    ids.addFrom(request);
+    AuditLog.ended(new AuditLog.Call(Caller.current().name(), method, "", ""), ids, Status.Code.OK);
+  }
+
   /**
    * Whether the visitor of a page can be identified.
    *
@@ -53,8 +68,9 @@ public final class AccessControl implements ServerInterceptor {
    */
   public boolean knows(SSLSession session, @Nullable String authorization) {
     try {
-      return tokens.identify(authorization, true).isPresent()
-          || !callers.identify(session).name().isEmpty();
+      return !revoked.hasAny(callers.subjects(session))
+          && (tokens.identify(authorization, true).isPresent()
+              || !callers.identify(session).name().isEmpty());
     } catch (UnknownCallerException e) {
       return false;
     }
@@ -77,6 +93,16 @@ public final class AccessControl implements ServerInterceptor {
     boolean byAgent =
         session != null && named.isPresent() && !passedOn && direct.roles().contains(Role.HOST);
     Caller caller = passedOn ? named.get() : byAgent ? named.get().via(direct) : direct;
+    List<String> subjects = session == null ? List.of() : callers.subjects(session);
+    if (revoked.hasAny(subjects) || (byAgent && revoked.hasAny(List.of(named.get().name())))) {
+      // A connection keeps its certificate, although the client may have a new one.
+      Optional.ofNullable(ServiceRequestContext.currentOrNull())
+          .ifPresent(
+              request -> {
+                var unused = request.initiateConnectionShutdown();
+              });
+      return refuse(call, headers, caller.name(), Revoked.REFUSAL);
+    }
     MethodRule rule = MethodRule.of(call.getMethodDescriptor());
     for (Caller checked : byAgent ? List.of(direct, caller) : List.of(caller)) {
       if (Collections.disjoint(rule.roles(), checked.roles())) {
@@ -89,10 +115,25 @@ public final class AccessControl implements ServerInterceptor {
       caller = new Caller(caller.name(), Set.of(Role.READER));
     }
     Context context = caller.attachTo(Context.current());
-    if (known.isEmpty() || passedOn || !rule.changes()) {
+    boolean logged = known.isPresent() && !passedOn && rule.changes();
+    // A unary call soon ends by itself.
+    return subjects.isEmpty()
+            || call.getMethodDescriptor().getType() == MethodDescriptor.MethodType.UNARY
+        ? start(context, logged, call, headers, next)
+        : revoked.start(subjects, call, watched -> start(context, logged, watched, headers, next));
+  }
+
+  private static <Q, S> ServerCall.Listener<Q> start(
+      Context context,
+      boolean logged,
+      ServerCall<Q, S> call,
+      Metadata headers,
+      ServerCallHandler<Q, S> next) {
+    if (!logged) {
       return Contexts.interceptCall(context, call, headers, next);
     }
-    AuditedCall<Q, S> audited = new AuditedCall<>(call, described(call, headers, caller.name()));
+    AuditedCall<Q, S> audited =
+        new AuditedCall<>(call, described(call, headers, Caller.of(context).name()));
     return audited.collectingIds(Contexts.interceptCall(context, audited, headers, next));
   }
 

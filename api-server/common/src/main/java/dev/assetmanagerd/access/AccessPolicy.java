@@ -76,7 +76,7 @@ public record AccessPolicy(List<Entry> entries) {
               .orElseThrow(
                   () ->
                       new IllegalArgumentException(
-                          "\"%s\" is not a role; the roles are reader, consumer, producer, operator, host and snapshotter"
+                          "\"%s\" is not a role; the roles are reader, consumer, producer, operator, host, snapshotter and scheduler"
                               .formatted(name))));
     }
     return roles;
@@ -101,11 +101,15 @@ public record AccessPolicy(List<Entry> entries) {
   }
 
   /** The roles of callers without a certificate, if the node lets them in. */
-  Set<Role> anonymousRoles() {
+  public Set<Role> anonymousRoles() {
     return entries.stream()
         .filter(entry -> entry.names().text().equals(Caller.ANONYMOUS))
         .flatMap(entry -> entry.roles().stream())
         .collect(Collectors.toSet());
+  }
+
+  public boolean grants(Role role) {
+    return entries.stream().anyMatch(entry -> entry.roles().contains(role));
   }
 
   /** Whether some entries match only if this node has a SPIFFE ID. */

@@ -3,6 +3,8 @@ package dev.assetmanagerd.access;
 import com.google.common.base.Ascii;
 import io.grpc.Context;
 import io.grpc.Metadata;
+import java.security.cert.X509Certificate;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 
@@ -22,6 +24,9 @@ public record Caller(String name, Set<Role> roles) {
 
   private static final int MAX_NAMED_CHARS = 256;
   private static final String VIA = " via ";
+
+  /** The playbook gives each agent a name that ends in this. */
+  private static final String MANAGED_AGENTS = ".agents.assetmanagerd.internal";
 
   private static final Context.Key<Caller> KEY = Context.key("assetmanagerd-caller");
 
@@ -75,6 +80,32 @@ public record Caller(String name, Set<Role> roles) {
     return roles.contains(Role.HOST) && !roles.contains(Role.OPERATOR)
         ? Optional.of(name)
         : Optional.empty();
+  }
+
+  /**
+   * The host that a certificate's name stands for: the last segment of a URI, a DNS name, or a
+   * common name.
+   */
+  public static String hostOf(String name) {
+    if (name.startsWith(CertificateNames.COMMON_NAME)) {
+      return name.substring(CertificateNames.COMMON_NAME.length());
+    }
+    // Other DNS names count whole, because two domains may share a first label.
+    int end = name.length() - (name.endsWith(MANAGED_AGENTS) ? MANAGED_AGENTS.length() : 0);
+    return name.substring(name.lastIndexOf('/') + 1, end);
+  }
+
+  public static String hostOf(X509Certificate certificate) {
+    return hostOf(CertificateNames.of(certificate).first());
+  }
+
+  /** Whether its roles allow it the memory and the disks of VMs, on a host that confines them. */
+  public boolean handlesVms() {
+    return roles.contains(Role.SNAPSHOTTER) || roles.contains(Role.OPERATOR);
+  }
+
+  static Caller of(Context context) {
+    return Objects.requireNonNull(KEY.get(context));
   }
 
   /** Returns a context with this caller. */

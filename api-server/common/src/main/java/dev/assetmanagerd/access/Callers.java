@@ -3,9 +3,12 @@ package dev.assetmanagerd.access;
 import com.google.common.cache.CacheBuilder;
 import com.google.common.cache.CacheLoader;
 import com.google.common.cache.LoadingCache;
+import dev.assetmanagerd.tls.Fingerprints;
 import java.security.cert.Certificate;
 import java.security.cert.X509Certificate;
+import java.util.ArrayList;
 import java.util.EnumSet;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
@@ -27,6 +30,11 @@ public final class Callers {
           .weakKeys()
           .maximumSize(MAX_CERTIFICATES)
           .build(CacheLoader.from(CertificateNames::of));
+  private final LoadingCache<X509Certificate, String> fingerprints =
+      CacheBuilder.newBuilder()
+          .weakKeys()
+          .maximumSize(MAX_CERTIFICATES)
+          .build(CacheLoader.from(Fingerprints::of));
 
   /**
    * @param nodes whether a certificate is a node's
@@ -43,6 +51,23 @@ public final class Callers {
     this.nodes = nodes;
     this.policy = policy;
     this.own = own;
+  }
+
+  /** The subjects by which the certificate of a session can be revoked; none for a node. */
+  List<String> subjects(SSLSession session) {
+    return certificate(session)
+        .filter(nodes.negate())
+        .map(
+            certificate -> {
+              CertificateNames called = names.getUnchecked(certificate);
+              List<String> subjects = new ArrayList<>(called.all());
+              subjects.add(fingerprints.getUnchecked(certificate));
+              if (policy.get().roles(called, trustDomain()).contains(Role.HOST)) {
+                subjects.add(Revoked.HOST + Caller.hostOf(called.first()));
+              }
+              return subjects;
+            })
+        .orElseGet(ArrayList::new);
   }
 
   Caller identify(SSLSession session) throws UnknownCallerException {

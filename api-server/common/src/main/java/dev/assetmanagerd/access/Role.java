@@ -15,5 +15,7 @@ public enum Role {
   /** The agent of a VM host. It reads, and takes leases for its callers. */
   HOST,
   /** Publishes snapshots of VMs. */
-  SNAPSHOTTER
+  SNAPSHOTTER,
+  /** Creates and deletes VMs, and assigns them to hosts. */
+  SCHEDULER
 }

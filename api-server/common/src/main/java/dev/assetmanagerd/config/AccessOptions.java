@@ -35,6 +35,11 @@ public final class AccessOptions {
                   + " roles of `anonymous` in the policy. A node that is alone then needs no"
                   + " TLS_CA_FILE.");
 
+  public static final Option<Boolean> CONFINE_VMS =
+      ALL.add("CONFINE_VMS", OptionTypes.BOOL, "false")
+          .help(
+              "Whether a host has only the VMs that a scheduler has assigned to it, and callers without the role snapshotter have none. Needs TLS. Set it on all nodes and agents.");
+
   public static final Option<List<String>> CORS_ORIGINS =
       ALL.add("CORS_ORIGINS", OptionTypes.ORIGINS, "none")
           .help(
@@ -46,6 +51,15 @@ public final class AccessOptions {
           .help("Whether the node serves the web console at `/console/` on the port of the API.");
 
   private AccessOptions() {}
+
+  /** Without TLS, nothing proves which host calls. */
+  static void check(Values values) {
+    if (values.valid(CONFINE_VMS, TlsOptions.TLS_MODE)
+        && values.get(CONFINE_VMS)
+        && values.get(TlsOptions.TLS_MODE) == TlsMode.DISABLED) {
+      values.refuse("%s needs certificates, but %s is disabled", CONFINE_VMS, TlsOptions.TLS_MODE);
+    }
+  }
 
   static NodeConfig.Access read(Values values) {
     return new NodeConfig.Access(

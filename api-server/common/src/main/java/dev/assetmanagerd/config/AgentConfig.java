@@ -78,6 +78,7 @@ public record AgentConfig(
             values.get(AgentOptions.OFFLINE_LEASES),
             values.get(AgentOptions.READ_MAX_AGE),
             values.get(AgentOptions.SNAPSHOT_UPLOADS),
+            values.get(AccessOptions.CONFINE_VMS),
             common.storage().cache(),
             common.prepare(),
             common.rollouts().prefetch());
@@ -100,6 +101,7 @@ public record AgentConfig(
       }
     }
     TlsOptions.check(values);
+    AccessOptions.check(values);
     // An agent's own certificate says nothing about those of the nodes.
     if (values.find(TlsOptions.TLS_MODE).filter(mode -> mode != TlsMode.DISABLED).isPresent()
         && values.isMissing(TlsOptions.TLS_PEER_NAMES)) {

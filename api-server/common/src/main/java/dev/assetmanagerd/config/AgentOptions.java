@@ -46,5 +46,10 @@ public final class AgentOptions {
       ALL.add("SNAPSHOT_UPLOADS", OptionTypes.integer(1, 64), "8")
           .help("How many snapshots the agent uploads at once, from 1 to 64.");
 
+  public static final Option<Duration> STOP_UPLOAD_TIME =
+      ALL.add("STOP_UPLOAD_TIME", OptionTypes.DURATION_OR_ZERO, "1m")
+          .help(
+              "How long a stopping agent goes on to upload its pending snapshots. A restart or a reload by systemd does not wait.");
+
   private AgentOptions() {}
 }

@@ -10,6 +10,7 @@ import dev.assetmanagerd.storage.cache.BlobCacheOptions;
 import dev.assetmanagerd.storage.http.HttpSourceOptions;
 import dev.assetmanagerd.storage.s3.S3Checksums;
 import dev.assetmanagerd.storage.s3.S3Credentials;
+import dev.assetmanagerd.storage.s3.S3Encryption;
 import dev.assetmanagerd.telemetry.Tracing;
 import java.net.URI;
 import java.nio.file.Path;
@@ -213,6 +214,7 @@ public record NodeConfig(
    * @param chunkedEncoding whether bodies are signed in chunks
    * @param partBytes size of the parts in which larger blobs are transferred
    * @param directHosts whether agents get signed requests for packs
+   * @param encryption that each write asks for
    */
   public record S3(
       Optional<String> bucket,
@@ -224,7 +226,8 @@ public record NodeConfig(
       S3Checksums checksums,
       boolean chunkedEncoding,
       long partBytes,
-      boolean directHosts) {}
+      boolean directHosts,
+      S3Encryption encryption) {}
 
   /**
    * Regular checks of the stored bytes.
@@ -317,6 +320,7 @@ public record NodeConfig(
   public static NodeConfig read(Map<String, String> environment) throws ConfigurationException {
     Values values = Values.read(environment, GROUPS);
     TlsOptions.check(values);
+    AccessOptions.check(values);
     StorageOptions.check(values);
     ClusterOptions.check(values);
     LeaseOptions.check(values);

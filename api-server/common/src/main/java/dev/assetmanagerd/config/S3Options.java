@@ -1,13 +1,18 @@
 package dev.assetmanagerd.config;
 
+import com.google.common.base.Suppliers;
 import dev.assetmanagerd.client.Endpoint;
 import dev.assetmanagerd.storage.s3.S3Checksums;
 import dev.assetmanagerd.storage.s3.S3Credentials;
+import dev.assetmanagerd.storage.s3.S3Encryption;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.URI;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicReference;
 
 /** The options for the object store. */
 public final class S3Options {
@@ -45,7 +50,8 @@ public final class S3Options {
 
   public static final Option<Path> S3_ACCESS_KEY_ID_FILE =
       ALL.add("S3_ACCESS_KEY_ID_FILE", OptionTypes.PATH)
-          .help("File with the access key, instead of S3_ACCESS_KEY_ID.");
+          .help(
+              "File with the access key, instead of S3_ACCESS_KEY_ID. The node reads both files again when they change.");
 
   public static final Option<Path> S3_SECRET_ACCESS_KEY_FILE =
       ALL.add("S3_SECRET_ACCESS_KEY_FILE", OptionTypes.PATH)
@@ -75,6 +81,15 @@ public final class S3Options {
                   + " unless S3_ENDPOINT lacks the TLS that the nodes have, or is on a loopback address"
                   + " while the nodes are not.");
 
+  public static final Option<ServerEncryption> S3_SSE =
+      ALL.add("S3_SSE", OptionTypes.choice(ServerEncryption.class), "bucket")
+          .help(
+              "The server-side encryption that each write asks for, also of backups. `bucket`: none, so the bucket's default applies.");
+
+  public static final Option<String> S3_SSE_KMS_KEY =
+      ALL.add("S3_SSE_KMS_KEY", OptionTypes.TEXT)
+          .help("Id or ARN of the key for `S3_SSE=kms`. Not set: the account's default key.");
+
   private S3Options() {}
 
   static NodeConfig.S3 read(Values values) {
@@ -88,7 +103,14 @@ public final class S3Options {
         values.get(S3_CHECKSUMS),
         values.get(S3_CHUNKED_ENCODING),
         values.get(S3_PART_SIZE),
-        directHosts(values));
+        directHosts(values),
+        new S3Encryption(
+            switch (values.get(S3_SSE)) {
+              case BUCKET -> "";
+              case AES256 -> "AES256";
+              case KMS -> "aws:kms";
+            },
+            values.find(S3_SSE_KMS_KEY).orElse("")));
   }
 
   private static boolean directHosts(Values values) {
@@ -125,11 +147,33 @@ public final class S3Options {
   }
 
   private static S3Credentials credentials(Values values) {
-    Optional<Secret> key = secret(values, S3_ACCESS_KEY_ID, S3_ACCESS_KEY_ID_FILE);
+    Optional<S3Credentials.Key> first = key(values);
+    if (first.isEmpty()) {
+      return new S3Credentials.DefaultChain();
+    }
+    if (values.find(S3_ACCESS_KEY_ID_FILE).isEmpty()
+        && values.find(S3_SECRET_ACCESS_KEY_FILE).isEmpty()) {
+      return first.get();
+    }
+    AtomicReference<S3Credentials.Key> last = new AtomicReference<>(first.get());
+    return new S3Credentials.Changing(
+        Suppliers.memoizeWithExpiration(
+            () -> {
+              try {
+                key(values).ifPresent(last::set);
+              } catch (UncheckedIOException e) {
+                // A file is being replaced. If it stays unusable, the store's refusals will show
+                // that.
+              }
+              return Objects.requireNonNull(last.get());
+            },
+            Duration.ofSeconds(1)));
+  }
+
+  private static Optional<S3Credentials.Key> key(Values values) {
     Optional<Secret> secret = secret(values, S3_SECRET_ACCESS_KEY, S3_SECRET_ACCESS_KEY_FILE);
-    return key.isPresent() && secret.isPresent()
-        ? new S3Credentials.Key(key.get().reveal(), secret.get().reveal())
-        : new S3Credentials.DefaultChain();
+    return secret(values, S3_ACCESS_KEY_ID, S3_ACCESS_KEY_ID_FILE)
+        .flatMap(id -> secret.map(one -> new S3Credentials.Key(id.reveal(), one.reveal())));
   }
 
   /** The value of an option, or the content of its file. Unused files are not read. */
@@ -140,11 +184,16 @@ public final class S3Options {
           ? Optional.of(Secret.read(path.get()))
           : values.find(text);
     } catch (IOException e) {
-      throw new UncheckedIOException(e); // check() has just read the file
+      throw new UncheckedIOException(e);
     }
   }
 
   static void check(Values values) {
+    if (values.valid(S3_SSE, S3_SSE_KMS_KEY)
+        && values.find(S3_SSE_KMS_KEY).isPresent()
+        && values.get(S3_SSE) != ServerEncryption.KMS) {
+      values.refuse("%s is set, which needs %s=kms", S3_SSE_KMS_KEY, S3_SSE);
+    }
     if (values.valid(BackupOptions.BACKUP_LOCATION) && isUsed(values)) {
       checkKeys(values);
     }

@@ -93,7 +93,12 @@ abstract class DaemonCommand implements Callable<Integer> {
       return EXIT_REFUSED;
     }
     CompletableFuture<Stop> stop = toldToStop();
-    Duration stopBound = config.shutdownDelay().plus(config.shutdownTimeout()).plus(STOP_GRACE);
+    Duration stopBound =
+        config
+            .shutdownDelay()
+            .plus(config.shutdownTimeout())
+            .plus(extraStopTime())
+            .plus(STOP_GRACE);
     haltIfNotStoppedIn(stopBound, stop);
     NativeLibraries.load(directory);
     try (ServiceReport report = report(environment, stop, stopBound);
@@ -109,6 +114,11 @@ abstract class DaemonCommand implements Callable<Integer> {
     } finally {
       log.info("stopped");
     }
+  }
+
+  /** How much longer than its calls a stop may take. */
+  Duration extraStopTime() {
+    return Duration.ZERO;
   }
 
   private static void configureLog(NodeConfig.Log log) {

@@ -5,6 +5,7 @@ import dev.assetmanagerd.storage.blob.BlobIndexes;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.blob.StoreFiles;
 import dev.assetmanagerd.storage.file.IoSteps;
 import java.io.IOException;
 import java.nio.channels.ReadableByteChannel;
@@ -124,5 +125,10 @@ final class ObservedBlobStore implements BlobStore {
   @Override
   public Optional<Preview> preview() {
     return store.preview();
+  }
+
+  @Override
+  public StoreFiles files() throws IOException {
+    return store.files();
   }
 }

@@ -3,6 +3,7 @@ package dev.assetmanagerd.config;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
+import static org.awaitility.Awaitility.await;
 
 import dev.assetmanagerd.access.AccessPolicy;
 import dev.assetmanagerd.api.v1.StorageBackend;
@@ -21,6 +22,7 @@ import dev.assetmanagerd.storage.place.FileOwner;
 import dev.assetmanagerd.storage.place.PlacementMode;
 import dev.assetmanagerd.storage.s3.S3Checksums;
 import dev.assetmanagerd.storage.s3.S3Credentials;
+import dev.assetmanagerd.storage.s3.S3Encryption;
 import dev.assetmanagerd.telemetry.Tracing;
 import dev.assetmanagerd.text.DurationText;
 import java.net.URI;
@@ -108,6 +110,8 @@ class NodeConfigTest {
     all.put("S3_CHUNKED_ENCODING", "false");
     all.put("S3_PART_SIZE", "8388608");
     all.put("S3_DIRECT_HOSTS", "false");
+    all.put("S3_SSE", "kms");
+    all.put("S3_SSE_KMS_KEY", "the-key");
     all.put("HTTP_SOURCE_HOSTS", "Images.test, *.cdn.test, a.test:8443, b.test:*");
     all.put("HTTP_SOURCE_ALLOW_PRIVATE", "true");
     all.put("HTTP_SOURCE_ALLOW_PLAIN", "true");
@@ -171,6 +175,7 @@ class NodeConfigTest {
     all.put("ACCESS_POLICY_FILE", "/t/policy");
     all.put("ACCESS_TOKENS_FILE", "/t/tokens");
     all.put("ALLOW_ANONYMOUS", "true");
+    all.put("CONFINE_VMS", "true");
     all.put("CONSOLE_ENABLED", "false");
     all.put("CORS_ORIGINS", "https://a.test, http://b.test:8080");
     all.put("ALLOW_PLAIN_TEXT", "true");
@@ -258,7 +263,8 @@ class NodeConfigTest {
                         S3Checksums.WHEN_REQUIRED,
                         false,
                         8 << 20,
-                        true),
+                        false,
+                        new S3Encryption("aws:kms", "the-key")),
                     HttpSourceOptions.of(
                         List.of("images.test", "*.cdn.test", "a.test:8443", "b.test:*"),
                         true,
@@ -636,7 +642,7 @@ class NodeConfigTest {
   }
 
   @Test
-  void bucketKeysCanBeReadFromFiles(@TempDir Path directory) throws Exception {
+  void bucketKeysAreReadFromFilesAndAgainWhenTheyChange(@TempDir Path directory) throws Exception {
     Path id = Files.writeString(directory.resolve("id"), "the-id\n");
     Path secret = Files.writeString(directory.resolve("secret"), "the-secret");
 
@@ -650,7 +656,10 @@ class NodeConfigTest {
             .storage()
             .s3();
 
-    assertThat(s3.credentials()).isEqualTo(new S3Credentials.Key("the-id", "the-secret"));
+    var key = ((S3Credentials.Changing) s3.credentials()).current();
+    assertThat(key.get()).isEqualTo(new S3Credentials.Key("the-id", "the-secret"));
+    Files.writeString(secret, "the-next");
+    await().until(key::get, new S3Credentials.Key("the-id", "the-next")::equals);
     assertThat(s3.toString()).doesNotContain("the-id").doesNotContain("the-secret");
   }
 

@@ -6,7 +6,7 @@ import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.leader.Schedule;
 import dev.assetmanagerd.registry.model.LogPosition;
-import dev.assetmanagerd.storage.blob.BlobReader;
+import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.telemetry.Meters;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -36,7 +36,7 @@ public final class BackupFeature {
       BackupOptions options,
       Optional<BackupPlace> place,
       Function<Path, LogPosition> copier,
-      BlobReader blobs)
+      BlobStore blobs)
       throws IOException {
     place.ifPresent(node::closeAtStop);
     BackupWork.clear(options.work());

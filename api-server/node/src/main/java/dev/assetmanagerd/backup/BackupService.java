@@ -21,7 +21,7 @@ import dev.assetmanagerd.call.PacedStream;
 import dev.assetmanagerd.leader.LeaderJobs;
 import dev.assetmanagerd.log.v1.Backup;
 import dev.assetmanagerd.log.v1.CompleteBackup;
-import dev.assetmanagerd.storage.blob.BlobReader;
+import dev.assetmanagerd.storage.blob.BlobStore;
 import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
 import java.io.BufferedOutputStream;
@@ -46,7 +46,7 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
   private final BackupMaker maker;
   private final LeaderJobs leader;
   private final BackupRetention retention;
-  private final BlobReader blobs;
+  private final BlobStore blobs;
   private final Executor threads;
 
   /**
@@ -60,7 +60,7 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
       BackupMaker maker,
       LeaderJobs leader,
       BackupRetention retention,
-      BlobReader blobs,
+      BlobStore blobs,
       Executor threads) {
     this.options = options;
     this.place = place;

@@ -1,13 +1,12 @@
 package dev.assetmanagerd.backup;
 
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.storage.blob.BlobReader;
-import dev.assetmanagerd.storage.blob.BlobStat;
-import dev.assetmanagerd.storage.blob.InvalidLocationException;
+import dev.assetmanagerd.recovery.NoteFiles;
+import dev.assetmanagerd.storage.blob.BlobStore;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
+import java.util.Set;
 
 /**
  * Result of checking that the blobs of a backup are in the store, with the right size. Those of
@@ -21,15 +20,18 @@ public record BlobCheck(long checked, long missing, List<String> locations) {
   private static final int LOCATIONS_MAX = 1_000;
 
   /** Checks all blobs of a backup. */
-  public static BlobCheck of(UnpackedBackup backup, BlobReader store) throws IOException {
+  public static BlobCheck of(UnpackedBackup backup, BlobStore store) throws IOException {
+    // An erasure takes its blobs from all backups.
+    Set<String> erased = new NoteFiles(store.files()).erasedLocations();
     List<String> locations = new ArrayList<>();
     long[] counts = {0, 0};
     BlobList.read(
         backup.blobs(),
         blob -> {
-          if (blob.blob().backend() != StorageBackend.STORAGE_BACKEND_HTTP) {
+          if (blob.blob().backend() != StorageBackend.STORAGE_BACKEND_HTTP
+              && !erased.contains(blob.blob().location())) {
             counts[0]++;
-            if (!isThere(store, blob.blob().location(), blob.sizeBytes())) {
+            if (!store.has(blob.blob().location(), blob.sizeBytes())) {
               counts[1]++;
               if (locations.size() < LOCATIONS_MAX) {
                 locations.add(blob.blob().location());
@@ -38,15 +40,5 @@ public record BlobCheck(long checked, long missing, List<String> locations) {
           }
         });
     return new BlobCheck(counts[0], counts[1], List.copyOf(locations));
-  }
-
-  private static boolean isThere(BlobReader store, String location, long sizeBytes)
-      throws IOException {
-    try {
-      Optional<BlobStat> found = store.stat(location);
-      return found.isPresent() && found.get().sizeBytes() == sizeBytes;
-    } catch (InvalidLocationException e) {
-      return false;
-    }
   }
 }

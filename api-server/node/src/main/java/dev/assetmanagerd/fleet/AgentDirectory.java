@@ -222,10 +222,15 @@ public final class AgentDirectory implements AutoCloseable {
     return Duration.ofNanos(nanoClock.getAsLong() - known.reportedNanos);
   }
 
+  /** Answers the reports that wait, because the cluster has news for all agents. */
+  public synchronized void wake() {
+    agents.values().forEach(known -> known.waiting.complete(false));
+  }
+
   /** Answers the reports that wait, which would delay the node's stop. */
   @Override
   public synchronized void close() {
     closed = true;
-    agents.values().forEach(known -> known.waiting.complete(false));
+    wake();
   }
 }

@@ -2,6 +2,7 @@ package dev.assetmanagerd.fleet;
 
 import com.google.common.net.InetAddresses;
 import com.google.protobuf.ByteString;
+import dev.assetmanagerd.access.AccessControl;
 import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
 import dev.assetmanagerd.agent.v1.DescribeAssetsRequest;
 import dev.assetmanagerd.agent.v1.DescribeAssetsResponse;
@@ -79,6 +80,7 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
   private final SuspectBlobs suspects;
   private final BlobHeals heals;
   private final DirectPacks direct;
+  private final AgentOrders standing;
   private final Executor threads;
   private final Executor answering;
 
@@ -90,7 +92,9 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
       SignatureCheck signatures,
       SuspectBlobs suspects,
       BlobHeals heals,
-      DirectPacks direct) {
+      DirectPacks direct,
+      AgentOrders standing) {
+    this.standing = standing;
     this.direct = direct;
     this.suspects = suspects;
     this.heals = heals;
@@ -126,11 +130,25 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
     Answers.answer(
         request,
         response,
-        (scope, report) ->
-            directory
-                .report(checked(scope, report.getAgent()), report)
-                .thenApplyAsync(
-                    orders -> response(orders, host, report.getAgent().getId()), answering));
+        (scope, report) -> {
+          ReportResponse news = standing.of(report);
+          Agent agent =
+              checked(scope, report.getAgent()).toBuilder()
+                  .setErasedThrough(standing.erasedThrough(report))
+                  .build();
+          return directory
+              .report(
+                  agent,
+                  news.hasRevocations() || news.getErasuresCount() > 0
+                      ? report.toBuilder().setWaitMillis(0).build()
+                      : report)
+              .thenApplyAsync(
+                  orders ->
+                      response(orders, host, agent.getId()).toBuilder()
+                          .mergeFrom(standing.of(report))
+                          .build(),
+                  answering);
+        });
   }
 
   private Agent checked(CallScope scope, Agent agent) {
@@ -306,8 +324,14 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
   public void signDownload(SignDownloadRequest request, StreamObserver<SignedRequest> response) {
     Answers.answerBlocking(
         response,
-        () ->
-            direct.signGet(NodeBlobs.asset(registry, request.getAssetId(), request.getChecksum())));
+        () -> {
+          SignedRequest signed =
+              direct.signGet(
+                  NodeBlobs.asset(registry, request.getAssetId(), request.getChecksum()));
+          AccessControl.logSecretRead(
+              AgentServiceGrpc.getSignDownloadMethod().getFullMethodName(), request);
+          return signed;
+        });
   }
 
   @Override

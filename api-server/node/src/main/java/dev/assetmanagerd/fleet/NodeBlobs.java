@@ -2,9 +2,11 @@ package dev.assetmanagerd.fleet;
 
 import com.google.common.cache.Cache;
 import com.google.common.cache.CacheBuilder;
+import dev.assetmanagerd.access.AccessControl;
 import dev.assetmanagerd.agent.v1.BlobServiceGrpc;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.AssetIndexes;
 import dev.assetmanagerd.call.ApiErrors;
@@ -68,8 +70,18 @@ public record NodeBlobs(
   @Override
   public void readBlob(
       ReadCachedBlobRequest request, StreamObserver<ReadCachedBlobChunk> response) {
+    if (request.getOffset() == 0 && !request.getIndex() && isSecret(request.getChecksum())) {
+      AccessControl.logSecretRead(BlobServiceGrpc.getReadBlobMethod().getFullMethodName(), request);
+    }
     streams.serve(
         request, (ServerCallStreamObserver<ReadCachedBlobChunk>) response, () -> fetch(request));
+  }
+
+  private boolean isSecret(String checksum) {
+    return registry
+        .readLocal(view -> view.availableWith(checksum))
+        .filter(asset -> asset.getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE)
+        .isPresent();
   }
 
   private Optional<CachedBlob> fetch(ReadCachedBlobRequest request) {

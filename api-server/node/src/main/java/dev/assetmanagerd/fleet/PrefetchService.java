@@ -1,5 +1,6 @@
 package dev.assetmanagerd.fleet;
 
+import com.google.common.collect.Maps;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.asset.AccessTracker;
@@ -16,6 +17,7 @@ import dev.assetmanagerd.node.v1.GetHoldingRequest;
 import dev.assetmanagerd.node.v1.HostServiceGrpc;
 import dev.assetmanagerd.node.v1.ListAgentsRequest;
 import dev.assetmanagerd.node.v1.ListAgentsResponse;
+import dev.assetmanagerd.prefetch.v1.Agent;
 import dev.assetmanagerd.prefetch.v1.Host;
 import dev.assetmanagerd.prefetch.v1.ListHostsRequest;
 import dev.assetmanagerd.prefetch.v1.ListHostsResponse;
@@ -25,16 +27,22 @@ import dev.assetmanagerd.prefetch.v1.PrefetchAssetRequest;
 import dev.assetmanagerd.prefetch.v1.PrefetchAssetResponse;
 import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
 import dev.assetmanagerd.registry.model.AssetStates;
+import dev.assetmanagerd.registry.table.VmRows;
 import io.grpc.Deadline;
 import io.grpc.stub.StreamObserver;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.Executor;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
 
 /**
  * Answers clients' calls about the hosts of an asset, and the calls that other nodes make for them.
  */
 public final class PrefetchService
     implements PrefetchServiceGrpc.AsyncService, HostServiceGrpc.AsyncService {
+  private static final int MAX_PENDING = 1000;
+
   private final RegistryAccess registry;
   private final Fleet fleet;
   private final Prefetcher self;
@@ -107,7 +115,25 @@ public final class PrefetchService
         clients,
         "hosts",
         response,
-        () -> fleet.listAgents(fleet.selector("hosts", request.getHosts())));
+        () -> {
+          HostSelector selector = fleet.selector("hosts", request.getHosts());
+          ListHostsResponse.Builder hosts = fleet.listAgents(selector).toBuilder();
+          Set<String> listed =
+              hosts.getAgentsList().stream().map(Agent::getId).collect(Collectors.toSet());
+          Predicate<String> chosen = host -> request.getHosts().isEmpty() || listed.contains(host);
+          return registry.readLocal(
+              view -> {
+                VmRows vms = view.snapshots().vms();
+                return hosts
+                    .putAllOwnedVms(Maps.filterKeys(vms.owners(), chosen::test))
+                    .addAllPending(
+                        vms.pendingOnHosts().stream()
+                            .filter(vm -> chosen.test(vm.getHost()))
+                            .limit(MAX_PENDING)
+                            .toList())
+                    .build();
+              });
+        });
   }
 
   @Override

@@ -11,11 +11,19 @@ import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.garbage.v1.GarbageServiceGrpc;
 import dev.assetmanagerd.leader.JobRunner;
+import dev.assetmanagerd.leader.LeaderJob;
 import dev.assetmanagerd.leader.Schedule;
+import dev.assetmanagerd.recovery.RecoveryService;
+import dev.assetmanagerd.recovery.StoreOwnership;
+import dev.assetmanagerd.recovery.VmNotes;
+import dev.assetmanagerd.recovery.VmRecovery;
+import dev.assetmanagerd.recovery.v1.RecoveryServiceGrpc;
 import dev.assetmanagerd.storage.blob.BlobParts;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import java.time.Duration;
+import java.util.concurrent.Executor;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 
 /** Garbage collection: the {@link Reaper}, the {@link GarbageCollection} and the sweeps. */
 public final class GarbageFeature {
@@ -36,7 +44,10 @@ public final class GarbageFeature {
       Supplier<StorageBackend> backend,
       BlobStore blobs,
       BlobParts parts,
-      StoredContent content) {
+      StoredContent content,
+      VmNotes notes) {
+    StoreOwnership ownership = notes.ownership();
+    Executor threads = node.threads(Threads.pool("blob-delete-%d", Reaper.S3_AT_ONCE));
     RegistryAccess registry = node.registry();
     this.reaper = node.leaderJob("asset-reaper", Schedule.every(REAPER_INTERVAL));
     reaper.start(
@@ -44,23 +55,31 @@ public final class GarbageFeature {
             node,
             backend,
             blobs,
+            notes::deletable,
             RateLimiter.create(options.rateLimit()),
-            node.threads(Threads.pool("blob-delete-%d", Reaper.S3_AT_ONCE)),
+            threads,
             REAPER_INTERVAL,
             System::nanoTime));
     this.collection =
         new GarbageCollection(
             node, options, RateLimiter.create(options.rateLimit()), reaper::wake, System::nanoTime);
     PartSweep partSweep = new PartSweep(node, parts, blobs);
+    MissingBlobs missing = new MissingBlobs(registry, backend, blobs, blobs);
     OrphanSweep sweep =
         new OrphanSweep(
             node,
             options,
             new OrphanBlobs(registry, backend, blobs, reaper::wake, node.failPoints()),
-            new MissingBlobs(registry, backend, blobs, blobs),
+            missing,
             blobs,
             partSweep,
-            new IndexSweep(registry, blobs));
+            new IndexSweep(registry, blobs),
+            ownership);
+    node.serve(
+        RecoveryServiceGrpc.bindService(
+            new RecoveryService(
+                new VmRecovery(registry, notes, blobs, backend),
+                new StoreCheck(node, backend, blobs, missing, ownership, threads)::run)));
     node.serve(
         GarbageServiceGrpc.bindService(
             new GarbageService(
@@ -68,14 +87,22 @@ public final class GarbageFeature {
                 sweep,
                 new DeletedAssets(registry, backend, blobs, content))));
     if (options.enabled()) {
+      // The registry of a cluster that has yet to recover is out of date.
+      UnaryOperator<LeaderJob> asOwner =
+          job ->
+              term -> {
+                if (ownership.refusal().isEmpty()) {
+                  job.run(term);
+                }
+              };
       node.leaderJob("snapshot-collector", Schedule.every(REAPER_INTERVAL))
-          .start(collection::deleteExpiredSnapshots);
+          .start(asOwner.apply(collection::deleteExpiredSnapshots));
       node.leaderJob("asset-collector", Schedule.spread(options.interval()))
-          .start(collection::runOnSchedule);
+          .start(asOwner.apply(collection::runOnSchedule));
       node.leaderJob("asset-sweeper", Schedule.spread(options.sweepInterval()))
-          .start(sweep::runOnSchedule);
+          .start(asOwner.apply(sweep::runOnSchedule));
       node.leaderJob("upload-sweeper", Schedule.spread(PART_SWEEP_INTERVAL))
-          .start(partSweep::runOnSchedule);
+          .start(asOwner.apply(partSweep::runOnSchedule));
     }
   }
 

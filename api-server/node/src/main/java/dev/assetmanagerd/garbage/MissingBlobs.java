@@ -23,6 +23,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -87,14 +88,23 @@ final class MissingBlobs {
    * @param check throws if the sweep must stop
    */
   Found find(Runnable check) throws IOException {
+    return find(page(null), this::page, check);
+  }
+
+  /** Looks only at these assets. */
+  Found find(List<Asset> some) throws IOException {
+    return find(some, last -> List.of(), () -> {});
+  }
+
+  private Found find(List<Asset> first, Function<String, List<Asset>> pageAfter, Runnable check)
+      throws IOException {
     List<Asset> missing = new ArrayList<>();
     List<String> brokenSets = new ArrayList<>();
     List<String> stillMissing = new ArrayList<>();
     List<String> found = new ArrayList<>();
     Map<String, Sha256> read = new HashMap<>();
     long available = 0;
-    String afterId = null;
-    List<Asset> page = page(null);
+    List<Asset> page = first;
     while (!page.isEmpty()) {
       check.run();
       for (Asset asset : page) {
@@ -115,8 +125,7 @@ final class MissingBlobs {
           missing.add(asset);
         }
       }
-      afterId = page.get(page.size() - 1).getId();
-      page = page(afterId);
+      page = pageAfter.apply(page.get(page.size() - 1).getId());
     }
     List<String> lost =
         Stream.concat(confirmed(missing, check).stream(), brokenSets.stream()).toList();

@@ -8,6 +8,7 @@ import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.garbage.v1.SweepOrphansRequest;
 import dev.assetmanagerd.garbage.v1.SweepOrphansResponse;
 import dev.assetmanagerd.leader.LeaderJobs;
+import dev.assetmanagerd.recovery.StoreOwnership;
 import dev.assetmanagerd.storage.blob.BlobCleaner;
 import dev.assetmanagerd.telemetry.Meters;
 import io.grpc.Context;
@@ -15,6 +16,7 @@ import io.grpc.Deadline;
 import io.micrometer.core.instrument.Counter;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -42,6 +44,7 @@ final class OrphanSweep {
   private final BlobCleaner cleaner;
   private final PartSweep parts;
   private final IndexSweep indexes;
+  private final StoreOwnership ownership;
   private final Counter condemned;
   private final Counter refused;
   private final AtomicBoolean running = new AtomicBoolean();
@@ -53,7 +56,9 @@ final class OrphanSweep {
       MissingBlobs missing,
       BlobCleaner cleaner,
       PartSweep parts,
-      IndexSweep indexes) {
+      IndexSweep indexes,
+      StoreOwnership ownership) {
+    this.ownership = ownership;
     this.indexes = indexes;
     this.registry = node.registry();
     this.leader = node.leader();
@@ -135,6 +140,11 @@ final class OrphanSweep {
     }
     try {
       registry.awaitLinearizable();
+      Optional<String> foreign = plan.dryRun() ? Optional.empty() : ownership.look();
+      if (foreign.isPresent()) {
+        refused.increment();
+        throw ApiErrors.failedPrecondition("nothing was swept: " + foreign.get());
+      }
       SweepReport report = new SweepReport();
       lookForMissing(plan, report, check);
       lookForOrphans(plan, report, check);
@@ -160,7 +170,7 @@ final class OrphanSweep {
     if (found.isImplausible()) {
       String message =
           "%d of %d assets have no blob in the store, so this is probably the wrong store."
-              + " Nothing was changed";
+              + " Nothing was changed. If it has lost them, run store repair";
       String text = message.formatted(found.missing().size(), found.available());
       if (!plan.dryRun()) {
         refused.increment();

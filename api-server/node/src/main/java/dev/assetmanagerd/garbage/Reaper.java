@@ -70,6 +70,7 @@ final class Reaper implements LeaderJob {
   private final LeaderJobs leader;
   private final Supplier<StorageBackend> backend;
   private final BlobDeleter blobs;
+  private final Permit permit;
   private final RateLimiter rate;
   private final Counter blobsDeleted;
   private final Counter deletionsFailed;
@@ -85,6 +86,11 @@ final class Reaper implements LeaderJob {
    * number, so that they do not hide the records after them.
    */
   private int waiting;
+
+  /** Says which condemned blobs may go now. Blocks. */
+  interface Permit {
+    List<BlobRef> among(long term, List<BlobRef> condemned) throws BlobStoreUnavailableException;
+  }
 
   /**
    * @param purgeable ids of records that can be purged, because their blob is not condemned
@@ -105,6 +111,7 @@ final class Reaper implements LeaderJob {
       NodeContext node,
       Supplier<StorageBackend> backend,
       BlobDeleter blobs,
+      Permit permit,
       RateLimiter rate,
       Executor threads,
       Duration interval,
@@ -114,6 +121,7 @@ final class Reaper implements LeaderJob {
     this.failPoints = node.failPoints();
     this.backend = backend;
     this.blobs = blobs;
+    this.permit = permit;
     this.rate = rate;
     this.threads = threads;
     this.purges = new Batching(interval, nanoClock);
@@ -198,8 +206,13 @@ final class Reaper implements LeaderJob {
     long since = nanoClock.getAsLong();
     int atOnce = backend.get() == StorageBackend.STORAGE_BACKEND_S3 ? S3_AT_ONCE : 1;
     for (List<BlobRef> some : Iterables.partition(condemned.keySet(), atOnce)) {
-      rate.acquire(some.size());
-      List<BlobRef> due = stillCondemned(some);
+
+      List<BlobRef> permitted = permit.among(term, some);
+      if (permitted.isEmpty()) {
+        continue;
+      }
+      rate.acquire(permitted.size());
+      List<BlobRef> due = stillCondemned(permitted);
       if (!leader.holds(term)) {
         return 0; // the next leader finds them gone and updates the registry
       }

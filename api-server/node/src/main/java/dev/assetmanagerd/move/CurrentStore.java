@@ -7,6 +7,7 @@ import dev.assetmanagerd.storage.blob.BlobParts;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.blob.StoreFiles;
 import dev.assetmanagerd.storage.file.FileModes;
 import dev.assetmanagerd.storage.file.IoSteps;
 import java.io.IOException;
@@ -103,6 +104,11 @@ public final class CurrentStore implements BlobStore, BlobParts {
   @Override
   public BlobIndexes indexes() {
     return stores.last().blobs().indexes();
+  }
+
+  @Override
+  public StoreFiles files() throws IOException {
+    return stores.current().blobs().files();
   }
 
   @Override

@@ -13,6 +13,7 @@ import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.build.Builds;
 import dev.assetmanagerd.call.CallReads;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.config.AccessOptions;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.garbage.GarbageFeature;
@@ -30,6 +31,8 @@ import dev.assetmanagerd.prepare.RegistryAssets;
 import dev.assetmanagerd.prepare.RegistryContent;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.raft.ReplicatedRegistry;
+import dev.assetmanagerd.recovery.StoreOwnership;
+import dev.assetmanagerd.recovery.VmNotes;
 import dev.assetmanagerd.set.SetService;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.storage.blob.BlobStore;
@@ -39,6 +42,7 @@ import dev.assetmanagerd.transfer.DirectPacks;
 import dev.assetmanagerd.transfer.SetBlobs;
 import dev.assetmanagerd.transfer.TransferModule;
 import dev.assetmanagerd.transfer.TransferSettings;
+import dev.assetmanagerd.vm.VmEraser;
 import dev.assetmanagerd.vm.VmService;
 import dev.assetmanagerd.vm.v1.OwnerServiceGrpc;
 import dev.assetmanagerd.vm.v1.VmServiceGrpc;
@@ -58,7 +62,8 @@ record AssetFeature(
     CopiesAhead ahead,
     AssetSource source,
     Preparation preparation,
-    DirectPacks direct) {
+    DirectPacks direct,
+    VmNotes notes) {
   private static final Duration ACCESS_FLUSH_INTERVAL = Duration.ofSeconds(5);
   private static final int FETCH_THREADS = 64;
   private static final int WAITING_THREADS = 256;
@@ -72,6 +77,7 @@ record AssetFeature(
    * @param copies provides blobs for which the store has no files on this host
    * @param placement where VM directories are allowed
    * @param builds lets calls wait for images that are being built
+   * @param lineage differs for a cluster that was founded anew or restored
    */
   record Inputs(
       NodeConfig config,
@@ -82,7 +88,8 @@ record AssetFeature(
       TransferSettings transfers,
       Placement placement,
       Builds builds,
-      SignatureCheck signatures) {}
+      SignatureCheck signatures,
+      String lineage) {}
 
   /** Starts the feature. A stop drops times of access that are not stored yet. */
   static AssetFeature start(NodeContext node, Inputs in) {
@@ -129,9 +136,13 @@ record AssetFeature(
                 timer,
                 node.clock(),
                 failPoints));
+    VmNotes notes =
+        new VmNotes(
+            node, new StoreOwnership(node, blobs, config.cluster().clusterId(), in.lineage()));
+    notes.start();
     var garbage =
         new GarbageFeature(
-            node, config.garbage(), assets::backend, blobs, in.transfers().parts(), content);
+            node, config.garbage(), assets::backend, blobs, in.transfers().parts(), content, notes);
     AccessTracker access =
         node.closeAtStop(new AccessTracker(in.registry(), timer, ACCESS_FLUSH_INTERVAL));
     var leases =
@@ -186,6 +197,7 @@ record AssetFeature(
             assets,
             config.leases(),
             in.signatures(),
+            notes,
             node.clock());
     node.serve(SetServiceGrpc.bindService(sets));
     VmService vms =
@@ -193,12 +205,15 @@ record AssetFeature(
             calls,
             sets,
             in.signatures(),
+            notes,
+            new VmEraser(calls, assets, notes, blobs, garbage::reap),
+            config.values().get(AccessOptions.CONFINE_VMS),
             node.clock(),
             node.threads(Threads.unqueued("vm-%d", WAITING_THREADS)));
     node.serve(VmServiceGrpc.bindService(vms));
     node.serve(OwnerServiceGrpc.bindService(vms));
     transfers.registerMetrics(node.meters());
     return new AssetFeature(
-        files, indexes, content, access, transfers, ahead, source, preparation, direct);
+        files, indexes, content, access, transfers, ahead, source, preparation, direct, notes);
   }
 }

@@ -8,6 +8,7 @@ import dev.assetmanagerd.config.LeaseOptions;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.connect.RpcServer;
 import dev.assetmanagerd.fleet.ClusterCheck;
+import dev.assetmanagerd.guard.VmGuard;
 import dev.assetmanagerd.raft.IndexOffset;
 import dev.assetmanagerd.telemetry.CallLog;
 import io.grpc.ServerInterceptor;
@@ -31,7 +32,8 @@ final class CallPath {
       ClientCalls clientCalls,
       CallGate gate,
       LeaderForwarding forwarding,
-      IndexOffset offset) {
+      IndexOffset offset,
+      VmGuard guard) {
     this.access = resources.security().access();
     this.clientCalls = clientCalls;
     NodeConfig.Log log = resources.config().log();
@@ -58,6 +60,8 @@ final class CallPath {
             forwarding,
             // After the forwarding, so that only the node that answers translates an index.
             new RestoredIndexes(offset),
+            // After the forwarding, so that the node with the latest state decides.
+            guard,
             // Last, and only for the services of assets: no other service uses these headers.
             new CallInterceptor());
   }

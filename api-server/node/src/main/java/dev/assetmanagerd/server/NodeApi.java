@@ -10,6 +10,7 @@ import dev.assetmanagerd.cluster.peer.LeaderForwarding;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.connect.RpcServer;
 import dev.assetmanagerd.console.ConsolePages;
+import dev.assetmanagerd.guard.VmGuard;
 import dev.assetmanagerd.http.AssetRoutes;
 import dev.assetmanagerd.node.v1.NodeServiceGrpc;
 import dev.assetmanagerd.packing.v1.Packing;
@@ -21,7 +22,6 @@ import dev.assetmanagerd.telemetry.CallMetrics;
 import io.grpc.ServerServiceDefinition;
 import java.time.Duration;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.stream.Stream;
@@ -43,10 +43,11 @@ final class NodeApi {
   private static final int CALL_THREADS = 200;
 
   /** Reads at followers and starts of VMs wait for these calls, whose handlers never block. */
-  private static final Set<String> BRIEF =
-      Set.of(
-          "/" + NodeServiceGrpc.getReadIndexMethod().getFullMethodName(),
-          "/" + AgentServiceGrpc.getResolveAssetsMethod().getFullMethodName());
+  private static final String READ_INDEX =
+      "/" + NodeServiceGrpc.getReadIndexMethod().getFullMethodName();
+
+  private static final String RESOLVE =
+      "/" + AgentServiceGrpc.getResolveAssetsMethod().getFullMethodName();
 
   private final NodeResources resources;
   private final NodeMember member;
@@ -66,7 +67,8 @@ final class NodeApi {
     CallMetrics.bind(clientCalls, resources.metrics().meters());
     var forwarding =
         new LeaderForwarding(member.options().nodeId(), member.local(), member.links());
-    CallPath path = new CallPath(resources, clientCalls, gate, forwarding, features.offset());
+    CallPath path =
+        new CallPath(resources, clientCalls, gate, forwarding, features.offset(), features.guard());
     List<ServerServiceDefinition> services =
         Stream.concat(
                 features.node().services().stream().map(path::toAssets),
@@ -75,13 +77,20 @@ final class NodeApi {
     Executor threads = parts.add(new WarmThreads("call", CALL_THREADS));
     this.rpc =
         path.toOwn(HttpServers.api(resources.config(), refusals))
-            .threads((method, request) -> BRIEF.contains(method) ? Runnable::run : threads)
+            .threads(
+                (method, request) -> isBrief(method, features.guard()) ? Runnable::run : threads)
             .addServices(services)
             // Unknown fields in commands of a newer node must be refused here, not dropped.
             .keepUnknownFields(NodeServiceGrpc.SERVICE_NAME)
             .earlyHeaders("PrepareAssets")
             .build();
     this.pages = new HealthPages(member.health(), () -> member.local().status(false));
+  }
+
+  /** The guard may wait for the leader before an agent's call. */
+  private static boolean isBrief(String method, VmGuard guard) {
+    return method.equals(READ_INDEX)
+        || (method.equals(RESOLVE) && !guard.confines() && !guard.ownership().mayRefuse());
   }
 
   /** Refuses new calls. Completes when those in flight have ended. */

@@ -29,6 +29,7 @@ import dev.assetmanagerd.cluster.ClusterFeature;
 import dev.assetmanagerd.cluster.blob.PeerBlobs;
 import dev.assetmanagerd.cluster.member.MemberStatuses;
 import dev.assetmanagerd.cluster.peer.NodeLinks;
+import dev.assetmanagerd.config.AccessOptions;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.PullOptions;
 import dev.assetmanagerd.console.ConsoleService;
@@ -37,12 +38,16 @@ import dev.assetmanagerd.console.v1.ConsoleServiceGrpc;
 import dev.assetmanagerd.console.v1.GetOverviewResponse;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.fleet.AgentDirectory;
+import dev.assetmanagerd.fleet.AgentOrders;
 import dev.assetmanagerd.fleet.AgentService;
 import dev.assetmanagerd.fleet.BlobHeals;
 import dev.assetmanagerd.fleet.NodeBlobs;
 import dev.assetmanagerd.fleet.PrefetchFeature;
 import dev.assetmanagerd.fleet.SlowFetches;
 import dev.assetmanagerd.garbage.scrub.SuspectBlobs;
+import dev.assetmanagerd.guard.RegistryOrders;
+import dev.assetmanagerd.guard.RevocationService;
+import dev.assetmanagerd.guard.VmGuard;
 import dev.assetmanagerd.host.files.LocalCopies;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.host.prefetch.Prefetcher;
@@ -63,7 +68,9 @@ import dev.assetmanagerd.pull.TagRefresh;
 import dev.assetmanagerd.raft.IndexOffset;
 import dev.assetmanagerd.raft.RaftNode;
 import dev.assetmanagerd.raft.ReplicatedRegistry;
+import dev.assetmanagerd.recovery.StoreOwnership;
 import dev.assetmanagerd.registry.audit.AuditPolicy;
+import dev.assetmanagerd.revocation.v1.RevocationServiceGrpc;
 import dev.assetmanagerd.search.v1.SearchServiceGrpc;
 import dev.assetmanagerd.setup.Backups;
 import dev.assetmanagerd.setup.Closing;
@@ -74,6 +81,8 @@ import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.store.v1.StoreServiceGrpc;
 import dev.assetmanagerd.transfer.TransferSettings;
 import dev.assetmanagerd.transfer.UploadLimits;
+import dev.assetmanagerd.vm.ErasureService;
+import dev.assetmanagerd.vm.v1.ErasureServiceGrpc;
 import dev.assetmanagerd.watch.Watches;
 import dev.assetmanagerd.watch.v1.WatchServiceGrpc;
 import java.io.IOException;
@@ -92,7 +101,12 @@ import java.util.concurrent.ExecutorService;
  * @param offset translates log indexes of a restored cluster
  */
 record NodeFeatures(
-    NodeContext node, Builds builds, Watches watches, AgentDirectory agents, IndexOffset offset) {
+    NodeContext node,
+    Builds builds,
+    Watches watches,
+    AgentDirectory agents,
+    IndexOffset offset,
+    VmGuard guard) {
   private static final Duration DEFAULT_DEADLINE = Duration.ofSeconds(30);
   private static final Duration UPLOAD_IDLE_TIMEOUT = Duration.ofMinutes(2);
   private static final int MAX_UPLOADS = 64;
@@ -153,10 +167,15 @@ record NodeFeatures(
             transferSettings(config, resources),
             resources.placement(),
             builds,
-            signatures);
+            signatures,
+            raft.lineage());
     ForAssets forAssets = startForAssets(node, inputs, member.links());
     Prefetcher prefetcher = forAssets.prefetch().prefetcher();
     AgentDirectory agents = forAssets.prefetch().agents();
+    StoreOwnership ownership = forAssets.assets().notes().ownership();
+    boolean confinesVms = config.values().get(AccessOptions.CONFINE_VMS);
+    RegistryOrders.follow(
+        node, resources.security().access().revoked(), copies.cache(), agents::wake);
     var suspects = new SuspectBlobs(node, assets, blobs);
     forAssets.assets().files().onSuspect(suspects::add);
     var heals = new BlobHeals(node.registry(), assets, forAssets.assets().transfers().intake());
@@ -170,7 +189,8 @@ record NodeFeatures(
                 signatures,
                 suspects,
                 heals,
-                forAssets.assets().direct())));
+                forAssets.assets().direct(),
+                new AgentOrders(node.registry(), ownership, "/" + raft.lineage(), confinesVms))));
     node.servePlain(
         BlobServiceGrpc.bindService(
             new NodeBlobs(
@@ -198,7 +218,13 @@ record NodeFeatures(
     Watches watches = startWatches(node, raft, offset);
     Support.start(node, resources, member);
     startConsole(node, resources, member);
-    return new NodeFeatures(node, builds, watches, agents, offset);
+    return new NodeFeatures(
+        node,
+        builds,
+        watches,
+        agents,
+        offset,
+        new VmGuard(node.registry(), ownership, confinesVms));
   }
 
   /** Starts the features that need no Raft node. Tests run these in process. */
@@ -246,6 +272,9 @@ record NodeFeatures(
     node.serve(
         ImageServiceGrpc.bindService(
             new ImageService(registry, settings, in.builds(), pulls, contents, prefetch.fleet())));
+    node.serve(
+        ErasureServiceGrpc.bindService(new ErasureService(registry, settings, prefetch.fleet())));
+    node.serve(RevocationServiceGrpc.bindService(new RevocationService(registry, assets.notes())));
     ChannelWarming.start(node, prefetch.fleet());
     return new ForAssets(assets, prefetch);
   }

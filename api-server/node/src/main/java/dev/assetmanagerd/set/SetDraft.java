@@ -32,6 +32,7 @@ import dev.assetmanagerd.log.v1.ReserveQuota;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SetContent;
 import dev.assetmanagerd.manifest.SnapshotRequests;
+import dev.assetmanagerd.recovery.VmNotes;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
@@ -78,6 +79,7 @@ final class SetDraft implements AutoCloseable {
       AssetSettings settings,
       LeaseLimits leases,
       SignatureCheck signatures,
+      VmNotes notes,
       Supplier<String> ids) {}
 
   private final Shared node;
@@ -441,6 +443,7 @@ final class SetDraft implements AutoCloseable {
     return node.blobs()
         .sign(
             scope,
+            request.getVm().getName(),
             List.copyOf(uploaded.keySet()),
             withBytes(json.size(), Manifests.checksum(json)).build());
   }
@@ -467,11 +470,11 @@ final class SetDraft implements AutoCloseable {
             uploaded.keySet().stream().map(Asset::getChecksum).collect(Collectors.joining())));
     Deadline deadline = node.registry().deadlineAfterTransfer();
     Optional<Outcome> before = node.registry().replayed(scope, deadline);
-    return CreateSetResponse.newBuilder()
-        .setAsset(
-            (before.isPresent() ? before.get().getAssetRegistered() : register(manifest, deadline))
-                .getAsset())
-        .build();
+    Asset set =
+        (before.isPresent() ? before.get().getAssetRegistered() : register(manifest, deadline))
+            .getAsset();
+    node.notes().await(request.getVm().getName());
+    return CreateSetResponse.newBuilder().setAsset(set).build();
   }
 
   /** Registers a set without new files. The caller has looked for its idempotency key. */
@@ -514,7 +517,7 @@ final class SetDraft implements AutoCloseable {
     if (hasOnlyPacks()) {
       List<String> ids = reservationIds;
       reservationIds = List.of(); // a retry needs new ones
-      return node.blobs().put(scope, parts, ids);
+      return node.blobs().put(scope, request.getVm().getName(), parts, ids);
     }
     List<RegisterAsset.Builder> put = new ArrayList<>();
     for (SetBlobs.Part part : parts) {

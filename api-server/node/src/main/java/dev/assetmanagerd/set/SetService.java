@@ -19,6 +19,7 @@ import dev.assetmanagerd.log.v1.NewHead;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SetContent;
+import dev.assetmanagerd.recovery.VmNotes;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.set.v1.AwaitSnapshotRequest;
 import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
@@ -66,6 +67,7 @@ public record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Execu
       AssetSettings assets,
       LeaseLimits leases,
       SignatureCheck signatures,
+      VmNotes notes,
       Clock clock) {
     Ulids ids = new Ulids(new SecureRandom());
     var node =
@@ -78,6 +80,7 @@ public record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Execu
             assets,
             leases,
             signatures,
+            notes,
             () -> ids.next(clock.millis()));
     return new SetService(node, intake.chunks(), intake.threads());
   }
@@ -181,6 +184,10 @@ public record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Execu
     Answers.answerBlocking(
         response,
         () -> {
+          if (request.hasVm() && node.notes().ownership().refusal().isPresent()) {
+            return CheckSnapshotResponse
+                .getDefaultInstance(); // the pause waits on its host, as in an outage
+          }
           Manifest manifest =
               node.registry()
                   .readLinearizableAndWait(
@@ -231,6 +238,7 @@ public record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Execu
                       scope,
                       scope.keyed(Command.newBuilder().setExpireVm(expire)),
                       node.registry().deadline());
+          node.notes().await(request.getName());
           return DeleteVmResponse.newBuilder()
               .addAllSnapshotIds(outcome.getVmExpired().getAssetIdsList())
               .build();

@@ -39,7 +39,7 @@ public final class BlobStores {
   /**
    * Opens the store for a process that may run beside the node. This changes nothing in the store.
    */
-  static OpenedStore openForReading(NodeConfig config) throws StartException {
+  public static OpenedStore openForReading(NodeConfig config) throws StartException {
     return switch (config.storage().kind()) {
       case LOCAL, NFS ->
           openDirectory(
@@ -171,6 +171,7 @@ public final class BlobStores {
         config.storage().timeout(),
         MIN_BYTES_PER_SECOND,
         config.storage().cache().directory().resolve("spool"),
-        config.cluster().nodeId());
+        config.cluster().nodeId(),
+        s3.encryption());
   }
 }

@@ -1,9 +1,11 @@
 package dev.assetmanagerd.telemetry;
 
+import com.google.common.collect.Multimaps;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.channel.v1.Channel;
 import dev.assetmanagerd.channel.v1.Warming;
+import dev.assetmanagerd.prefetch.v1.PendingVm;
 import dev.assetmanagerd.raft.RaftNode;
 import dev.assetmanagerd.registry.RegistryTotals;
 import dev.assetmanagerd.registry.RegistryView;
@@ -50,6 +52,7 @@ final class RegistryMetrics implements MultiCollector {
       unfinished(raft.query(RegistryView::unfinished), families);
       channels(raft.query(view -> view.channels().all()), families);
       deleted(raft.query(view -> view.deleted().total()), families);
+      pending(raft.query(view -> view.snapshots().vms().pendingOnHosts()), families);
       families.gauge(
           "assetmanager_blobs_condemned",
           "Blobs that the leader has yet to delete from the store",
@@ -131,6 +134,26 @@ final class RegistryMetrics implements MultiCollector {
         help,
         Labels.of("state", "given_up"),
         moves.size() - waiting);
+  }
+
+  /** These come from the registry, so they outlive the host. */
+  private void pending(List<PendingVm> oldestFirst, Families families) {
+    Multimaps.index(oldestFirst, PendingVm::getHost)
+        .asMap()
+        .forEach(
+            (host, vms) -> {
+              PendingVm oldest = vms.iterator().next();
+              families.gauge(
+                  "assetmanager_vms_pending",
+                  "VMs whose last save only their host has",
+                  Labels.of("host", host),
+                  vms.size());
+              families.gauge(
+                  "assetmanager_vm_pending_age_seconds",
+                  "Age of the oldest such save of each host",
+                  Labels.of("host", host, "vm", oldest.getVm()),
+                  Math.max(0, clock.millis() / 1000 - oldest.getAcceptedAt()));
+            });
   }
 
   private static void deleted(DeletedRows.Total deleted, Families families) {

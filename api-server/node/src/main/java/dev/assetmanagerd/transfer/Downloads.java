@@ -12,6 +12,8 @@ import dev.assetmanagerd.call.PacedStream;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.host.files.AssetErrors;
 import dev.assetmanagerd.lease.WorkingLeases;
+import dev.assetmanagerd.log.v1.ClusterOperation;
+import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.packing.Packer;
 import dev.assetmanagerd.packing.v1.PackedChunk;
 import dev.assetmanagerd.storage.file.ByteSink;
@@ -32,12 +34,14 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 
 /**
  * The running downloads on this node. Each has a thread, which waits for the client, and a lease,
  * so that the asset is not deleted before its last byte is sent. Thread-safe.
  */
 final class Downloads {
+  private static final int MAX_AUDITED_VMS = 8;
 
   private final RegistryAccess registry;
   private final WorkingLeases working;
@@ -159,6 +163,9 @@ final class Downloads {
                 + " holds the secrets of a VM, so the role reader is not enough");
       }
       Range range = Range.of(request, asset);
+      if (asset.getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE) {
+        audit(scope, asset, deadline);
+      }
       try (ReadableByteChannel bytes =
           streams.open(asset, range.offset(), range.length(), fetchTimeout())) {
         String sparse = recorded.of(asset);
@@ -191,6 +198,26 @@ final class Downloads {
         }
       }
     }
+  }
+
+  /** No byte of a VM leaves before the audit trail has the download. */
+  private void audit(CallScope scope, Asset file, Deadline deadline) {
+    List<String> ids =
+        registry.readLocal(
+            view ->
+                Stream.concat(
+                        Stream.of(file.getId()),
+                        view.sets().holders(file.getId(), MAX_AUDITED_VMS).stream()
+                            .flatMap(set -> view.snapshots().keeper(set).stream()))
+                    .distinct()
+                    .toList());
+    var unused =
+        registry.proposeAndWait(
+            scope,
+            scope.withOrigin(
+                Command.newBuilder()
+                    .setClusterOperation(ClusterOperation.newBuilder().addAllNodeIds(ids))),
+            deadline);
   }
 
   private static String caller(CallScope scope) {

@@ -106,11 +106,12 @@ public final class SetBlobs {
    * @param reservationIds from {@link #sign}, if the caller has any
    */
   public List<RegisterAsset.Builder> put(
-      CallScope scope, List<Part> parts, List<String> reservationIds) throws IOException {
+      CallScope scope, String vm, List<Part> parts, List<String> reservationIds)
+      throws IOException {
     StoreInUse store = settings.store().get();
     List<Asset> assets = parts.stream().map(Part::asset).toList();
     List<BlobReserved> reserved =
-        found(store, assets, reservationIds).orElseGet(() -> reserve(scope, store, assets));
+        found(store, assets, reservationIds).orElseGet(() -> reserve(scope, vm, store, assets));
     List<Callable<RegisterAsset.Builder>> puts = new ArrayList<>();
     Streams.forEachPair(
         parts.stream(),
@@ -121,8 +122,9 @@ public final class SetBlobs {
     return all(puts);
   }
 
-  private List<BlobReserved> reserve(CallScope scope, StoreInUse store, List<Asset> assets) {
-    ReserveUniqueBlobs.Builder command = ReserveUniqueBlobs.newBuilder();
+  private List<BlobReserved> reserve(
+      CallScope scope, String vm, StoreInUse store, List<Asset> assets) {
+    ReserveUniqueBlobs.Builder command = ReserveUniqueBlobs.newBuilder().setVm(vm);
     assets.forEach(asset -> command.addBlobs(publisher.reservation(store, asset)));
     return registry
         .proposeAndWait(
@@ -155,7 +157,7 @@ public final class SetBlobs {
   }
 
   /** Reserves the blobs of a snapshot, and signs a request for each pack, or for none. */
-  public SignSnapshotResponse sign(CallScope scope, List<Asset> packs, Asset set)
+  public SignSnapshotResponse sign(CallScope scope, String vm, List<Asset> packs, Asset set)
       throws IOException {
     SignSnapshotResponse.Builder response = SignSnapshotResponse.newBuilder();
     if (!direct.isOffered()) {
@@ -163,7 +165,10 @@ public final class SetBlobs {
     }
     List<BlobReserved> reserved =
         reserve(
-            scope, settings.store().get(), Stream.concat(packs.stream(), Stream.of(set)).toList());
+            scope,
+            vm,
+            settings.store().get(),
+            Stream.concat(packs.stream(), Stream.of(set)).toList());
     reserved.forEach(
         blob -> response.getStoredBuilder().addReservationIds(blob.getReservationId()));
     for (int i = 0; i < packs.size(); i++) {

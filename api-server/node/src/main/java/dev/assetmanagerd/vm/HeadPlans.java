@@ -75,7 +75,10 @@ public record HeadPlans(VmViews vms, SignaturePolicy policy) {
     options.mergeFrom(given);
     return new Plan(
         set(request.getName(), options, source).addAncestors(source.id()).build(),
-        NewHead.newBuilder().setCreate(options).build(),
+        NewHead.newBuilder()
+            .setCreate(options)
+            .setEdit(EditVm.newBuilder().setHost(VmRequests.host(request.getHost())))
+            .build(),
         warnings);
   }
 

@@ -23,6 +23,7 @@ import dev.assetmanagerd.log.v1.UndeleteVm;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.manifest.SnapshotRequests;
 import dev.assetmanagerd.manifest.VmRequests;
+import dev.assetmanagerd.recovery.VmNotes;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.table.Listing;
 import dev.assetmanagerd.registry.table.VmRows;
@@ -53,6 +54,7 @@ import io.grpc.stub.StreamObserver;
 import java.io.IOException;
 import java.time.Clock;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
@@ -69,6 +71,9 @@ public record VmService(
     RegistryAccess registry,
     SetService sets,
     SignatureCheck signatures,
+    VmNotes notes,
+    VmEraser eraser,
+    boolean confinesVms,
     Clock clock,
     Executor threads)
     implements VmServiceGrpc.AsyncService, OwnerServiceGrpc.AsyncService {
@@ -152,6 +157,9 @@ public record VmService(
     if (request.hasTtlSeconds()) {
       edit.setTtlSeconds(Fields.seconds("ttl_seconds", request.getTtlSeconds()));
     }
+    if (request.hasHost()) {
+      edit.setHost(VmRequests.host(request.getHost()));
+    }
     if (request.hasMonitor()) {
       edit.setMonitor(Fields.text("monitor", request.getMonitor(), Fields.MAX_NAME_CHARS));
     }
@@ -196,8 +204,11 @@ public record VmService(
           }
           return propose(
               scope,
-              Command.newBuilder()
-                  .setRemoveVm(RemoveVm.newBuilder().setName(name).setForce(request.getForce())));
+              request.getErase()
+                  ? eraser.command(request)
+                  : Command.newBuilder()
+                      .setRemoveVm(
+                          RemoveVm.newBuilder().setName(name).setForce(request.getForce())));
         });
   }
 
@@ -237,6 +248,7 @@ public record VmService(
 
   @Override
   public void getVm(GetVmRequest request, StreamObserver<VmResponse> response) {
+    List<String> doubts = doubts();
     Answers.answer(
         request,
         response,
@@ -248,17 +260,26 @@ public record VmService(
                   var unused = views(view).live("name", Fields.id("name", asked.getName()));
                   return VmResponse.newBuilder()
                       .setVm(views(view).describe(asked.getName()))
+                      .addAllWarnings(doubts)
                       .build();
                 }));
   }
 
   @Override
   public void listVms(ListVmsRequest request, StreamObserver<ListVmsResponse> response) {
+    List<String> doubts = doubts();
     Answers.answer(
         request,
         response,
         (scope, asked) ->
-            registry.read(scope, registry.deadline(), view -> views(view).list(asked)));
+            registry.read(
+                scope,
+                registry.deadline(),
+                view -> views(view).list(asked).toBuilder().addAllWarnings(doubts).build()));
+  }
+
+  private List<String> doubts() {
+    return notes.ownership().refusal().stream().toList();
   }
 
   @Override
@@ -295,7 +316,11 @@ public record VmService(
           if (state.getStep() == HostState.Step.STEP_READ) {
             return read(vms -> vms.forHost(state));
           }
-          SyncVm.Builder sync = SyncVm.newBuilder().setState(state);
+          SyncVm.Builder sync =
+              SyncVm.newBuilder()
+                  .setState(state)
+                  .setProvedHost(Caller.current().agentName().map(Caller::hostOf).orElse(""))
+                  .setConfined(confinesVms);
           if (state.getStep() == HostState.Step.STEP_CLAIM
               || state.getStep() == HostState.Step.STEP_ADOPT) {
             awaitRelease(name);
@@ -307,6 +332,9 @@ public record VmService(
                   scope,
                   scope.withOrigin(Command.newBuilder().setSyncVm(sync)),
                   registry.deadline());
+          if (state.getStep() == HostState.Step.STEP_RELEASE) {
+            var unusedWarning = notes.awaitBriefly(name);
+          }
           return read(vms -> vms.forHost(state));
         });
   }
@@ -323,9 +351,18 @@ public record VmService(
           scope.asksFor(request);
           Optional<Outcome> before = registry.replayed(scope, registry.deadline());
           List<String> warnings =
-              before.isPresent()
-                  ? before.get().getVmChanged().getWarningsList()
-                  : change.make(scope, name);
+              new ArrayList<>(
+                  before.isPresent()
+                      ? before.get().getVmChanged().getWarningsList()
+                      : change.make(scope, name));
+          if (movesNoBytes(request)) {
+            notes.awaitBriefly(name).ifPresent(warnings::add);
+          } else {
+            notes.await(name);
+          }
+          if (request instanceof DeleteVmRequest deletion && deletion.getErase()) {
+            eraser.finish(name);
+          }
           return read(
               vms ->
                   VmResponse.newBuilder()
@@ -333,6 +370,14 @@ public record VmService(
                       .addAllWarnings(warnings)
                       .build());
         });
+  }
+
+  /** Such calls work while the store is away, so that a VM can move to another host. */
+  private static boolean movesNoBytes(Message request) {
+    return request instanceof ReleaseVmRequest
+        || (request instanceof UpdateVmRequest update
+            && update.getImage().isEmpty()
+            && update.getDiskBytesCount() == 0);
   }
 
   private List<String> propose(CallScope scope, Command.Builder command) {

@@ -69,6 +69,7 @@ public record VmViews(RegistryView view, long nowSeconds) {
                     .toString())
             .setState(left <= 0 ? "deleted" : state(record))
             .setOptions(options(name))
+            .setHost(record.getHost())
             .setCreatedAt(record.getCreatedAt())
             .setExpiresAt(record.getEndsAt() == Long.MAX_VALUE ? 0 : nowSeconds + left / 1000)
             .addAllPending(VmRows.pending(record));
@@ -189,6 +190,7 @@ public record VmViews(RegistryView view, long nowSeconds) {
   ListVmsResponse list(ListVmsRequest request) {
     Fields.labels("labels", request.getLabelsMap());
     Fields.text("search", request.getSearch(), Fields.MAX_NAME_CHARS);
+    Fields.optionalId("owner", request.getOwner());
     Fields.optionalId("page_token", request.getPageToken());
     if (request.getPageSize() < 0) {
       throw ApiErrors.invalid(

@@ -24,6 +24,7 @@ import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.bounded.BoundedSteps;
 import dev.assetmanagerd.storage.s3.S3Checksums;
 import dev.assetmanagerd.storage.s3.S3Credentials;
+import dev.assetmanagerd.storage.s3.S3Encryption;
 import dev.assetmanagerd.storage.s3.S3Options;
 import dev.assetmanagerd.telemetry.Meters;
 import io.grpc.Deadline;
@@ -441,7 +442,8 @@ class BackupFeatureTest {
                 Duration.ofSeconds(20),
                 10_000_000,
                 root.resolve("spool"),
-                "n1"))) {
+                "n1",
+                S3Encryption.OF_BUCKET))) {
       Parts parts = parts(place, "");
       Backup made = parts.maker.makeIn(place, leading());
       assertThat(made.getLocation()).startsWith("s3://").endsWith(made.getId() + ".tar.gz");

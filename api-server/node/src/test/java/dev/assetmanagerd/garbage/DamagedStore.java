@@ -4,6 +4,7 @@ import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.blob.StoreFiles;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.channels.Channels;
@@ -153,5 +154,10 @@ public final class DamagedStore implements BlobStore {
   public Optional<Path> localFile(String location) throws IOException {
     use();
     return store.localFile(location);
+  }
+
+  @Override
+  public StoreFiles files() throws IOException {
+    return store.files();
   }
 }

@@ -91,6 +91,7 @@ class ReaperTest {
             context.node,
             () -> StorageBackend.STORAGE_BACKEND_LOCAL,
             deleter,
+            (term, condemned) -> condemned,
             rate,
             Runnable::run,
             interval,

@@ -9,6 +9,7 @@ import dev.assetmanagerd.storage.cache.BlobCacheOptions;
 import dev.assetmanagerd.storage.s3.S3BlobStore;
 import dev.assetmanagerd.storage.s3.S3Checksums;
 import dev.assetmanagerd.storage.s3.S3Credentials;
+import dev.assetmanagerd.storage.s3.S3Encryption;
 import dev.assetmanagerd.storage.s3.S3Options;
 import dev.assetmanagerd.transfer.TransferSettings;
 import java.io.IOException;
@@ -83,7 +84,8 @@ public final class ObjectStoreFixture implements AutoCloseable {
                 Duration.ofSeconds(10),
                 100_000,
                 directory.resolve("spool"),
-                "n1"));
+                "n1",
+                S3Encryption.OF_BUCKET));
     cache =
         BlobCache.open(
             BlobCacheOptions.of(directory.resolve("cache"), CACHE_BYTES, 2, Duration.ofSeconds(20)),

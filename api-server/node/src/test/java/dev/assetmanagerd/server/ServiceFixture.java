@@ -252,7 +252,8 @@ public final class ServiceFixture implements AutoCloseable {
                         blobs.parts(), Optional::empty, UPLOAD_TTL, PART_BYTES, UPLOAD_LIMITS)),
                 new Placement(List.of(vmRoot), Clock.systemUTC(), copies),
                 builds,
-                signatures(config)));
+                signatures(config),
+                ""));
     module.leadershipListener().onLeaderReady(LEADER_TERM);
     NettyServerBuilder builder =
         NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))

@@ -15,6 +15,7 @@ import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.s3.S3BlobStore;
 import dev.assetmanagerd.storage.s3.S3Checksums;
 import dev.assetmanagerd.storage.s3.S3Credentials;
+import dev.assetmanagerd.storage.s3.S3Encryption;
 import dev.assetmanagerd.storage.s3.S3Options;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
@@ -73,7 +74,8 @@ class FullSpoolTest {
                 Duration.ofSeconds(20),
                 10_000_000,
                 spool,
-                "n1"));
+                "n1",
+                S3Encryption.OF_BUCKET));
     service = ServiceFixture.with(directory, Map.of(), local -> store);
   }
 

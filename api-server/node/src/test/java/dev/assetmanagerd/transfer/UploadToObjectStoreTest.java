@@ -13,6 +13,7 @@ import dev.assetmanagerd.server.ServiceFixture;
 import dev.assetmanagerd.storage.s3.S3BlobStore;
 import dev.assetmanagerd.storage.s3.S3Checksums;
 import dev.assetmanagerd.storage.s3.S3Credentials;
+import dev.assetmanagerd.storage.s3.S3Encryption;
 import dev.assetmanagerd.storage.s3.S3Options;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
@@ -91,7 +92,8 @@ class UploadToObjectStoreTest {
                 TIMEOUT,
                 10_000_000,
                 directory.resolve("spool"),
-                "n1"));
+                "n1",
+                S3Encryption.OF_BUCKET));
     service = ServiceFixture.with(directory, Map.of(), local -> store);
   }
 

@@ -23,6 +23,7 @@ import dev.assetmanagerd.registry.model.Outcomes;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.Availability;
 import dev.assetmanagerd.registry.table.BlobRows;
+import dev.assetmanagerd.registry.table.ErasureRows;
 import dev.assetmanagerd.registry.table.KeptBlobs;
 import dev.assetmanagerd.registry.table.Tally;
 import java.util.HashSet;
@@ -140,8 +141,9 @@ final class BlobHandler {
     }
     BlobsReserved.Builder reserved = BlobsReserved.newBuilder();
     for (ReserveBlob blob : command.getBlobsList()) {
-      reserved.addBlobs(
-          add(blob, existing(blob, time).orElseGet(() -> uniqueName(blob, time)), time));
+      String location = existing(blob, time).orElseGet(() -> uniqueName(blob, time));
+      reserved.addBlobs(add(blob, location, time));
+      new ErasureRows(sql, time).addFormer(command.getVm(), location);
     }
     return Outcome.newBuilder().setBlobsReserved(reserved).build();
   }

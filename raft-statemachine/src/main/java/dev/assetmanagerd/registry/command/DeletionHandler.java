@@ -4,6 +4,7 @@ import static dev.assetmanagerd.registry.command.CommandType.command;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.log.v1.AssetsPurged;
 import dev.assetmanagerd.log.v1.AuditedChange;
 import dev.assetmanagerd.log.v1.DeletionMarked;
@@ -12,6 +13,7 @@ import dev.assetmanagerd.log.v1.DeletionMarked.Why;
 import dev.assetmanagerd.log.v1.MarkDeleting;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.PurgeAssets;
+import dev.assetmanagerd.log.v1.SnapshotRecord;
 import dev.assetmanagerd.registry.audit.Audit;
 import dev.assetmanagerd.registry.model.EntryTime;
 import dev.assetmanagerd.registry.model.Feature;
@@ -25,6 +27,7 @@ import dev.assetmanagerd.registry.table.BlobRows;
 import dev.assetmanagerd.registry.table.ChangeCapture;
 import dev.assetmanagerd.registry.table.ChannelRows;
 import dev.assetmanagerd.registry.table.DeletedRows;
+import dev.assetmanagerd.registry.table.ErasureRows;
 import dev.assetmanagerd.registry.table.KeptBlobs;
 import dev.assetmanagerd.registry.table.QuotaBook;
 import dev.assetmanagerd.registry.table.SetRows;
@@ -192,9 +195,15 @@ final class DeletionHandler {
       marked.setBytesFreed(Math.addExact(marked.getBytesFreed(), asset.getSizeBytes()));
     }
     marked.addMarked(asset.setStatus(AssetStatus.ASSET_STATUS_DELETING).setReferenceCount(0));
+    String vm = snapshots.find(id).map(SnapshotRecord::getVm).orElse("");
+    ErasureRows erasures = new ErasureRows(sql, time);
+    erasures.addFormer(vm, asset.getLocation());
     snapshots.remove(id);
     for (Asset member : sets.members(asset)) {
       sets.remove(id, member.getId());
+      if (member.getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE) {
+        erasures.addFormer(vm, member.getLocation());
+      }
       if (SetRows.isFile(member)) {
         markFile(member, command, time, marked);
       } else {

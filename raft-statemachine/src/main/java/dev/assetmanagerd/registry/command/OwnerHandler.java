@@ -26,6 +26,7 @@ import java.util.stream.Stream;
 /** Gives each VM at most one owner. The messages of hosts may come late, or twice. */
 final class OwnerHandler {
   private static final int MAX_PENDING = 64;
+  private static final int MAX_FORMER_OWNERS = 16;
 
   static final RegistryFeature<OwnerHandler> FEATURE =
       new RegistryFeature<>(
@@ -93,7 +94,12 @@ final class OwnerHandler {
                         || !Collections.disjoint(
                             state.getAncestorsList(), vms.snapshots().names(head)))
             .orElse(adopts);
-    if (!fits || VmRows.busy(name, old).isPresent()) {
+    boolean allowed =
+        !command.getConfined()
+            || vms.live(name)
+                .filter(vm -> vm.getHost().equals(command.getProvedHost()))
+                .isPresent();
+    if (!fits || !allowed || VmRows.busy(name, old).isPresent()) {
       release(vms, state);
       return;
     }
@@ -108,9 +114,19 @@ final class OwnerHandler {
                   .mergeFrom(old.getOptions())
                   .setKeep(Math.max(VmRows.DEFAULT_KEEP, old.getOptions().getKeep())));
     }
+    String host = state.getOwner().getHost();
+    List<String> owners =
+        Stream.concat(Stream.of(host), vm.getFormerOwnersList().stream())
+            .distinct()
+            .limit(MAX_FORMER_OWNERS)
+            .toList();
     vms.renew(
         name,
         vm.mergeOptions(state.getOptions())
+            .clearFormerOwners()
+            .addAllFormerOwners(owners)
+            .setHost(command.getProvedHost().isEmpty() ? host : command.getProvedHost())
+            .setGivenSave(command.getConfined() ? vms.snapshots().newest(name).orElse("") : "")
             .setClaim(state.getClaim())
             .setOwner(state.getOwner().toBuilder().setSince(time.wallSeconds())));
   }

@@ -35,7 +35,10 @@ public final class RegistryFeatures {
           SetHandler.FEATURE,
           StoreHandler.FEATURE,
           VmHandler.FEATURE,
-          OwnerHandler.FEATURE);
+          OwnerHandler.FEATURE,
+          RecoveryHandler.FEATURE,
+          ErasureHandler.FEATURE,
+          RevocationHandler.FEATURE);
 
   /** All tables, in the order of the state hash. */
   public static final List<Table> TABLES =

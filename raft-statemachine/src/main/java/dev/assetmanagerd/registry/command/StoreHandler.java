@@ -15,6 +15,7 @@ import dev.assetmanagerd.registry.model.Outcomes;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.sql.StoredMessages;
 import dev.assetmanagerd.registry.table.StoreRows;
+import dev.assetmanagerd.registry.table.VmRows;
 import java.util.List;
 import java.util.function.Consumer;
 
@@ -77,6 +78,7 @@ final class StoreHandler {
         }
         noteWhatStaysBehind(time);
         rewrite(state.getRunning().getSourceValue(), state.getRunning().getTargetValue());
+        new VmRows(sql, time).notes().doubtAll();
         end(state.setStoreId(id).setFinished(state.getRunning()));
       }
       case ABORT -> end(state);

@@ -3,7 +3,7 @@ package dev.assetmanagerd.registry.command;
 import static dev.assetmanagerd.registry.command.CommandType.command;
 import static dev.assetmanagerd.registry.table.Table.table;
 
-import com.google.protobuf.ByteString;
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.log.v1.AssetUndeleted;
@@ -22,6 +22,7 @@ import dev.assetmanagerd.registry.audit.Audit;
 import dev.assetmanagerd.registry.model.EntryTime;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.sql.ReadContext;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.AssetRows;
 import dev.assetmanagerd.registry.table.Availability;
@@ -120,29 +121,13 @@ final class UndeleteHandler {
   /** Records all that is needed to bring back an asset that is about to be purged. */
   void keep(Asset asset, MarkDeleting command, EntryTime time) {
     DeletedRecord.Builder record =
-        DeletedRecord.newBuilder()
-            .setAsset(asset.toBuilder().clearReferenceCount())
-            .setOwner(quotas.owner(asset.getId()))
-            .setLabelRevision(LabelRows.revision(sql, asset.getId(), time.formatLevel()))
-            .addAllSignatures(SignatureHandler.of(sql, asset.getId()))
-            .setMetadata(
-                PullRows.metadata(sql, asset.getId(), time.formatLevel()).orElse(ByteString.EMPTY))
-            .setSparseDigest(new DigestRows(sql, time.formatLevel()).of(asset.getChecksum()))
-            .addAllMembers(
-                new SetRows(sql, time.formatLevel())
-                    .members(asset).stream()
-                        .map(
-                            member ->
-                                SetMember.newBuilder()
-                                    .setAssetId(member.getId())
-                                    .setChecksum(member.getChecksum())
-                                    .build())
-                        .toList())
+        new AssetRecords(new ReadContext(sql, time.formatLevel(), time.clockMillis()))
+            .of(asset)
             .setDeletedAt(time.wallSeconds())
             .setDeletedBy(time.caller())
             .setCollected(command.getReason() == MarkDeleting.Reason.REASON_GARBAGE)
             .setCollection(command.getCollection());
-    new SnapshotRows(sql, time).find(asset.getId()).ifPresent(record::setSnapshot);
+
     new DeletedRows(sql, time).add(record.build(), time.after(command.getUndeleteMillis()));
   }
 
@@ -212,7 +197,8 @@ final class UndeleteHandler {
     return Outcome.newBuilder().setAssetUndeleted(last).build();
   }
 
-  private Asset restore(DeletedRecord record, EntryTime time) {
+  @CanIgnoreReturnValue
+  Asset restore(DeletedRecord record, EntryTime time) {
     Asset asset =
         record.getAsset().toBuilder()
             .setLastAccessedAt(Math.max(record.getAsset().getLastAccessedAt(), time.wallSeconds()))
@@ -277,7 +263,7 @@ final class UndeleteHandler {
     }
   }
 
-  private void purge(DeletedRows rows, DeletedRows.Deletion deletion, EntryTime time) {
+  void purge(DeletedRows rows, DeletedRows.Deletion deletion, EntryTime time) {
     Asset asset = deletion.record().getAsset();
     rows.remove(deletion);
     kept.condemnUnlessNeeded(asset.getBackendValue(), asset.getLocation(), time);

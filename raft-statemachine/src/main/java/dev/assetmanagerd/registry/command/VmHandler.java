@@ -110,6 +110,12 @@ final class VmHandler {
     if (vm.isEmpty()) {
       return unknown(name);
     }
+    if (edit.hasHost()
+        && vm.get().hasOwner()
+        && !List.of(vm.get().getHost(), vm.get().getOwner().getHost()).contains(edit.getHost())) {
+      return Outcomes.rejected(
+          Rule.RULE_VM_STATE, "host", VmRows.busy(name, vm.get()).orElseThrow());
+    }
     if (options(vm.get(), edit).getLabelsCount() > Listing.LABELS_MAX) {
       return Outcomes.invalid("labels", "the VM would have more than " + Listing.LABELS_MAX);
     }
@@ -139,11 +145,14 @@ final class VmHandler {
       } else {
         snapshots.setKept(id, false);
       }
+      vms.notes().changed(name);
     }
-    return vm.toBuilder().setOptions(options(vm, edit));
+    return vm.toBuilder()
+        .setOptions(options(vm, edit))
+        .setHost(edit.hasHost() ? edit.getHost() : vm.getHost());
   }
 
-  private Outcome remove(RemoveVm command, EntryTime time) {
+  Outcome remove(RemoveVm command, EntryTime time) {
     VmRows vms = new VmRows(sql, time);
     String name = command.getName();
     Optional<VmRecord> vm = vms.live(name);

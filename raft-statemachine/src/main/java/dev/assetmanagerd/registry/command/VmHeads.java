@@ -11,12 +11,14 @@ import dev.assetmanagerd.registry.model.EntryTime;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.model.Outcomes;
 import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.ErasureRows;
 import dev.assetmanagerd.registry.table.SnapshotRows;
 import dev.assetmanagerd.registry.table.VmRows;
 import dev.assetmanagerd.vm.v1.ReportedSave;
 import dev.assetmanagerd.vm.v1.VmOptions;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** What the registration of a snapshot does to its VM. */
@@ -59,6 +61,9 @@ record VmHeads(Sql sql, EntryTime time) {
       snapshots.applyTtl(name);
       return;
     }
+    Stream.concat(Stream.of(command.getSet()), command.getFilesList().stream())
+        .forEach(
+            part -> new ErasureRows(sql, time).removeFormer(name, part.getAsset().getLocation()));
     VmRecord.Builder vm = changed(vms, name, command).clearDeletedSaves();
     Iterables.concat(replaced, snapshots.endedWith(name))
         .forEach(old -> snapshots.setKept(old, false));
@@ -79,7 +84,7 @@ record VmHeads(Sql sql, EntryTime time) {
   private VmRecord.Builder changed(VmRows vms, String name, RegisterSet command) {
     NewHead head = command.getHead();
     if (head.hasCreate()) {
-      return VmHandler.create(vms, name, head.getCreate(), time);
+      return VmHandler.create(vms, name, head.getCreate(), time).setHost(head.getEdit().getHost());
     }
     if (command.hasHead()) {
       VmRecord.Builder vm = VmHandler.edited(vms, name, head.getEdit());

@@ -163,6 +163,19 @@ public final class BlobQueries {
         || sql.first(KEPT_FAILURE, row -> true, clockMillis).isPresent();
   }
 
+  /** ERROR assets, sorted by id. */
+  public List<Asset> lost(String afterId, int limit) {
+    return AssetRows.withLabels(
+        sql,
+        sql.list(
+            "SELECT "
+                + AssetRows.COLUMNS
+                + " FROM assets AS a WHERE a.id > ? AND +a.status = 4 ORDER BY a.id LIMIT ?",
+            AssetRows::fromRow,
+            afterId,
+            limit));
+  }
+
   /** DELETING assets, sorted by id. */
   public List<Asset> deleting(int limit) {
     return AssetRows.withLabels(sql, sql.list(DELETING, AssetRows::fromRow, limit));

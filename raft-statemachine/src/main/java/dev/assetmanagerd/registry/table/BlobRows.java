@@ -177,6 +177,7 @@ public final class BlobRows {
             .map(later -> EntryTime.after(later, UNIQUE_GONE_MILLIS))
             .orElse(time.after(GONE_MILLIS));
     sql.updateOne(GONE, forgetAt, location, backend);
+    new ErasureRows(sql, time).gone(location);
     // Deletes two old tombstones for each new one. So they do not pile up, and no command deletes
     // many.
     sql.update(FORGET, time.clockMillis(), 2);

@@ -188,6 +188,10 @@ public final class DeletedRows {
     return sql.list(OF_ID, DeletedRows::fromRow, id, limit);
   }
 
+  public List<Deletion> at(String location) {
+    return sql.list(SELECT + " WHERE location = ? ORDER BY number", DeletedRows::fromRow, location);
+  }
+
   public void add(DeletedRecord record, long expiresAt) {
     Asset asset = record.getAsset();
     long number = sql.integer(NEXT_NUMBER);

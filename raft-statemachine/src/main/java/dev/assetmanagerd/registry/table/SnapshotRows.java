@@ -275,6 +275,7 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
         command.getClaim() == 0
             ? command.getKeep()
             : vms().get(next.getVm()).getOptions().getKeep();
+    String given = command.getClaim() == 0 ? "" : vms().get(next.getVm()).getGivenSave();
     Optional<String> sound =
         next.getNote().getDoubtsCount() == 0
             ? Optional.empty()
@@ -283,6 +284,7 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
         .filter(id -> noted(id).getNote().getCheckpoint().isEmpty())
         .skip(Math.max(1, keep) - (next.getNote().getCheckpoint().isEmpty() ? 1L : 0L))
         .filter(id -> !sound.equals(Optional.of(id)))
+        .filter(id -> !id.equals(given))
         .toList();
   }
 
@@ -328,6 +330,12 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
     putNote(id, record);
   }
 
+  /** Lets a VM keep a snapshot as its note has it. */
+  public void recover(String id, SnapshotRecord record) {
+    sql.update("DELETE FROM snapshots WHERE id = ?", id);
+    insert(id, record);
+  }
+
   /** Adds an undeleted snapshot. It loses its VM if another one has that name now. */
   public void restore(String id, SnapshotRecord record) {
     String name = record.getVm();
@@ -346,6 +354,7 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
       return;
     }
     insert(id, record);
+    vms().notes().changed(name);
     if (!vm.getManaged()) {
       applyTtl(name);
       if (Feature.VMS.isIn(formatLevel) && !name.isEmpty()) {
@@ -411,6 +420,7 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
               if (vm.isPresent() && endedWith(snapshot.getVm()).contains(id)) {
                 vm.get().putDeletedSaves(id, snapshot.getNumber());
               }
+              keeper(id).ifPresent(vms().notes()::changed);
               sql.update("DELETE FROM snapshots WHERE id = ?", id);
               vm.ifPresent(record -> vms().put(snapshot.getVm(), record));
             });

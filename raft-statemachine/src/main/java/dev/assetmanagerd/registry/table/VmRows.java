@@ -6,6 +6,7 @@ import dev.assetmanagerd.log.v1.SnapshotRecord;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.log.v1.VmRecordOrBuilder;
 import dev.assetmanagerd.model.VmText;
+import dev.assetmanagerd.prefetch.v1.PendingVm;
 import dev.assetmanagerd.registry.model.EntryTime;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.sql.Sql;
@@ -14,9 +15,11 @@ import dev.assetmanagerd.vm.v1.ListVmsRequest;
 import dev.assetmanagerd.vm.v1.PendingSave;
 import dev.assetmanagerd.vm.v1.VmOptions;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 
 /** The records of VMs, also of deleted ones. Below their format level, there are none. */
 public record VmRows(Sql sql, int formatLevel, long clockMillis) {
@@ -27,12 +30,25 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
       Table.table(
           Feature.VMS,
           "vms",
-          "SELECT name, ends_at, pending, record FROM vms ORDER BY name",
-          "TIIB",
-          "CREATE TABLE vms (name TEXT NOT NULL PRIMARY KEY, ends_at INTEGER NOT NULL, pending INTEGER NOT NULL, record BLOB NOT NULL) STRICT",
+          "SELECT name, ends_at, pending, record, owner, host, sequence, noted FROM vms ORDER BY name",
+          "TIIBTTII",
+          """
+          CREATE TABLE vms (
+            name TEXT NOT NULL PRIMARY KEY,
+            ends_at INTEGER NOT NULL,
+            pending INTEGER NOT NULL,
+            record BLOB NOT NULL,
+            owner TEXT NOT NULL DEFAULT '',
+            host TEXT NOT NULL DEFAULT '',
+            sequence INTEGER NOT NULL DEFAULT 1,
+            noted INTEGER NOT NULL DEFAULT 0
+          ) STRICT
+          """,
           "CREATE INDEX vms_by_end ON vms (ends_at, name)",
           "CREATE INDEX vms_pending ON vms (name) WHERE pending > 0",
-          "INSERT INTO vms SELECT vm, max(expires_at), 0, x'' FROM snapshots WHERE vm <> '' GROUP BY vm");
+          "CREATE INDEX vms_by_owner ON vms (owner, name) WHERE owner <> ''",
+          "CREATE INDEX vms_unnoted ON vms (name) WHERE sequence > noted",
+          "INSERT INTO vms (name, ends_at, pending, record) SELECT vm, max(expires_at), 0, x'' FROM snapshots WHERE vm <> '' GROUP BY vm");
 
   public static final Table LABELS =
       Table.table(
@@ -47,9 +63,6 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
             ON asset_id = (SELECT id FROM snapshots WHERE vm = name ORDER BY number DESC, id DESC LIMIT 1)
           """);
 
-  /** How long the record of a deleted VM refuses late pauses that have no claim. */
-  private static final long TOMBSTONE_MILLIS = 90L * 24 * 60 * 60 * 1000;
-
   private static final int MAX_ENDED_CLAIMS = 32;
 
   public VmRows(Sql sql, EntryTime time) {
@@ -58,6 +71,10 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
 
   public SnapshotRows snapshots() {
     return new SnapshotRows(sql, formatLevel, clockMillis);
+  }
+
+  public NoteRows notes() {
+    return new NoteRows(sql, formatLevel, clockMillis);
   }
 
   /** Also finds a deleted VM. */
@@ -149,6 +166,10 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
               query.append(" AND name IN (SELECT name FROM vm_labels WHERE key = ? AND value = ?)");
               arguments.addAll(List.of(key, value));
             });
+    if (!filter.getOwner().isEmpty()) {
+      query.append(" AND owner <> '' AND owner = ?");
+      arguments.add(filter.getOwner());
+    }
     arguments.add(limit);
     return sql.list(
         query + (filter.getPending() ? " AND pending > 0" : "") + " ORDER BY name LIMIT ?",
@@ -156,19 +177,54 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
         arguments.toArray());
   }
 
+  /** How many VMs each host owns. */
+  public Map<String, Integer> owners() {
+    Map<String, Integer> counts = new TreeMap<>();
+    if (Feature.VMS.isIn(formatLevel)) {
+      sql.each(
+          "SELECT owner, count(*) FROM vms INDEXED BY vms_by_owner WHERE owner <> '' GROUP BY owner",
+          row -> counts.put(row.text(1), row.small(2)));
+    }
+    return counts;
+  }
+
+  /**
+   * The VMs with a save that only its host has, and that can still become durable; the oldest
+   * first.
+   */
+  public List<PendingVm> pendingOnHosts() {
+    if (!Feature.VMS.isIn(formatLevel)) {
+      return List.of();
+    }
+    List<PendingVm> all = new ArrayList<>();
+    for (String name :
+        sql.list(
+            "SELECT name FROM vms INDEXED BY vms_pending WHERE pending > 0", row -> row.text(1))) {
+      Map<String, Long> oldest = new TreeMap<>();
+      pending(get(name)).stream()
+          .filter(save -> !save.getLost())
+          .forEach(save -> oldest.merge(save.getHost(), save.getAcceptedAt(), Math::min));
+      oldest.forEach(
+          (host, time) ->
+              all.add(
+                  PendingVm.newBuilder().setHost(host).setVm(name).setAcceptedAt(time).build()));
+    }
+    all.sort(Comparator.comparingLong(PendingVm::getAcceptedAt));
+    return all;
+  }
+
   /** Begins the record of a new VM, which shares nothing with an earlier one of its name. */
   public VmRecord.Builder begin(String name, long wallSeconds) {
     VmRecord old = get(name);
     long revision = Math.max(1, old.getRevision());
     sql.update("UPDATE snapshots SET expires_at = 0 WHERE vm = ?", name);
-    sql.update(
-        "DELETE FROM vms WHERE name IN (SELECT name FROM vms WHERE ends_at < ? ORDER BY ends_at, name LIMIT 2)",
-        clockMillis - TOMBSTONE_MILLIS);
+
     return VmRecord.newBuilder()
         .setRevision(revision)
         .setFirstNumber(Math.max(revision + 1, clockMillis))
         .setDeletedRevision(old.getDeletedRevision())
         .addAllEndedClaims(old.getEndedClaimsList())
+        .addAllFormerOwners(old.getFormerOwnersList())
         .setCreatedAt(wallSeconds)
         .setEndsAt(Long.MAX_VALUE)
         .setOptions(VmOptions.getDefaultInstance());
@@ -228,12 +284,25 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
     }
     Map<String, String> labels = vm.getOptionsBuilder().getLabelsMap();
     boolean relabelled = !get(name).getOptions().getLabelsMap().equals(labels);
+    VmRecord stored = vm.clone().clearEndsAt().build();
+    boolean sameNote =
+        sql.first(
+                "SELECT record FROM vms WHERE name = ?",
+                row -> StoredMessages.decoded(VmRecord.parser(), row.bytes(1)),
+                name)
+            .filter(old -> NoteRows.essentials(old).equals(NoteRows.essentials(stored)))
+            .isPresent();
     sql.update(
-        "INSERT INTO vms VALUES (?1, ?2, ?3, ?4) ON CONFLICT DO UPDATE SET ends_at = ?2, pending = ?3, record = ?4",
+        "INSERT INTO vms (name, ends_at, pending, record, owner, host) VALUES (?1, ?2, ?3, ?4, ?5, ?6) ON CONFLICT DO UPDATE SET ends_at = ?2, pending = ?3, record = ?4, owner = ?5, host = ?6",
         name,
         end,
         vm.getPendingCount(),
-        StoredMessages.encoded(vm.clone().clearEndsAt().build()));
+        StoredMessages.encoded(stored),
+        vm.getOwner().getHost(),
+        vm.getHost());
+    if (!sameNote) {
+      notes().changed(name);
+    }
     if (relabelled) {
       sql.update("DELETE FROM vm_labels WHERE name = ?", name);
       labels.forEach(

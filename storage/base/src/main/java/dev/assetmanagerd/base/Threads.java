@@ -6,8 +6,11 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import java.time.Duration;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
@@ -103,5 +106,12 @@ public final class Threads {
       Thread.currentThread().interrupt();
       return false;
     }
+  }
+
+  /** Runs a task on an executor that cannot return results itself. */
+  public static <T> Future<T> submit(Executor executor, Callable<T> work) {
+    FutureTask<T> task = new FutureTask<>(work);
+    executor.execute(task);
+    return task;
   }
 }

@@ -15,6 +15,15 @@ public interface BlobReader {
    */
   Optional<BlobStat> stat(String location) throws IOException;
 
+  /** Whether there is a blob of this size. A location of another kind of store has none. */
+  default boolean has(String location, long sizeBytes) throws IOException {
+    try {
+      return stat(location).filter(blob -> blob.sizeBytes() == sizeBytes).isPresent();
+    } catch (InvalidLocationException e) {
+      return false;
+    }
+  }
+
   /**
    * Opens the blob for reading from an offset. Beyond the blob's end there is nothing to read. The
    * caller closes the channel.

@@ -32,7 +32,7 @@ final class DirectoryQuarantine {
 
   DirectoryQuarantine(Path realRoot) {
     this.root = realRoot;
-    this.directory = realRoot.resolve(".quarantine");
+    this.directory = realRoot.resolve(SetAsideName.DIRECTORY);
   }
 
   /**

@@ -16,6 +16,8 @@ import java.util.regex.Pattern;
  * long for that; the log has them.
  */
 public final class SetAsideName {
+  public static final String DIRECTORY = ".quarantine";
+
   private static final Pattern OF_OURS = Pattern.compile("[0-9]{13}-[0-9a-f-]{36}-(.+)");
   private static final int SHARD_CHARS = 2;
 
@@ -41,7 +43,7 @@ public final class SetAsideName {
   }
 
   /** Returns the blob's former location; empty if the name does not have it. */
-  static Optional<String> locationOf(String name) {
+  public static Optional<String> locationOf(String name) {
     Matcher matcher = OF_OURS.matcher(name);
     if (!matcher.matches() || matcher.group(1).length() <= SHARD_CHARS) {
       return Optional.empty();

@@ -156,6 +156,11 @@ public final class SharedDirectoryBlobStore implements BlobStore {
   }
 
   @Override
+  public StoreFiles files() {
+    return new DirectoryFiles(root, staging, this::requirePresent);
+  }
+
+  @Override
   public Path stagingDirectory() {
     return staging.directory();
   }

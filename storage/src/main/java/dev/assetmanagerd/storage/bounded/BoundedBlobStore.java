@@ -6,6 +6,7 @@ import dev.assetmanagerd.storage.blob.BlobParts;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.blob.StoreFiles;
 import dev.assetmanagerd.storage.file.IoSteps;
 import dev.assetmanagerd.storage.file.StaleHandles.IoCall;
 import java.io.IOException;
@@ -64,6 +65,11 @@ public final class BoundedBlobStore implements BlobStore {
   @Override
   public BlobIndexes indexes() {
     return new BoundedIndexes(store.indexes(), steps);
+  }
+
+  @Override
+  public StoreFiles files() throws IOException {
+    return new BoundedFiles(store.files(), steps);
   }
 
   @Override

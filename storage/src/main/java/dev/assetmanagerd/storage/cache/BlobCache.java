@@ -15,6 +15,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayDeque;
+import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
@@ -248,6 +249,12 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
   @Override
   public void evict(Sha256 digest) {
     contents.peek(digest).ifPresent(entry -> contents.evict(entry, new HashSet<>()));
+  }
+
+  @Override
+  public boolean erase(Collection<Sha256> digests) {
+    space.clearQuarantine();
+    return LocalBlobs.super.erase(digests);
   }
 
   @Override

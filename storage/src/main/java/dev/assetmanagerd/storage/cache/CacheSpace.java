@@ -230,4 +230,8 @@ final class CacheSpace {
     victims.forEach(victim -> contents.displace(victim, stuck));
     return victims.size() > stuck.size();
   }
+
+  void clearQuarantine() {
+    var unused = quarantine.clear();
+  }
 }

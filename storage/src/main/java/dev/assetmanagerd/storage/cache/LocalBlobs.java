@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -75,6 +76,14 @@ public interface LocalBlobs {
 
   /** Deletes the file of a blob, unless somebody holds it. */
   void evict(Sha256 digest);
+
+  /**
+   * Deletes the files of these blobs, and all damaged copies. Returns false if somebody holds one.
+   */
+  default boolean erase(Collection<Sha256> digests) {
+    digests.forEach(this::evict);
+    return digests.stream().noneMatch(this::has);
+  }
 
   /** Says which files go first when space is needed. */
   void useSpares(SpareFiles spares);

@@ -11,6 +11,7 @@ import dev.assetmanagerd.storage.blob.DirectUploads;
 import dev.assetmanagerd.storage.blob.InvalidLocationException;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.blob.StagingArea;
+import dev.assetmanagerd.storage.blob.StoreFiles;
 import dev.assetmanagerd.storage.file.IoSteps;
 import dev.assetmanagerd.storage.index.BlockIndex;
 import java.io.IOException;
@@ -160,6 +161,11 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
   @Override
   public BlobIndexes indexes() {
     return new S3Indexes(calls, objects, uploads, keys.key(BlobIndexes.DIRECTORY + "/"));
+  }
+
+  @Override
+  public StoreFiles files() {
+    return new S3StoreFiles(calls, objects, keys);
   }
 
   @Override

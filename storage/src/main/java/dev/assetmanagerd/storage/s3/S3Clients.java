@@ -46,6 +46,9 @@ final class S3Clients {
       return StaticCredentialsProvider.create(
           AwsBasicCredentials.create(key.accessKeyId(), key.secretAccessKey()));
     }
+    if (credentials instanceof S3Credentials.Changing changing) {
+      return () -> credentials(changing.current().get()).resolveCredentials();
+    }
     return DefaultCredentialsProvider.builder().build();
   }
 
@@ -89,7 +92,8 @@ final class S3Clients {
                                     .build(),
                                 BackoffStrategy.exponentialDelayHalfJitter(
                                     FIRST_PAUSE, LONGEST_PAUSE)))
-                        .addExecutionInterceptor(retries));
+                        .addExecutionInterceptor(retries)
+                        .addExecutionInterceptor(options.encryption().new Interceptor()));
     options.endpoint().ifPresent(builder::endpointOverride);
     return builder.build();
   }

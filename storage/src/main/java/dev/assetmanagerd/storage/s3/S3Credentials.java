@@ -1,5 +1,7 @@
 package dev.assetmanagerd.storage.s3;
 
+import java.util.function.Supplier;
+
 /** The credentials of the node at the store. */
 public sealed interface S3Credentials {
   /**
@@ -14,6 +16,9 @@ public sealed interface S3Credentials {
       return "Key[…]";
     }
   }
+
+  /** A key that may be replaced while the node runs. */
+  record Changing(Supplier<Key> current) implements S3Credentials {}
 
   /**
    * Credentials that the AWS SDK finds by itself: environment, Java system properties, profile

@@ -108,6 +108,7 @@ final class S3DirectUploads implements DirectUploads {
     if (calls.options().checksums() == S3Checksums.WHEN_SUPPORTED) {
       put.checksumSHA256(Base64.getEncoder().encodeToString(digest.bytes()));
     }
+    var unused = calls.options().encryption().addTo(put);
     return signed(
         "PUT",
         signer ->

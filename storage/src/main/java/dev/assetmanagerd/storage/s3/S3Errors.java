@@ -110,6 +110,14 @@ final class S3Errors {
     if (code.equals("NoSuchBucket")) {
       return noBucket(answer);
     }
+    if (code.equals("InvalidObjectState")) {
+      return new IOException(
+          store
+              + ": "
+              + message
+              + ": the object is archived; restore it, and remove the lifecycle rule that archives blobs",
+          answer);
+    }
     if (code.equals("AuthorizationHeaderMalformed")) {
       return wrongRegion(message, answer);
     }

@@ -4,6 +4,7 @@ import static dev.assetmanagerd.storage.blob.LocationSyntax.requireUlid;
 
 import dev.assetmanagerd.storage.blob.InvalidLocationException;
 import dev.assetmanagerd.storage.blob.LocationSyntax;
+import dev.assetmanagerd.storage.blob.SetAsideName;
 import dev.assetmanagerd.storage.blob.Sha256;
 import java.util.Optional;
 import java.util.UUID;
@@ -13,12 +14,12 @@ import java.util.UUID;
  *
  * <p>A blob's key is the prefix and the location. The store's own objects have names that begin
  * with a dot, which no location does: {@code .uploads/UPLOAD/PART}, {@code .indexes/…}, {@code
- * .probe/…} and {@code .quarantine/…}.
+ * .notes/…}, {@code .probe/…} and {@code .quarantine/…}.
  */
 final class S3Keys {
   static final String PROBES = ".probe/";
   static final String UPLOADS = ".uploads/";
-  static final String QUARANTINE = ".quarantine/";
+  static final String QUARANTINE = SetAsideName.DIRECTORY + "/";
 
   private final String bucket;
   private final String prefix;

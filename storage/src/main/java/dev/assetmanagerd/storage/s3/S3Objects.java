@@ -114,7 +114,7 @@ final class S3Objects {
 
   /** Deletes an object, if it exists. */
   void delete(String key) throws IOException {
-    calls.await("deleting " + key, 0, calls.client().deleteObject(deletion(key).build()));
+    awaitDeletion("deleting " + key, calls.client().deleteObject(deletion(key).build()));
   }
 
   /** Deletes several objects at the same time. */
@@ -122,7 +122,16 @@ final class S3Objects {
     List<CompletableFuture<DeleteObjectResponse>> answers =
         some.stream().map(key -> calls.client().deleteObject(deletion(key).build())).toList();
     for (CompletableFuture<DeleteObjectResponse> answer : answers) {
-      calls.await("deleting parts", 0, answer);
+      awaitDeletion("deleting parts", answer);
+    }
+  }
+
+  private void awaitDeletion(String what, CompletableFuture<DeleteObjectResponse> answer)
+      throws IOException {
+    try {
+      calls.await(what, 0, answer);
+    } catch (NoSuchFileException e) {
+      // Some servers answer 404 for an absent key. A missing bucket is another error.
     }
   }
 

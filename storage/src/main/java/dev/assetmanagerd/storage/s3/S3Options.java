@@ -24,6 +24,7 @@ import java.util.Optional;
  * @param minBytesPerSecond slower uploads fail
  * @param spoolDirectory on a local disk, for files that are being uploaded; created if missing
  * @param nodeId only one process at a time may use it
+ * @param encryption that requests ask for
  */
 public record S3Options(
     String bucket,
@@ -39,7 +40,8 @@ public record S3Options(
     Duration timeout,
     long minBytesPerSecond,
     Path spoolDirectory,
-    String nodeId) {
+    String nodeId,
+    S3Encryption encryption) {
   /** The protocol's minimum, except for the last part of an object. */
   public static final long MIN_PART_BYTES = 5L * 1024 * 1024;
 
@@ -82,7 +84,8 @@ public record S3Options(
         timeout,
         minBytesPerSecond,
         directory,
-        nodeId);
+        nodeId,
+        encryption);
   }
 
   /** Returns the store's name for messages. */

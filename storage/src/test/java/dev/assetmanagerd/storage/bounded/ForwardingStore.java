@@ -4,6 +4,7 @@ import dev.assetmanagerd.storage.blob.BlobIndexes;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.blob.StoreFiles;
 import java.io.IOException;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.file.Path;
@@ -78,5 +79,10 @@ class ForwardingStore implements BlobStore {
   @Override
   public int cleanUp(Duration olderThan) throws IOException {
     return store.cleanUp(olderThan);
+  }
+
+  @Override
+  public StoreFiles files() throws IOException {
+    return store.files();
   }
 }

@@ -48,7 +48,8 @@ final class S3TestOptions {
         TIMEOUT,
         10_000_000,
         spool,
-        "n1");
+        "n1",
+        S3Encryption.OF_BUCKET);
   }
 
   static S3Options inPartsOf(long partBytes, URI endpoint, String bucket, Path spool) {
@@ -78,6 +79,7 @@ final class S3TestOptions {
         timeout,
         10_000_000, // so that large bodies get hardly more time
         spool,
-        nodeId);
+        nodeId,
+        S3Encryption.OF_BUCKET);
   }
 }

@@ -14,6 +14,7 @@ import dev.assetmanagerd.host.prepare.CopiesAhead;
 import dev.assetmanagerd.manifest.SetContent;
 import dev.assetmanagerd.model.AssetQuery;
 import dev.assetmanagerd.model.ChannelRules;
+import dev.assetmanagerd.vm.v1.Erasure;
 import dev.assetmanagerd.watch.v1.Change;
 import io.grpc.StatusRuntimeException;
 import java.time.Duration;
@@ -423,6 +424,21 @@ public final class OfflineCatalog {
     assets.remove(known.getAsset().getId());
     usedNanos.remove(known.getAsset().getId());
     changed(known);
+  }
+
+  /** Forgets the saves of erased VMs, and all assets with these bytes. */
+  public synchronized void forgetErased(List<Erasure> erasures, Set<String> checksums) {
+    Map<String, Long> revisions =
+        erasures.stream()
+            .collect(Collectors.toMap(Erasure::getName, Erasure::getRevision, Math::max));
+    Predicate<KnownAsset> erased =
+        known ->
+            checksums.contains(known.getAsset().getChecksum())
+                || (known.getSnapshot().hasVm()
+                    && known.getSnapshot().getRevision()
+                        < revisions.getOrDefault(known.getSnapshot().getVm().getName(), 0L));
+    assets.snapshots().stream().filter(erased).toList().forEach(this::forget);
+    version += missing.values().removeIf(erased) ? 1 : 0;
   }
 
   /** Records that all changes up to now have arrived. */

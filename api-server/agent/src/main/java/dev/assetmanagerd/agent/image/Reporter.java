@@ -15,7 +15,6 @@ import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.client.CallFailure;
 import dev.assetmanagerd.cluster.peer.SentTracer;
-import dev.assetmanagerd.prefetch.v1.Agent;
 import dev.assetmanagerd.prefetch.v1.Host;
 import io.grpc.Deadline;
 import io.grpc.Metadata;
@@ -31,7 +30,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -59,12 +57,17 @@ public final class Reporter implements AutoCloseable {
   private static final Set<Host.State> ACTIVE =
       Set.of(Host.State.STATE_QUEUED, Host.State.STATE_FETCHING, Host.State.STATE_COPYING);
 
+  /** Gets each answer. After a failure, the next report waits a little. */
+  public interface Listener {
+    void take(ReportResponse response) throws IOException;
+  }
+
   private final Nodes nodes;
   private final OfflineCatalog catalog;
   private final HostImages images;
   private final SnapshotReports snapshots;
-  private final Supplier<Agent.Builder> status;
-  private final Consumer<ReportResponse> answers;
+  private final Supplier<ReportRequest.Builder> status;
+  private final Listener answers;
   private final String instance = UUID.randomUUID().toString();
   private final Stopwatch uptime = Stopwatch.createUnstarted();
   private final CountDownLatch stopping = new CountDownLatch(1);
@@ -82,8 +85,8 @@ public final class Reporter implements AutoCloseable {
       OfflineCatalog catalog,
       HostImages images,
       SnapshotReports snapshots,
-      Supplier<Agent.Builder> status,
-      Consumer<ReportResponse> answers) {
+      Supplier<ReportRequest.Builder> status,
+      Listener answers) {
     this.snapshots = snapshots;
     this.answers = answers;
     this.nodes = nodes;
@@ -149,11 +152,8 @@ public final class Reporter implements AutoCloseable {
   private void report(String node) throws IOException {
     long wakesBefore = wakes.get();
 
-    ReportRequest.Builder request =
-        ReportRequest.newBuilder()
-            .setAgent(
-                status.get().setInstance(instance).setUptimeMillis(uptime.elapsed().toMillis()))
-            .addAllBegunOrderIds(begun);
+    ReportRequest.Builder request = status.get().addAllBegunOrderIds(begun);
+    request.getAgentBuilder().setInstance(instance).setUptimeMillis(uptime.elapsed().toMillis());
     idle = false;
     boolean busy = snapshots.addTo(request, node) || !busyUntil.isExpired();
     for (Asset asset : Iterables.concat(images.kept(), catalog.images())) {
@@ -193,10 +193,11 @@ public final class Reporter implements AutoCloseable {
   private void take(ReportResponse response) throws IOException {
     answered = true;
     refusal = null;
-    answers.accept(response);
+
     nodes.members(response.getMembersList());
     nodes.leader(response.getLeader());
     catalog.members(response.getMembersList());
+    answers.take(response);
     begun.clear();
     for (var order : response.getOrdersMap().entrySet()) {
       images.prefetch(order.getValue());

@@ -1,7 +1,9 @@
 package dev.assetmanagerd.agent.snapshot;
 
 import com.google.protobuf.ByteString;
+import dev.assetmanagerd.access.Caller;
 import dev.assetmanagerd.agent.catalog.ClusterAssets;
+import dev.assetmanagerd.agent.catalog.HostSecrets;
 import dev.assetmanagerd.agent.cluster.Cluster;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.Publication;
@@ -41,7 +43,8 @@ public record HostAssets(
     ClusterAssets cluster,
     SnapshotJournal journal,
     UploadQueue uploads,
-    DirectoryRecords directories)
+    DirectoryRecords directories,
+    HostSecrets secrets)
     implements AssetSource {
   /** VMs get copies of these files. A monitor that runs as root could write through a link. */
   private record Pending(SnapshotJournal journal, Publication entry, PendingFiles files)
@@ -96,16 +99,24 @@ public record HostAssets(
 
   @Override
   public List<Found> resolve(CallScope scope, List<String> references) {
-    return pendingAmong(references)
-        .map(pending -> resolve(scope, references, pending))
-        .orElseGet(() -> cluster.resolve(scope, references));
+    return secrets.permitted(
+        Caller.current(),
+        pendingAmong(references)
+            .map(pending -> resolve(scope, references, pending))
+            .orElseGet(() -> cluster.resolve(scope, references)));
   }
 
   @Override
   public Reading beginToResolve(CallScope scope, List<String> references) {
-    return pendingAmong(references).isPresent()
-        ? AssetSource.super.beginToResolve(scope, references)
-        : cluster.beginToResolve(scope, references);
+    if (pendingAmong(references).isPresent()) {
+      return AssetSource.super.beginToResolve(scope, references);
+    }
+    Caller caller = Caller.current();
+    Reading reading = cluster.beginToResolve(scope, references);
+    return new Reading(
+        reading.guess(),
+        () -> secrets.permitted(caller, reading.answer().get()),
+        reading.wasGuessed());
   }
 
   private List<Found> resolve(CallScope scope, List<String> references, Pending pending) {
@@ -130,7 +141,7 @@ public record HostAssets(
       scope.doing("the snapshot is being uploaded, and only a durable one can be leased");
       var unused = Cluster.await(uploads.outcome(pending.entry()));
     } else if (pending != null) {
-      List<Found> found = resolve(scope, references, pending);
+      List<Found> found = secrets.permitted(Caller.current(), resolve(scope, references, pending));
       if (pending.files().retain()) {
         return new Leases() {
           @Override
@@ -151,7 +162,9 @@ public record HostAssets(
         };
       }
     }
-    return cluster.lease(scope, references, holder, purpose);
+    Leases leases = cluster.lease(scope, references, holder, purpose);
+    var unused = secrets.permitted(Caller.current(), leases.assets());
+    return leases;
   }
 
   /** A pending snapshot is the newest, unless the cluster has one that it does not come from. */

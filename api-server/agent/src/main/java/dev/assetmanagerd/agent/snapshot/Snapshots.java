@@ -32,6 +32,10 @@ public record Snapshots(
     return new SnapshotWaits(cluster, journal, uploads);
   }
 
+  public int countPending() {
+    return journal.pending().size() + journal.unknown().list().size();
+  }
+
   public ListPendingSnapshotsResponse list() {
     ListPendingSnapshotsResponse.Builder response = ListPendingSnapshotsResponse.newBuilder();
     for (Publication entry : journal.pending()) {

@@ -352,7 +352,7 @@ public final class UploadQueue implements AutoCloseable {
   }
 
   /** Stops the upload, and deletes the snapshot. Returns false if it has become durable. */
-  boolean discard(Publication entry) throws IOException {
+  public boolean discard(Publication entry) throws IOException {
     Job job = halt(entry);
     if (job != null) {
       try {
@@ -383,6 +383,16 @@ public final class UploadQueue implements AutoCloseable {
       throw Await.interrupted("for an upload", e);
     }
     return jobs.get(entry.getNumber());
+  }
+
+  /** Whether waiting may make a snapshot durable. */
+  public synchronized boolean isBusy() {
+    wake();
+    return assets.cluster().nodes().outage().isEmpty()
+        && jobs.values().stream()
+            .anyMatch(
+                job ->
+                    !job.refused && !job.damaged && job.earlier.stream().noneMatch(job::waitsFor));
   }
 
   @Override

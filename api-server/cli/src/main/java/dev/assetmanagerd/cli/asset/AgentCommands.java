@@ -1,22 +1,37 @@
 package dev.assetmanagerd.cli.asset;
 
+import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.cli.base.ChangeCommand;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.model.VmText;
 import dev.assetmanagerd.prefetch.v1.Agent;
 import dev.assetmanagerd.prefetch.v1.ListHostsRequest;
 import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
+import dev.assetmanagerd.revocation.v1.ListRevocationsRequest;
+import dev.assetmanagerd.revocation.v1.Revocation;
+import dev.assetmanagerd.revocation.v1.RevocationServiceGrpc;
+import dev.assetmanagerd.revocation.v1.RevokeRequest;
+import io.grpc.Status;
+import java.time.Clock;
 import java.time.Duration;
 import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
 
-/** {@code host}: shows what the agents report. */
+/** {@code host}. */
 @Command(
     name = "host",
     mixinStandardHelpOptions = true,
-    description = "Shows the VM hosts that run an agent.",
-    subcommands = AgentCommands.ListCommand.class)
+    description = "Shows, drains and revokes the VM hosts that run an agent.",
+    subcommands = {
+      AgentCommands.ListCommand.class,
+      HostDrainCommand.class,
+      AgentCommands.RevokeCommand.class
+    })
 public final class AgentCommands {
   private static Table table(List<Agent> agents) {
     Table table =
@@ -83,7 +98,82 @@ public final class AgentCommands {
             .getWarningsList()
             .forEach(text -> err().println(Table.shown("warning: " + agent.getId() + ": " + text)));
       }
+      warn(VmText.atRisk(response, Clock.systemUTC().instant()));
       return print(response, table(response.getAgentsList()));
+    }
+  }
+
+  @Command(
+      name = "revoke",
+      description = {
+        "Ends a host's access at once, with all certificates that have its name.",
+        "Its VMs stay its own until you release them with \"vm release --force\"."
+      })
+  static final class RevokeCommand extends ChangeCommand {
+    @Parameters(index = "0", paramLabel = "HOST", description = "Its id.")
+    private String host = "";
+
+    @Option(names = "--undo", description = "Lets it in again.")
+    private boolean undo;
+
+    @Override
+    protected int run(NodeClient client) {
+      List<String> revoked =
+          client
+              .read(
+                  RevocationServiceGrpc.getListRevocationsMethod(),
+                  ListRevocationsRequest.getDefaultInstance())
+              .getEntriesList()
+              .stream()
+              .map(Revocation::getSubject)
+              .toList();
+      String subject =
+          subject(
+              client
+                  .read(
+                      PrefetchServiceGrpc.getListHostsMethod(),
+                      ListHostsRequest.getDefaultInstance())
+                  .getAgentsList(),
+              revoked);
+      var request = RevokeRequest.newBuilder().addSubjects(subject).setUndo(undo).build();
+      return print(
+          changeOnce(client, NodeClient.unary(RevocationServiceGrpc.getRevokeMethod(), request)),
+          (undo ? "accepted again: " : "revoked: ") + Table.shown(subject));
+    }
+
+    /** A host's id is its own word, so only the name in its certificate can shut it out. */
+    private String subject(List<Agent> agents, List<String> revoked) {
+      String byId = "host:" + Fields.id("HOST", host);
+      String identity =
+          agents.stream()
+              .filter(agent -> agent.getId().equals(host))
+              .map(Agent::getIdentity)
+              .findAny()
+              .orElse("");
+      if (revoked.contains(byId)
+          || identity.equals(host)
+          || identity.endsWith("/" + host)
+          || identity.endsWith("=" + host)
+          || identity.equals(host + ".agents.assetmanagerd.internal")) {
+        return byId;
+      }
+      if (identity.isEmpty()) {
+        warn(
+            List.of(
+                host
+                    + " has not reported within a day; if its certificate has another name, use \"certificate revoke\""));
+        return byId;
+      }
+      if (identity.equals("anonymous")
+          || (!undo
+              && agents.stream().filter(agent -> agent.getIdentity().equals(identity)).count()
+                  > 1)) {
+        throw new CallFailedException(
+            Status.Code.FAILED_PRECONDITION,
+            "%s calls as %s, like other hosts; give each host a name of its own, or use \"certificate revoke FILE\""
+                .formatted(host, Table.shown(identity)));
+      }
+      return identity;
     }
   }
 }

@@ -34,6 +34,7 @@ final class CommandGroups {
               "quota",
               "audit",
               "token",
+              "certificate",
               "import")
           .putAll("This host", "dev", "doctor", "serve", "agent", "config", "node")
           .build();

@@ -23,12 +23,17 @@ import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code store}: moves the cluster to another blob store. */
+/** {@code store}. */
 @Command(
     name = "store",
     mixinStandardHelpOptions = true,
-    description = "Moves the cluster to another blob store.",
-    subcommands = {StoreCommands.Move.class, StoreCommands.Show.class, StoreCommands.Abort.class})
+    description = "Repairs the blob store, or moves the cluster to another.",
+    subcommands = {
+      StoreCommands.Move.class,
+      StoreCommands.Show.class,
+      StoreCommands.Abort.class,
+      RepairCommand.class
+    })
 public final class StoreCommands {
   private static StoreStatus status(NodeClient client) {
     return client.read(StoreServiceGrpc.getGetStoreMethod(), GetStoreRequest.getDefaultInstance());

@@ -44,7 +44,8 @@ import picocli.CommandLine.Parameters;
       VmDeleteCommand.class,
       VmCommands.UndeleteCommand.class,
       VmExportCommand.class,
-      VmImportCommand.class
+      VmImportCommand.class,
+      RecoverCommand.class
     })
 public final class VmCommands {
   static VmResponse get(NodeClient client, String name) {
@@ -75,6 +76,13 @@ public final class VmCommands {
 
     @Option(names = "--monitor", paramLabel = "TEXT", description = "The monitor and its version.")
     private @Nullable String monitor;
+
+    @Option(
+        names = "--host",
+        paramLabel = "HOST",
+        description =
+            "With CONFINE_VMS: the one host that may use it, by the name in its certificate.")
+    private @Nullable String host;
   }
 
   @Command(
@@ -120,6 +128,7 @@ public final class VmCommands {
               .setTtlSeconds(seconds("--ttl", options.ttl))
               .putAllRequires(requires.all());
       Optional.ofNullable(options.keep).ifPresent(request::setKeep);
+      Optional.ofNullable(options.host).ifPresent(request::setHost);
       Optional.ofNullable(options.monitor).ifPresent(request::setMonitor);
       return changeAndPrint(client, VmServiceGrpc.getCreateVmMethod(), request.build());
     }
@@ -191,6 +200,7 @@ public final class VmCommands {
               .addAllRemoveCheckpoints(removedCheckpoints);
       Optional.ofNullable(options.keep).ifPresent(request::setKeep);
       Optional.ofNullable(options.monitor).ifPresent(request::setMonitor);
+      Optional.ofNullable(options.host).ifPresent(request::setHost);
       if (options.ttl != null) {
         request.setTtlSeconds(seconds("--ttl", options.ttl));
       }
@@ -226,6 +236,12 @@ public final class VmCommands {
     @Option(names = "--pending", description = "Only VMs with saves that are not durable.")
     private boolean pending;
 
+    @Option(
+        names = "--owner",
+        paramLabel = "HOST",
+        description = "Only the VMs that this host owns.")
+    private String owner = "";
+
     @Override
     protected Page page(NodeClient client, int size, String token) {
       var request =
@@ -234,6 +250,7 @@ public final class VmCommands {
               .putAllLabels(Values.Label.map(labels))
               .setDeleted(deleted)
               .setPending(pending)
+              .setOwner(owner)
               .setPageSize(size)
               .setPageToken(token);
       require(request.getLabelsCount() == labels.size(), "--label: a key is given twice");

@@ -6,14 +6,19 @@ import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.model.VmText;
 import dev.assetmanagerd.vm.v1.DeleteVmRequest;
+import dev.assetmanagerd.vm.v1.ErasureServiceGrpc;
+import dev.assetmanagerd.vm.v1.GetErasureRequest;
+import dev.assetmanagerd.vm.v1.GetErasureResponse;
 import dev.assetmanagerd.vm.v1.ListVmsRequest;
 import dev.assetmanagerd.vm.v1.ListVmsResponse;
 import dev.assetmanagerd.vm.v1.Vm;
 import dev.assetmanagerd.vm.v1.VmServiceGrpc;
 import io.grpc.Status;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -27,6 +32,8 @@ import picocli.CommandLine.Parameters;
       "If one is not free and --force is not given, it is kept and the exit code is 5."
     })
 final class VmDeleteCommand extends BulkCommand {
+  private static final Duration POLL = Duration.ofMillis(250);
+
   @Parameters(paramLabel = "VM", description = "Their names.")
   private List<String> names = new ArrayList<>();
 
@@ -44,7 +51,20 @@ final class VmDeleteCommand extends BulkCommand {
       description = "Also deletes VMs that have an owner. Stop their processes yourself.")
   private boolean force;
 
+  @Option(
+      names = "--erase",
+      description = {
+        "Removes their bytes from the store, from backups and from all caches, for good. They may be deleted already.",
+        "Waits for that, and names the forks and the absent hosts that still have some."
+      })
+  private boolean erase;
+
   private boolean hasRows;
+
+  @Override
+  public Duration defaultTimeout() {
+    return erase ? Duration.ofMinutes(10) : super.defaultTimeout();
+  }
 
   @Override
   protected boolean isForSeveral() {
@@ -79,7 +99,8 @@ final class VmDeleteCommand extends BulkCommand {
     confirm(
         consent,
         VmTables.of(chosen),
-        chosen.size() == 1 ? "Delete this VM?" : "Delete these " + chosen.size() + " VMs?");
+        (erase ? "Erase" : "Delete")
+            + (chosen.size() == 1 ? " this VM?" : " these " + chosen.size() + " VMs?"));
     return forEach(client, chosen, Vm::getName, vm -> deleteIfSame(client, vm));
   }
 
@@ -103,12 +124,44 @@ final class VmDeleteCommand extends BulkCommand {
     delete(client, chosen.getName());
   }
 
+  private void awaitErasure(NodeClient client, String name) {
+    var request = GetErasureRequest.newBuilder().setName(name).build();
+    GetErasureResponse left = client.read(ErasureServiceGrpc.getGetErasureMethod(), request);
+    while (left.getBlobsLeft() > 0 || left.getWorkingHostsCount() > 0) {
+      if (client.deadline().timeRemaining(TimeUnit.SECONDS) < 1) {
+        throw new CallFailedException(
+            Status.Code.DEADLINE_EXCEEDED,
+            "the erasure goes on: %d blobs are left in the store, and these hosts have not erased it yet: %s"
+                .formatted(left.getBlobsLeft(), left.getWorkingHostsList()));
+      }
+      NodeClient.pause(POLL, false);
+      left = client.read(ErasureServiceGrpc.getGetErasureMethod(), request);
+    }
+    warnOf(name + ": some of its files stay, because these need them", left.getKeptByList());
+    warnOf(
+        name + ": these hosts are absent, and erase it when they return",
+        left.getAbsentHostsList());
+    warnOf(
+        name + ": these nodes did not answer, so they and their hosts may still have it",
+        left.getUnreachableNodeIdsList());
+  }
+
+  private void warnOf(String text, List<String> names) {
+    if (!names.isEmpty()) {
+      warn(List.of(text + ": " + String.join(", ", names)));
+    }
+  }
+
   private void delete(NodeClient client, String name) {
-    var request = DeleteVmRequest.newBuilder().setName(name).setForce(force).build();
+    var request =
+        DeleteVmRequest.newBuilder().setName(name).setForce(force).setErase(erase).build();
     var response = changeOnce(client, NodeClient.unary(VmServiceGrpc.getDeleteVmMethod(), request));
     warn(response.getWarningsList());
+    if (erase) {
+      awaitErasure(client, name);
+    }
     if (structured() || forPeople()) {
-      print(response, "deleted " + name);
+      print(response, (erase ? "erased " : "deleted ") + name);
     } else {
       print(VmTables.of(List.of(response.getVm())), !hasRows);
       hasRows = true;

@@ -65,6 +65,7 @@ final class VmTables {
     table.add("name", vm.getName());
     table.add("state", vm.getState());
     table.add("owner", vm.hasOwner() ? VmText.owner(vm.getOwner()) : "");
+    table.add("host", vm.getHost());
     table.add("created", Table.time(vm.getCreatedAt()));
     table.add("labels", Table.labels(options.getLabelsMap()));
     table.add("keep", options.getKeep());

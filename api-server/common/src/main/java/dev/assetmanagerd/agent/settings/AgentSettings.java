@@ -25,6 +25,7 @@ public record AgentSettings(
     boolean offlineLeases,
     Duration readMaxAge,
     int snapshotUploads,
+    boolean confinesVms,
     BlobCacheOptions cache,
     PrepareOptions prepare,
     PrefetchOptions prefetch) {}

@@ -1,0 +1,121 @@
+package dev.assetmanagerd.doctor;
+
+import dev.assetmanagerd.access.AccessPolicy;
+import dev.assetmanagerd.access.Caller;
+import dev.assetmanagerd.access.Role;
+import dev.assetmanagerd.cli.base.Finding;
+import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.client.CallFailedException;
+import dev.assetmanagerd.client.Endpoint;
+import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.config.AccessOptions;
+import dev.assetmanagerd.config.BackupOptions;
+import dev.assetmanagerd.config.HostPort;
+import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.model.VmText;
+import dev.assetmanagerd.prefetch.v1.ListHostsRequest;
+import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
+import dev.assetmanagerd.setup.NodeSecurity;
+import dev.assetmanagerd.text.FileText;
+import dev.assetmanagerd.tls.NodeTls;
+import dev.assetmanagerd.vm.v1.ListVmsRequest;
+import dev.assetmanagerd.vm.v1.VmServiceGrpc;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.time.Clock;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+
+/** The checks of what could lose or expose VMs. */
+final class VmChecks {
+  private static final Duration TIMEOUT = Duration.ofSeconds(10);
+  private static final String ACCESS = "vm-access";
+
+  private VmChecks() {}
+
+  static Finding backups(NodeConfig config) {
+    return config.values().find(BackupOptions.BACKUP_LOCATION).isEmpty()
+            || config.backups().interval().isZero()
+        ? Finding.warning(
+            "backups",
+            "no backups are made; if all nodes are lost, only VMs come back from the store",
+            "set BACKUP_LOCATION and BACKUP_INTERVAL, to keep images, channels and leases too")
+        : Finding.ok("backups", "every " + Table.span(config.backups().interval()));
+  }
+
+  /** Asks the running node. */
+  static Finding saves(NodeConfig config, Optional<NodeSecurity> security, Clock clock) {
+    HostPort api = config.self().api();
+    Finding unknown = Finding.ok("vms", "not checked, because the node does not answer");
+    if (security.isEmpty() || NodeChecks.unreachable(api).isPresent()) {
+      return unknown;
+    }
+    try (NodeClient client =
+        new NodeClient(
+            List.of(new Endpoint(api.host(), api.port())), TIMEOUT, security.get().toNodes())) {
+      List<String> doubts =
+          client
+              .read(
+                  VmServiceGrpc.getListVmsMethod(),
+                  ListVmsRequest.newBuilder().setPageSize(1).build())
+              .getWarningsList();
+      if (!doubts.isEmpty()) {
+        return Finding.warning(
+            "vms", doubts.get(0), "until then, the cluster resumes no VM and deletes no blob");
+      }
+      List<String> risks =
+          VmText.atRisk(
+              client.read(
+                  PrefetchServiceGrpc.getListHostsMethod(), ListHostsRequest.getDefaultInstance()),
+              clock.instant());
+      return risks.isEmpty()
+          ? Finding.ok("vms", "no save waits on an absent host")
+          : Finding.warning(
+              "vms",
+              String.join("; ", risks),
+              "start the host's agent; if the host is lost, see hosts.md");
+    } catch (CallFailedException e) {
+      return Finding.ok("vms", "not checked: " + e.getMessage());
+    }
+  }
+
+  static Finding access(NodeConfig config, Optional<NodeSecurity> security) throws IOException {
+    Optional<NodeTls> tls = security.flatMap(NodeSecurity::tls);
+    if (tls.isEmpty()) {
+      return Finding.ok(ACCESS, "not checked without TLS");
+    }
+    NodeConfig.Access access = config.security().access();
+    AccessPolicy policy =
+        access.policyFile().isPresent()
+            ? AccessPolicy.parse(FileText.decode(Files.readAllBytes(access.policyFile().get())))
+            : access.policy();
+    boolean confines = config.values().get(AccessOptions.CONFINE_VMS);
+    if (!policy.grants(Role.SNAPSHOTTER)) {
+      return Finding.ok(ACCESS, "no caller has the role snapshotter");
+    }
+    String whose = confines ? "the VMs of this host" : "the VMs of all hosts";
+    if (access.anonymous() && new Caller(Caller.ANONYMOUS, policy.anonymousRoles()).handlesVms()) {
+      return Finding.warning(
+          ACCESS,
+          "each user who reaches " + config.api() + " can read and replace " + whose,
+          "give the orchestrator a credential, and take the role snapshotter from anonymous"
+              + (confines ? "" : "; set CONFINE_VMS=true"));
+    }
+    if (!confines) {
+      return Finding.warning(
+          ACCESS,
+          "each host that saves VMs can read, replace and delete " + whose,
+          "assign VMs to hosts, and set CONFINE_VMS=true on all nodes and agents");
+    }
+    String named = Caller.hostOf(tls.get().identity().certificate());
+    return config.isOfAgent() && !named.equals(config.cluster().nodeId())
+        ? Finding.warning(
+            ACCESS,
+            "the certificate names this host "
+                + named
+                + ", and all hosts of that name share their VMs",
+            "give it a certificate whose name ends in its HOST_ID")
+        : Finding.ok(ACCESS, "a host has only its own VMs");
+  }
+}

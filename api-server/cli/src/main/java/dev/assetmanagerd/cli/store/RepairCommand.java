@@ -1,0 +1,119 @@
+package dev.assetmanagerd.cli.store;
+
+import com.google.common.base.Ascii;
+import com.google.common.base.Stopwatch;
+import dev.assetmanagerd.cli.base.ExitCodes;
+import dev.assetmanagerd.cli.base.RemoteCommand;
+import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.recovery.v1.CheckStoreRequest;
+import dev.assetmanagerd.recovery.v1.CheckStoreResponse;
+import dev.assetmanagerd.recovery.v1.DamagedAsset;
+import dev.assetmanagerd.recovery.v1.RecoveryServiceGrpc;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.Map;
+import java.util.TreeMap;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** {@code store repair}. */
+@Command(
+    name = "repair",
+    description = {
+      "Lists what the store has lost, and refills it with what the hosts still have.",
+      "Assets without their bytes get the status ERROR. The exit code is 8 if some remain."
+    })
+final class RepairCommand extends RemoteCommand {
+  private static final Duration POLL = Duration.ofSeconds(1);
+  private static final int ASSETS_PER_LINE = 10_000;
+
+  @Option(names = "--dry-run", description = "Only lists what is lost.")
+  private boolean dryRun;
+
+  @Option(
+      names = "--wait",
+      paramLabel = "DURATION",
+      description =
+          "Ends when the hosts have sent nothing for so long. They go on afterwards. Default: 30s.")
+  private Duration patience = Duration.ofSeconds(30);
+
+  @Override
+  public Duration defaultTimeout() {
+    return ENDLESS;
+  }
+
+  @Override
+  protected int run(NodeClient client) {
+    Collection<DamagedAsset> left = check(client, CheckStoreRequest.newBuilder().setDryRun(dryRun));
+    if (!dryRun && !left.isEmpty()) {
+      left = awaitHosts(client);
+    }
+    CheckStoreResponse all = CheckStoreResponse.newBuilder().addAllDamaged(left).build();
+    if (left.isEmpty()) {
+      return print(all, "the store has the blobs of all assets");
+    }
+    Table table = new Table("ID", "TYPE", "NAME", "VM", "SAVE");
+    // The sets say more than their files.
+    left.stream()
+        .filter(one -> !one.getAsset().getType().name().endsWith("_FILE"))
+        .forEach(
+            one ->
+                table.add(
+                    one.getAsset().getId(),
+                    Ascii.toLowerCase(
+                        one.getAsset().getType().name().substring("ASSET_TYPE_".length())),
+                    one.getAsset().getName(),
+                    one.getVm(),
+                    one.getVm().isEmpty() ? "" : one.getHead() ? "head" : "older"));
+    var unused = print(all, table);
+    out().flush();
+    err()
+        .println(
+            dryRun
+                ? "error: the store lacks bytes of these; without --dry-run, the hosts send what they have"
+                : "error: no host has sent the bytes of these; upload images again, and take VMs back with \"vm restore\"");
+    return ExitCodes.INTEGRITY;
+  }
+
+  private Collection<DamagedAsset> awaitHosts(NodeClient client) {
+    int before = Integer.MAX_VALUE;
+    Stopwatch quiet = Stopwatch.createStarted();
+    while (true) {
+      Collection<DamagedAsset> left =
+          check(client, CheckStoreRequest.newBuilder().setOnlyDamaged(true));
+      if (left.size() < before && !left.isEmpty()) {
+        before = left.size();
+        quiet.reset().start();
+        progress("waiting for the hosts: " + before + " assets lack bytes");
+      }
+      if (left.isEmpty() || quiet.elapsed().compareTo(patience) >= 0) {
+        return left;
+      }
+      NodeClient.pause(POLL, false);
+    }
+  }
+
+  private Collection<DamagedAsset> check(NodeClient client, CheckStoreRequest.Builder request) {
+    Map<String, DamagedAsset> damaged = new TreeMap<>();
+    long checked = 0;
+    do {
+      CheckStoreResponse page =
+          client.read(RecoveryServiceGrpc.getCheckStoreMethod(), request.build());
+      page.getDamagedList().forEach(one -> damaged.put(one.getAsset().getId(), one));
+      checked += page.getChecked();
+      if (!request.getOnlyDamaged()
+          && checked % ASSETS_PER_LINE < page.getChecked()
+          && checked > ASSETS_PER_LINE) {
+        progress(checked + " assets checked");
+      }
+      request.setPageToken(page.getNextPageToken());
+    } while (!request.getPageToken().isEmpty());
+    return damaged.values();
+  }
+
+  private void progress(String line) {
+    err().println(line);
+    err().flush();
+  }
+}

@@ -1,0 +1,128 @@
+package dev.assetmanagerd.garbage;
+
+import com.google.common.collect.Iterables;
+import com.google.common.collect.Lists;
+import com.google.protobuf.ByteString;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.manifest.SetContent;
+import dev.assetmanagerd.recovery.StoreOwnership;
+import dev.assetmanagerd.recovery.v1.CheckStoreRequest;
+import dev.assetmanagerd.recovery.v1.CheckStoreResponse;
+import dev.assetmanagerd.recovery.v1.DamagedAsset;
+import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.storage.blob.BlobStore;
+import dev.assetmanagerd.storage.blob.Spool;
+import dev.assetmanagerd.storage.blob.SpooledFile;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
+import java.util.function.Supplier;
+
+/**
+ * Records which blobs the store has lost, however many they are. A sweep would take that for the
+ * wrong store. Hosts then send what they have. Thread-safe; blocks.
+ */
+record StoreCheck(
+    NodeContext node,
+    Supplier<StorageBackend> backend,
+    BlobStore store,
+    MissingBlobs missing,
+    StoreOwnership ownership,
+    Executor threads) {
+  private static final int PAGE = 512;
+  private static final int ASSETS_PER_TASK = 16;
+
+  /** The sets of a lost file that a dry run names. */
+  private static final int MAX_HOLDERS = 20;
+
+  CheckStoreResponse run(CheckStoreRequest request) throws IOException {
+    long term = node.leader().requireTerm();
+    String after = Fields.optionalId("page_token", request.getPageToken());
+    RegistryAccess registry = node.registry();
+    boolean records = !request.getDryRun() && !request.getOnlyDamaged();
+    if (records && after.isEmpty()) {
+      ownership.look();
+    } // an empty store needs its marker and its notes again
+    List<Asset> page =
+        registry.readLinearizableAndWait(
+            registry.deadline(),
+            view ->
+                request.getOnlyDamaged()
+                    ? view.blobs().lost(after, PAGE)
+                    : view.blobs().stored(backend.get(), after, PAGE));
+    Set<String> damaged = new TreeSet<>();
+    if (request.getOnlyDamaged()) {
+      page.forEach(asset -> damaged.add(asset.getId()));
+    } else {
+      for (Future<MissingBlobs.Found> task :
+          Lists.partition(page, ASSETS_PER_TASK).stream()
+              .map(some -> Threads.submit(threads, () -> check(term, some, records)))
+              .toList()) {
+        MissingBlobs.Found found = Await.result(task, Await.FOREVER, Await::asIoOrThrow);
+        Iterables.addAll(damaged, Iterables.concat(found.missing(), found.stillMissing()));
+      }
+    }
+    return registry.readLocal(
+        view -> {
+          if (!request.getOnlyDamaged()) {
+            List.copyOf(damaged)
+                .forEach(id -> damaged.addAll(view.sets().holders(id, MAX_HOLDERS)));
+          }
+          CheckStoreResponse.Builder response =
+              CheckStoreResponse.newBuilder()
+                  .setChecked(page.size())
+                  .setNextPageToken(page.size() < PAGE ? "" : Iterables.getLast(page).getId());
+          damaged.forEach(
+              id -> view.asset(id).ifPresent(asset -> response.addDamaged(describe(view, asset))));
+          return response.build();
+        });
+  }
+
+  private MissingBlobs.Found check(long term, List<Asset> some, boolean records)
+      throws IOException {
+    if (records) {
+      for (Asset asset : some) {
+        restoreManifest(asset);
+      }
+    }
+    MissingBlobs.Found found = missing.find(some);
+    if (records) {
+      missing.record(term, found, () -> {});
+    }
+    return found;
+  }
+
+  /** The registry has the bytes of each manifest. */
+  private void restoreManifest(Asset set) throws IOException {
+    Optional<ByteString> json =
+        SetContent.isSet(set)
+            ? node.registry().readLocal(view -> view.metadata(set.getId()))
+            : Optional.empty();
+    if (json.isPresent() && !store.has(set.getLocation(), set.getSizeBytes())) {
+      try (Spool spool = Spool.open(store, node.nodeId(), Long.MAX_VALUE, Runnable::run)) {
+        spool.write(json.get().asReadOnlyByteBuffer());
+        SpooledFile file = spool.finish();
+        store.put(file.path(), set.getLocation(), file.digest(), file.sizeBytes());
+      }
+    }
+  }
+
+  private static DamagedAsset describe(RegistryView view, Asset asset) {
+    String vm = view.snapshots().keeper(asset.getId()).orElse("");
+    return DamagedAsset.newBuilder()
+        .setAsset(asset.toBuilder().clearLabels())
+        .setVm(vm)
+        .setHead(view.snapshots().newest(vm).equals(Optional.of(asset.getId())))
+        .build();
+  }
+}

@@ -1,0 +1,94 @@
+package dev.assetmanagerd.guard;
+
+import dev.assetmanagerd.access.Caller;
+import dev.assetmanagerd.call.Answers;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.Revoke;
+import dev.assetmanagerd.recovery.VmNotes;
+import dev.assetmanagerd.registry.command.RevocationHandler;
+import dev.assetmanagerd.revocation.v1.ListRevocationsRequest;
+import dev.assetmanagerd.revocation.v1.RevocationServiceGrpc;
+import dev.assetmanagerd.revocation.v1.Revocations;
+import dev.assetmanagerd.revocation.v1.RevokeRequest;
+import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.tls.Fingerprints;
+import io.grpc.StatusRuntimeException;
+import io.grpc.stub.StreamObserver;
+import java.io.IOException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Revokes certificates. */
+public record RevocationService(RegistryAccess registry, VmNotes notes)
+    implements RevocationServiceGrpc.AsyncService {
+  private static final Logger log = LoggerFactory.getLogger(RevocationService.class);
+
+  private static final int MAX_SUBJECTS = 1000;
+  private static final int MAX_SUBJECT_CHARS = 512;
+
+  @Override
+  public void revoke(RevokeRequest request, StreamObserver<Revocations> response) {
+    Answers.answerBlocking(
+        response,
+        () -> {
+          check(request);
+          CallScope scope = CallScope.current();
+          scope.asksFor(request);
+          var unused =
+              registry.proposeAndWait(
+                  scope,
+                  scope.keyed(
+                      Command.newBuilder().setRevoke(Revoke.newBuilder().setRequest(request))),
+                  registry.deadline());
+          try {
+            notes.putRevocations();
+          } catch (IOException | StatusRuntimeException e) {
+            // The revocation holds anyway, and the leader tries again.
+            log.warn("the store does not know of the revocation yet: {}", e.getMessage());
+          }
+          return all();
+        });
+  }
+
+  private static void check(RevokeRequest request) {
+    if (request.getSubjectsCount() == 0 || request.getSubjectsCount() > MAX_SUBJECTS) {
+      throw ApiErrors.invalid("subjects", "must have 1 to " + MAX_SUBJECTS + " entries");
+    }
+    Fields.size("expires_at", request.getExpiresAt(), Long.MAX_VALUE);
+    for (String subject : request.getSubjectsList()) {
+      Fields.requiredText("subjects", subject, MAX_SUBJECT_CHARS);
+      if (subject.startsWith(Fingerprints.PREFIX)
+          && !Sha256.isDigest(subject.substring(Fingerprints.PREFIX.length()))) {
+        throw ApiErrors.invalid("subjects", subject, "needs 64 hexadecimal digits in lower case");
+      }
+      if (subject.startsWith("/")
+          || subject.contains("*")
+          || subject.startsWith("token:")
+          || subject.equals(Caller.ANONYMOUS)) {
+        throw ApiErrors.invalid(
+            "subjects",
+            subject,
+            "must be a whole name of a certificate, as the audit trail shows it");
+      }
+      if (!request.getUndo() && subject.equals(Caller.current().name())) {
+        throw ApiErrors.invalid(
+            "subjects", subject, "is the caller's own name; another operator must revoke it");
+      }
+    }
+  }
+
+  @Override
+  public void listRevocations(
+      ListRevocationsRequest request, StreamObserver<Revocations> response) {
+    Answers.answerBlocking(response, this::all);
+  }
+
+  private Revocations all() {
+    return registry.readLinearizableAndWait(
+        registry.deadline(), view -> RevocationHandler.all(view.context()));
+  }
+}

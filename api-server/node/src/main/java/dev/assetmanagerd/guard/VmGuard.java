@@ -1,0 +1,162 @@
+package dev.assetmanagerd.guard;
+
+import com.google.common.collect.ImmutableSet;
+import com.google.protobuf.Message;
+import dev.assetmanagerd.access.Caller;
+import dev.assetmanagerd.access.CutOffCall;
+import dev.assetmanagerd.access.Role;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.recovery.StoreOwnership;
+import dev.assetmanagerd.store.v1.BeginMoveRequest;
+import dev.assetmanagerd.vm.v1.GetVmRequest;
+import dev.assetmanagerd.vm.v1.HostState;
+import dev.assetmanagerd.vm.v1.SyncVmResponse;
+import io.grpc.ForwardingServerCallListener.SimpleForwardingServerCallListener;
+import io.grpc.Metadata;
+import io.grpc.ServerCall;
+import io.grpc.ServerCallHandler;
+import io.grpc.ServerInterceptor;
+import io.grpc.Status;
+import java.util.Collections;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Function;
+
+/**
+ * Stands between callers and VMs, on every path. It refuses calls about VMs until the cluster has
+ * recovered them, and applies CONFINE_VMS. It reads the messages themselves, so no method can
+ * forget to ask. May block. Thread-safe.
+ */
+public record VmGuard(RegistryAccess registry, StoreOwnership ownership, boolean confines)
+    implements ServerInterceptor {
+  /** A host must hear that its save is durable, and which VMs are erased. */
+  private static final ImmutableSet<String> UNFILTERED =
+      ImmutableSet.of("UploadSnapshot", "Report");
+
+  @Override
+  public <Q, S> ServerCall.Listener<Q> interceptCall(
+      ServerCall<Q, S> call, Metadata headers, ServerCallHandler<Q, S> next) {
+    Caller caller = Caller.current();
+    boolean confined =
+        confines
+            && (caller.agentName().isPresent()
+                || Collections.disjoint(
+                    caller.roles(), Set.of(Role.OPERATOR, Role.SCHEDULER, Role.NODE)));
+    if (!confined && !ownership.mayRefuse()) {
+      return next.startCall(call, headers);
+    }
+    GuardedCall<Q, S> guarded =
+        new GuardedCall<>(call, confined ? Optional.of(caller) : Optional.empty());
+    return new SimpleForwardingServerCallListener<>(next.startCall(guarded, headers)) {
+      @Override
+      public void onMessage(Q request) {
+        if (guarded.admits((Message) request)) {
+          super.onMessage(request);
+        }
+      }
+
+      @Override
+      public void onHalfClose() {
+        if (!guarded.wasCutOff()) {
+          super.onHalfClose();
+        }
+      }
+
+      @Override
+      public void onComplete() {
+        if (guarded.wasCutOff()) {
+          super.onCancel();
+        } else {
+          super.onComplete();
+        }
+      }
+    };
+  }
+
+  private static boolean needsRecovery(String method, Message request) {
+    return !method.equals("CheckSnapshot")
+        && !(request instanceof GetVmRequest)
+        && (request instanceof BeginMoveRequest || References.of(request).isAboutVms());
+  }
+
+  private final class GuardedCall<Q, S> extends CutOffCall<Q, S> {
+    private final Optional<Caller> confined;
+    private final String method = String.valueOf(getMethodDescriptor().getBareMethodName());
+
+    GuardedCall(ServerCall<Q, S> call, Optional<Caller> confined) {
+      super(call);
+      this.confined = confined;
+    }
+
+    boolean admits(Message request) {
+      try {
+        if (!wasCutOff()) {
+          check(request);
+        }
+      } catch (RuntimeException e) {
+        cutOff(ApiErrors.of(e));
+      }
+      return !wasCutOff();
+    }
+
+    private void check(Message request) {
+      if (ownership.mayRefuse() && needsRecovery(method, request)) {
+        registry.awaitLinearizable();
+        ownership
+            .refusal()
+            .ifPresent(
+                why -> {
+                  throw ApiErrors.failedPrecondition(why);
+                });
+      }
+      if (confined.isEmpty() || judge(rules -> rules.surelyAllows(method, request))) {
+        return;
+      }
+      // This node may not know of a new assignment or a new snapshot yet.
+      registry.awaitLinearizable();
+      if (request instanceof HostState state && judge(rules -> rules.hasEnded(state))) {
+        tellOfEnd();
+      } else {
+        judge(rules -> rules.refusal(method, request))
+            .ifPresent(
+                refusal -> {
+                  throw refusal;
+                });
+      }
+    }
+
+    /** A host must learn that its claim is over, although the VM is another's now. */
+    @SuppressWarnings("unchecked") // the request is that of SyncVm
+    private void tellOfEnd() {
+      sendHeaders(new Metadata());
+      sendMessage((S) SyncVmResponse.getDefaultInstance());
+      cutOff(Status.OK.asRuntimeException());
+    }
+
+    private <T> T judge(Function<Confinement, T> question) {
+      // The assignments of a registry that has yet to recover are out of date.
+      boolean trusted = !ownership.mayRefuse() || ownership.refusal().isEmpty();
+      return registry.readLocal(
+          view -> question.apply(Confinement.of(view, confined.orElseThrow(), trusted)));
+    }
+
+    @Override
+    @SuppressWarnings({
+      "unchecked",
+      "UnsynchronizedOverridesSynchronized"
+    }) // the type of the message stays
+    public void sendMessage(S response) {
+
+      Optional<Message> shown =
+          confined.isEmpty() || UNFILTERED.contains(method)
+              ? Optional.of((Message) response)
+              : judge(rules -> rules.visiblePart((Message) response));
+      shown.ifPresentOrElse(
+          message -> super.sendMessage((S) message),
+          () ->
+              cutOff(
+                  Confinement.denied("the answer is about a VM that this caller does not have")));
+    }
+  }
+}

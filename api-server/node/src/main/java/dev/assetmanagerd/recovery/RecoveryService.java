@@ -1,0 +1,30 @@
+package dev.assetmanagerd.recovery;
+
+import dev.assetmanagerd.call.Answers;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.recovery.v1.CheckStoreRequest;
+import dev.assetmanagerd.recovery.v1.CheckStoreResponse;
+import dev.assetmanagerd.recovery.v1.RecoverVmsRequest;
+import dev.assetmanagerd.recovery.v1.RecoverVmsResponse;
+import dev.assetmanagerd.recovery.v1.RecoveryServiceGrpc;
+import io.grpc.stub.StreamObserver;
+import java.io.IOException;
+
+/** Answers the calls that repair a cluster from its store, and the store from its hosts. */
+public record RecoveryService(VmRecovery recovery, Check check)
+    implements RecoveryServiceGrpc.AsyncService {
+  /** Checks one page of assets. Blocks. */
+  public interface Check {
+    CheckStoreResponse run(CheckStoreRequest request) throws IOException;
+  }
+
+  @Override
+  public void recoverVms(RecoverVmsRequest request, StreamObserver<RecoverVmsResponse> response) {
+    Answers.answerBlocking(response, () -> recovery.run(CallScope.current(), request));
+  }
+
+  @Override
+  public void checkStore(CheckStoreRequest request, StreamObserver<CheckStoreResponse> response) {
+    Answers.answerBlocking(response, () -> check.run(request));
+  }
+}

@@ -1,0 +1,76 @@
+package dev.assetmanagerd.vm;
+
+import dev.assetmanagerd.asset.AssetSettings;
+import dev.assetmanagerd.call.Answers;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.fleet.Fleet;
+import dev.assetmanagerd.host.prefetch.HostSelector;
+import dev.assetmanagerd.prefetch.v1.Agent;
+import dev.assetmanagerd.prefetch.v1.ListHostsResponse;
+import dev.assetmanagerd.vm.v1.Erasure;
+import dev.assetmanagerd.vm.v1.ErasureServiceGrpc;
+import dev.assetmanagerd.vm.v1.GetErasureRequest;
+import dev.assetmanagerd.vm.v1.GetErasureResponse;
+import io.grpc.stub.StreamObserver;
+import java.util.Set;
+import java.util.TreeSet;
+
+/** Says what is left of an erased VM. */
+public record ErasureService(RegistryAccess registry, AssetSettings settings, Fleet fleet)
+    implements ErasureServiceGrpc.AsyncService {
+  private static final int MAX_NAMED = 100;
+
+  @Override
+  public void getErasure(GetErasureRequest request, StreamObserver<GetErasureResponse> response) {
+    Answers.answerBlocking(response, () -> describe(Fields.id("name", request.getName())));
+  }
+
+  private GetErasureResponse describe(String name) {
+    GetErasureResponse.Builder left = GetErasureResponse.newBuilder();
+    Erasure erasure =
+        registry.readLinearizableAndWait(
+            registry.deadline(),
+            view -> {
+              Erasure found =
+                  view.erasures()
+                      .lastOf(name)
+                      .orElseThrow(
+                          () ->
+                              ApiErrors.notFound(
+                                  "name: no VM " + ApiErrors.quoted(name) + " was erased"));
+              left.setBlobsLeft(
+                      (int)
+                          found.getLocationsList().stream()
+                              .filter(
+                                  location ->
+                                      view.blobs().isCondemned(settings.backend(), location))
+                              .count())
+                  .addAllKeptBy(
+                      found.getKeptLocationsList().stream()
+                          .flatMap(
+                              location -> view.erasures().holders(location, MAX_NAMED).stream())
+                          .distinct()
+                          .limit(MAX_NAMED)
+                          .sorted()
+                          .toList());
+              return found;
+            });
+    ListHostsResponse hosts = fleet.listAgents(HostSelector.parse(""));
+    Set<String> absent = new TreeSet<>(erasure.getHostsList());
+    for (Agent agent : hosts.getAgentsList()) {
+      absent.remove(agent.getId());
+      if (agent.getErasedThrough() < erasure.getNumber()) {
+        if (agent.getConnected()) {
+          left.addWorkingHosts(agent.getId());
+        } else {
+          absent.add(agent.getId());
+        }
+      }
+    }
+    return left.addAllAbsentHosts(absent)
+        .addAllUnreachableNodeIds(hosts.getUnreachableNodeIdsList())
+        .build();
+  }
+}

@@ -1,0 +1,18 @@
+---
+- name: Recover the VMs from the store
+  ansible.builtin.shell: |
+    recover() { assetmanagerd vm recover 2>&1 >/dev/null; }
+    # An older program has no such VMs.
+    assetmanagerd vm --help 2>/dev/null | grep -qw recover || exit 0
+    said=$(recover)
+    code=$?
+    # The backup is from before an upgrade, but the store is from after it.
+    case $said in *'needs format level'*) said=$(assetmanagerd cluster upgrade --timeout 10m 2>&1 && recover) && code=0 || code=$? ;; esac
+    echo "$said" | grep -v '^ *[0-9]*% '
+    exit $code
+  environment: "{{ assetmanagerd__cli }}"
+  register: assetmanagerd__recovery
+  run_once: true
+  changed_when: "'the cluster owns the store:' in assetmanagerd__recovery.stdout | default('')"
+  # 8: some VMs are damaged. Hosts may have their bytes, so the agents are installed first.
+  failed_when: assetmanagerd__recovery.rc | default(0) not in [0, 8]

@@ -1,0 +1,223 @@
+package dev.assetmanagerd.registry.command;
+
+import static dev.assetmanagerd.registry.command.CommandType.command;
+
+import com.google.common.collect.Iterables;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetOrBuilder;
+import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.log.v1.ConfirmNotes;
+import dev.assetmanagerd.log.v1.DeletedRecord;
+import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.RecoverVm;
+import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.log.v1.SetStoreOwner;
+import dev.assetmanagerd.log.v1.StoreOwner;
+import dev.assetmanagerd.log.v1.VmNote;
+import dev.assetmanagerd.log.v1.VmRecord;
+import dev.assetmanagerd.registry.audit.Audit;
+import dev.assetmanagerd.registry.model.EntryTime;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.AssetRows;
+import dev.assetmanagerd.registry.table.Availability;
+import dev.assetmanagerd.registry.table.NoteRows;
+import dev.assetmanagerd.registry.table.SnapshotRows;
+import dev.assetmanagerd.registry.table.StoreRows;
+import dev.assetmanagerd.registry.table.Tally;
+import dev.assetmanagerd.registry.table.VmRows;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/** Records what the store knows of VMs, and rebuilds VMs from that. */
+final class RecoveryHandler {
+  static final RegistryFeature<RecoveryHandler> FEATURE =
+      new RegistryFeature<>(
+          RecoveryHandler::new,
+          List.of(
+              command(SetStoreOwner.class, Feature.VMS, Audit.noIds(), RecoveryHandler::setOwner),
+              command(ConfirmNotes.class, Feature.VMS, Audit.never(), RecoveryHandler::confirm),
+              command(RecoverVm.class, Feature.VMS, Audit.never(), RecoveryHandler::recover)),
+          List.of(NoteRows.OWNER));
+
+  private static final Outcome DONE = VmHandler.changed(List.of());
+
+  private final Sql sql;
+  private final Tally tally;
+  private final UndeleteHandler undeletes;
+
+  RecoveryHandler(HandlerContext context) {
+    this.sql = context.sql();
+    this.tally = context.tally();
+    this.undeletes = new UndeleteHandler(context);
+  }
+
+  private Outcome setOwner(SetStoreOwner command, EntryTime time) {
+    NoteRows notes = new VmRows(sql, time).notes();
+    int generation = command.getNext().getGeneration();
+    if (generation < 0 || generation > NoteRows.MAX_GENERATION) {
+      return Outcomes.invalid(
+          "generation", generation + " is not from 0 to " + NoteRows.MAX_GENERATION);
+    }
+    if (!notes.owner().orElse(StoreOwner.getDefaultInstance()).equals(command.getExpected())) {
+      return Outcomes.rejected(
+          Rule.RULE_CHANGED,
+          "expected",
+          "another call has changed the owner of the store meanwhile");
+    }
+    notes.setOwner(command.getNext());
+    if (command.getNotesUnknown()) {
+      notes.doubtAll();
+    }
+    return DONE;
+  }
+
+  private Outcome confirm(ConfirmNotes command, EntryTime time) {
+    NoteRows notes = new VmRows(sql, time).notes();
+    if (!new StoreRows(sql, time).state().getStoreId().equals(command.getStoreId())) {
+      return Outcomes.rejected(
+          Rule.RULE_STORE_LEFT, "store_id", "the cluster has moved to another store");
+    }
+    command.getSequencesMap().forEach(notes::confirm);
+    command.getForgottenMap().forEach(notes::forget);
+    return DONE;
+  }
+
+  private Outcome recover(RecoverVm command, EntryTime time) {
+    VmRows vms = new VmRows(sql, time);
+    VmNote note = command.getNote();
+    String name = note.getName();
+    if (vms.notes().owner().filter(StoreOwner::getRecovering).isEmpty()) {
+      return Outcomes.rejected(Rule.RULE_CHANGED, "note", "the cluster is not recovering");
+    }
+    Outcome malformed = malformed(note, time);
+    if (malformed != null) {
+      return malformed;
+    }
+    SnapshotRows snapshots = vms.snapshots();
+    if (command.getFirst()) {
+      snapshots.expire(name);
+    }
+    Map<String, String> ids = new HashMap<>();
+    note.getMembersList().forEach(member -> ids.put(member.getAsset().getId(), add(member, time)));
+    for (DeletedRecord save : note.getSavesList()) {
+      DeletedRecord.Builder set = save.toBuilder();
+      set.getMembersBuilderList()
+          .forEach(
+              member -> member.setAssetId(Objects.requireNonNull(ids.get(member.getAssetId()))));
+      snapshots.recover(add(set.build(), time), save.getSnapshot());
+    }
+    if (command.getLast()) {
+      VmRecord.Builder vm = note.getRecord().toBuilder();
+      if (vm.getDeleted()) {
+        vms.put(name, vm.setEndsAt(time.clockMillis()));
+      } else {
+        vms.renew(name, vm);
+      }
+      vms.notes().recovered(name, note.getSequence());
+      if (command.getChanged()) {
+        vms.notes().changed(name);
+      }
+    }
+    return DONE;
+  }
+
+  private static @Nullable Outcome malformed(VmNote note, EntryTime time) {
+    Set<String> members =
+        note.getMembersList().stream()
+            .map(member -> member.getAsset().getId())
+            .collect(Collectors.toSet());
+    boolean whole =
+        note.getMembersList().stream()
+                .allMatch(member -> member.getAsset().getType() != AssetType.ASSET_TYPE_SET)
+            && note.getSavesList().stream()
+                .allMatch(
+                    save ->
+                        save.getAsset().getType() == AssetType.ASSET_TYPE_SET
+                            && save.getSnapshot().getVm().equals(note.getName())
+                            && save.getMembersList().stream()
+                                .allMatch(member -> members.contains(member.getAssetId())));
+    if (note.getName().isEmpty()
+        || note.getSequence() < 1
+        || !note.getRecord().hasOptions()
+        || !whole) {
+      return Outcomes.invalid(
+          "note", "needs a name, a sequence, options, and the members of its own saves");
+    }
+    for (DeletedRecord record : Iterables.concat(note.getSavesList(), note.getMembersList())) {
+      Outcome refusal =
+          AssetFields.malformed(
+              record.getAsset().toBuilder().setStatus(AssetStatus.ASSET_STATUS_AVAILABLE).build(),
+              time.formatLevel());
+      if (refusal != null) {
+        return refusal;
+      }
+    }
+    return null;
+  }
+
+  /** Returns the asset's id. That is another one if other bytes have taken its own. */
+  private String add(DeletedRecord record, EntryTime time) {
+    Asset asset = record.getAsset();
+    String id = asset.getId();
+    Optional<Asset.Builder> holder = AssetRows.find(sql, id);
+    for (int number = 1; holder.isPresent() && !standsFor(holder.get(), record, time); number++) {
+      id =
+          asset.getId().substring(0, Math.min(100, asset.getId().length())) + ".recovered" + number;
+      holder = AssetRows.find(sql, id);
+    }
+    boolean there = asset.getStatus() != AssetStatus.ASSET_STATUS_ERROR;
+    // A restored registry may have condemned the blob, or know it under an earlier location.
+    sql.update(
+        "DELETE FROM blob_tombstones WHERE location = ? AND backend = ?",
+        asset.getLocation(),
+        asset.getBackendValue());
+    Availability availability = new Availability(sql, tally, time.formatLevel());
+    if (holder.isEmpty()) {
+      undeletes.restore(
+          record.toBuilder()
+              .clearSnapshot()
+              .setAsset(
+                  asset.toBuilder()
+                      .setId(id)
+                      .setStatus(
+                          there
+                              ? AssetStatus.ASSET_STATUS_AVAILABLE
+                              : AssetStatus.ASSET_STATUS_ERROR))
+              .build(),
+          time);
+    } else if (there) {
+      if (!holder.get().getLocation().equals(asset.getLocation())
+          || holder.get().getBackend() != asset.getBackend()) {
+        sql.updateOne(
+            "UPDATE assets SET backend = ?, location = ? WHERE id = ?",
+            asset.getBackendValue(),
+            asset.getLocation(),
+            id);
+        availability.regain(id);
+      }
+    } else if (holder.get().getLocation().equals(asset.getLocation())) {
+      availability.lose(id);
+    }
+    return id;
+  }
+
+  private boolean standsFor(AssetOrBuilder holder, DeletedRecord record, EntryTime time) {
+    return holder.getChecksum().equals(record.getAsset().getChecksum())
+        && holder.getType() == record.getAsset().getType()
+        && holder.getStatus() != AssetStatus.ASSET_STATUS_DELETING
+        && (!record.hasSnapshot()
+            || new SnapshotRows(sql, time)
+                .find(holder.getId())
+                .filter(old -> old.getVm().equals(record.getSnapshot().getVm()))
+                .isPresent());
+  }
+}

@@ -1,0 +1,113 @@
+package dev.assetmanagerd.registry.command;
+
+import static dev.assetmanagerd.registry.command.CommandType.command;
+
+import com.google.common.primitives.Longs;
+import dev.assetmanagerd.log.v1.OperationNoted;
+import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.Revoke;
+import dev.assetmanagerd.registry.audit.Audit;
+import dev.assetmanagerd.registry.model.EntryTime;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.sql.ReadContext;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.sql.StoredMessages;
+import dev.assetmanagerd.registry.table.Table;
+import dev.assetmanagerd.registry.table.VmRows;
+import dev.assetmanagerd.revocation.v1.Revocation;
+import dev.assetmanagerd.revocation.v1.Revocations;
+import dev.assetmanagerd.revocation.v1.RevokeRequest;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+
+/** Keeps the list of revoked certificates. */
+public final class RevocationHandler {
+  static final int MAX_ENTRIES = 5000;
+
+  static final RegistryFeature<RevocationHandler> FEATURE =
+      new RegistryFeature<>(
+          RevocationHandler::new,
+          List.of(
+              command(
+                  Revoke.class,
+                  Feature.VMS,
+                  Audit.ids((Revoke command) -> command.getRequest().getSubjectsList()),
+                  RevocationHandler::revoke)),
+          List.of(
+              Table.table(
+                  Feature.VMS,
+                  "revocations",
+                  "SELECT id, sequence, record FROM revocations",
+                  "IIB",
+                  "CREATE TABLE revocations (id INTEGER PRIMARY KEY CHECK (id = 1), sequence INTEGER NOT NULL, record BLOB NOT NULL) STRICT")));
+
+  private final Sql sql;
+
+  RevocationHandler(HandlerContext context) {
+    this.sql = context.sql();
+  }
+
+  public static long sequence(ReadContext context) {
+    return !Feature.VMS.isIn(context.formatLevel())
+        ? 0
+        : context.sql().integer("SELECT coalesce(max(sequence), 0) FROM revocations");
+  }
+
+  public static Revocations all(ReadContext context) {
+    return Feature.VMS.isIn(context.formatLevel())
+        ? all(context.sql())
+        : Revocations.getDefaultInstance();
+  }
+
+  private static Revocations all(Sql sql) {
+    return sql.first(
+            "SELECT record FROM revocations",
+            row -> StoredMessages.decoded(Revocations.parser(), row.bytes(1)))
+        .orElse(Revocations.getDefaultInstance());
+  }
+
+  private Outcome revoke(Revoke command, EntryTime time) {
+    Revocations old = all(sql);
+    RevokeRequest request = command.getRequest();
+    Map<String, Revocation> entries = new TreeMap<>();
+    // A recovery keeps both lists, so it never accepts a certificate again.
+    Stream.concat(old.getEntriesList().stream(), command.getRecovered().getEntriesList().stream())
+        .filter(entry -> entry.getExpiresAt() == 0 || entry.getExpiresAt() >= time.wallSeconds())
+        .forEach(entry -> entries.putIfAbsent(entry.getSubject(), entry));
+    for (String subject : request.getSubjectsList()) {
+      if (!request.getUndo()) {
+        entries.put(
+            subject,
+            Revocation.newBuilder()
+                .setSubject(subject)
+                .setRevokedAt(time.wallSeconds())
+                .setRevokedBy(time.caller())
+                .setExpiresAt(request.getExpiresAt())
+                .build());
+      } else if (entries.remove(subject) == null) {
+        return Outcomes.invalid("subjects", "\"" + subject + "\" is not revoked");
+      }
+    }
+    if (entries.size() > MAX_ENTRIES && request.getSubjectsCount() > 0 && !request.getUndo()) {
+      return Outcomes.invalid(
+          "subjects", "at most " + MAX_ENTRIES + " can be revoked; replace the authority instead");
+    }
+    long sequence =
+        Longs.max(
+            old.getSequence() + 1,
+            command.getRecovered().getSequence(),
+            new VmRows(sql, time).notes().leastSequence());
+    sql.update(
+        "INSERT OR REPLACE INTO revocations VALUES (1, ?, ?)",
+        sequence,
+        StoredMessages.encoded(
+            Revocations.newBuilder()
+                .setSequence(sequence)
+                .addAllEntries(entries.values())
+                .build()));
+    return Outcome.newBuilder().setOperationNoted(OperationNoted.getDefaultInstance()).build();
+  }
+}

@@ -1,0 +1,137 @@
+package dev.assetmanagerd.registry.table;
+
+import dev.assetmanagerd.log.v1.DeletedRecord;
+import dev.assetmanagerd.registry.model.BlobName;
+import dev.assetmanagerd.registry.model.EntryTime;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.sql.StoredMessages;
+import dev.assetmanagerd.vm.v1.Erasure;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * The VMs that were erased, and the blobs that an erasure must find. Below their format level,
+ * there are none.
+ */
+public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
+  /** The blobs of a VM's deleted saves, and of its uploads that have not become saves. */
+  public static final Table FORMER_BLOBS =
+      Table.table(
+          Feature.VMS,
+          "former_blobs",
+          "SELECT location, vm FROM former_blobs ORDER BY location, vm",
+          "TT",
+          "CREATE TABLE former_blobs (location TEXT NOT NULL, vm TEXT NOT NULL, PRIMARY KEY (location, vm)) STRICT, WITHOUT ROWID",
+          "CREATE INDEX former_blobs_by_vm ON former_blobs (vm, location)");
+
+  public static final Table TABLE =
+      Table.table(
+          Feature.VMS,
+          "erasures",
+          "SELECT number, name, clock_millis, record FROM erasures ORDER BY number",
+          "ITIB",
+          "CREATE TABLE erasures (number INTEGER PRIMARY KEY, name TEXT NOT NULL, clock_millis INTEGER NOT NULL, record BLOB NOT NULL) STRICT",
+          "CREATE INDEX erasures_by_name ON erasures (name, number)");
+
+  public ErasureRows(Sql sql, EntryTime time) {
+    this(sql, time.formatLevel(), time.clockMillis());
+  }
+
+  private boolean exist() {
+    return Feature.VMS.isIn(formatLevel);
+  }
+
+  /** Does nothing without a VM. */
+  public void addFormer(String vm, String location) {
+    if (exist() && !vm.isEmpty()) {
+      sql.update("INSERT OR IGNORE INTO former_blobs VALUES (?, ?)", location, vm);
+    }
+  }
+
+  /** Call it when the blob belongs to a save of the VM. */
+  public void removeFormer(String vm, String location) {
+    sql.update("DELETE FROM former_blobs WHERE location = ? AND vm = ?", location, vm);
+  }
+
+  void gone(String location) {
+    if (exist()) {
+      sql.update("DELETE FROM former_blobs WHERE location = ?", location);
+    }
+  }
+
+  /** Whether the store may still have these bytes of a deleted save. */
+  public boolean isFormer(String checksum) {
+    return exist()
+        && BlobName.isChecksum(checksum)
+        && sql.first(
+                "SELECT 1 FROM former_blobs WHERE location >= ?1 AND location < ?1 || '/' LIMIT 1",
+                row -> true,
+                new BlobName(checksum, 1).location())
+            .isPresent();
+  }
+
+  public List<String> former(String vm) {
+    return sql.list(
+        "SELECT location FROM former_blobs WHERE vm = ? ORDER BY location", row -> row.text(1), vm);
+  }
+
+  /** Gives an erasure its number, and forgets two old ones. */
+  public void add(Erasure.Builder erasure) {
+    long number = lastNumber() + 1;
+    sql.updateOne(
+        "INSERT INTO erasures VALUES (?, ?, ?, ?)",
+        number,
+        erasure.getName(),
+        clockMillis,
+        StoredMessages.encoded(erasure.setNumber(number).build()));
+    sql.update(
+        "DELETE FROM erasures WHERE number IN (SELECT number FROM erasures ORDER BY number LIMIT 2) AND clock_millis < ?",
+        clockMillis - NoteRows.TOMBSTONE_MILLIS);
+  }
+
+  public long lastNumber() {
+    return !exist() ? 0 : sql.integer("SELECT coalesce(max(number), 0) FROM erasures");
+  }
+
+  public List<Erasure> after(long number, int limit) {
+    return list(
+        "SELECT record FROM erasures WHERE number > ? ORDER BY number LIMIT ?", number, limit);
+  }
+
+  public Optional<Erasure> lastOf(String name) {
+    return list("SELECT record FROM erasures WHERE name = ? ORDER BY number DESC LIMIT 1", name)
+        .stream()
+        .findAny();
+  }
+
+  /** The sets that need a blob, also deleted ones; a save as its VM. */
+  public List<String> holders(String location, int limit) {
+    List<String> holders =
+        new ArrayList<>(
+            sql.list(
+                "SELECT DISTINCT coalesce('vm:' || nullif(s.vm, ''), set_id) FROM assets AS a INDEXED BY assets_by_location CROSS JOIN set_members ON asset_id = a.id LEFT JOIN snapshots AS s ON s.id = set_id WHERE a.location = ? LIMIT ?",
+                row -> row.text(1),
+                location,
+                limit));
+    sql.each(
+        "SELECT record FROM deleted_members CROSS JOIN deleted_assets USING (number) WHERE asset_id IN (SELECT id FROM deleted_assets WHERE location = ?) LIMIT ?",
+        row -> {
+          DeletedRecord set = StoredMessages.decoded(DeletedRecord.parser(), row.bytes(1));
+          holders.add(
+              set.getSnapshot().getVm().isEmpty()
+                  ? set.getAsset().getId()
+                  : "vm:" + set.getSnapshot().getVm());
+        },
+        location,
+        limit);
+    return holders;
+  }
+
+  private List<Erasure> list(String query, Object... arguments) {
+    return !exist()
+        ? List.of()
+        : sql.list(query, row -> StoredMessages.decoded(Erasure.parser(), row.bytes(1)), arguments);
+  }
+}

@@ -1,0 +1,152 @@
+package dev.assetmanagerd.registry.table;
+
+import dev.assetmanagerd.log.v1.StoreOwner;
+import dev.assetmanagerd.log.v1.VmRecord;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.sql.StoredMessages;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Which VMs need a new note in the store, and which cluster owns that store. Below their format
+ * level, there are none.
+ */
+public record NoteRows(Sql sql, int formatLevel, long clockMillis) {
+  public static final int MAX_GENERATION = 1 << 18;
+
+  public static final Table OWNER =
+      Table.table(
+          Feature.VMS,
+          "store_owner",
+          "SELECT id, generation, record FROM store_owner",
+          "IIB",
+          "CREATE TABLE store_owner (id INTEGER PRIMARY KEY CHECK (id = 1), generation INTEGER NOT NULL, record BLOB NOT NULL) STRICT");
+
+  /** How long a deleted VM refuses late pauses, and stays deleted after the restore of a backup. */
+  public static final long TOMBSTONE_MILLIS = 90L * 24 * 60 * 60 * 1000;
+
+  private static final int CLOCK_BITS = 44;
+
+  /**
+   * Where a VM's note stands.
+   *
+   * @param sequence of its present state
+   * @param noted the last sequence that the store is known to have
+   */
+  public record State(long sequence, long noted) {}
+
+  /** The parts of a record that a recovery needs. Hosts report the others again. */
+  public static VmRecord essentials(VmRecord record) {
+    VmRecord.Builder vm = record.toBuilder().clearEndsAt().clearPending().clearEndedClaims();
+    if (vm.hasOwner()) {
+      vm.getOwnerBuilder().clearReleasing();
+    }
+    return vm.build();
+  }
+
+  private boolean exist() {
+    return Feature.VMS.isIn(formatLevel);
+  }
+
+  public Optional<StoreOwner> owner() {
+    return !exist()
+        ? Optional.empty()
+        : sql.first(
+            "SELECT record FROM store_owner",
+            row -> StoredMessages.decoded(StoreOwner.parser(), row.bytes(1)));
+  }
+
+  public void setOwner(StoreOwner owner) {
+    sql.update(
+        "INSERT OR REPLACE INTO store_owner VALUES (1, ?, ?)",
+        owner.getGeneration(),
+        StoredMessages.encoded(owner));
+  }
+
+  /**
+   * The lowest sequence for a change now. It exceeds all that earlier owners of the store can use.
+   */
+  public long leastSequence() {
+    return ((long) owner().map(StoreOwner::getGeneration).orElse(0) << CLOCK_BITS)
+        + Math.min(clockMillis, (1L << CLOCK_BITS) - 1);
+  }
+
+  /** Call it when a VM or its saves have changed. */
+  public void changed(String name) {
+    if (exist()) {
+      sql.update(
+          "UPDATE vms SET sequence = max(sequence + 1, ?) WHERE name = ?", leastSequence(), name);
+    }
+  }
+
+  public Optional<State> state(String name) {
+    return !exist()
+        ? Optional.empty()
+        : sql.first(
+            "SELECT sequence, noted FROM vms WHERE name = ?",
+            row -> new State(row.integer(1), row.integer(2)),
+            name);
+  }
+
+  public void confirm(String name, long sequence) {
+    sql.update(
+        "UPDATE vms SET noted = max(noted, ?1) WHERE name = ?2 AND sequence >= ?1", sequence, name);
+  }
+
+  /** Gives a recovered VM the sequence of its note. */
+  public void recovered(String name, long sequence) {
+    sql.update("UPDATE vms SET sequence = ?1, noted = ?1 WHERE name = ?2", sequence, name);
+  }
+
+  public void doubtAll() {
+    if (exist()) {
+      sql.update("UPDATE vms SET noted = 0 WHERE noted > 0");
+    }
+  }
+
+  /** The VMs whose last change may lack its note, by name. */
+  public List<String> unnoted(String after, int limit) {
+    return names(
+        "SELECT name FROM vms INDEXED BY vms_unnoted WHERE sequence > noted AND name > ? ORDER BY name LIMIT ?",
+        after,
+        limit);
+  }
+
+  public long countUnnoted() {
+    return !exist()
+        ? 0
+        : sql.integer("SELECT count(*) FROM vms INDEXED BY vms_unnoted WHERE sequence > noted");
+  }
+
+  /** The VMs whose note in the store may still name a blob that they have given up. */
+  public List<String> stillNaming(String location) {
+    return names(
+        "SELECT vm FROM former_blobs CROSS JOIN vms ON name = vm WHERE location = ? AND sequence > noted",
+        location);
+  }
+
+  /** VMs that were deleted long ago. */
+  public List<String> forgettable(int limit) {
+    return names(
+        "SELECT name FROM vms WHERE ends_at < ? AND NOT EXISTS (SELECT 1 FROM snapshots WHERE vm = name) ORDER BY ends_at, name LIMIT ?",
+        clockMillis - TOMBSTONE_MILLIS,
+        limit);
+  }
+
+  /** Does nothing if the VM has changed since. */
+  public void forget(String name, long sequence) {
+    if (sql.update(
+            "DELETE FROM vms WHERE name = ? AND sequence = ? AND ends_at < ? AND NOT EXISTS (SELECT 1 FROM snapshots WHERE vm = name)",
+            name,
+            sequence,
+            clockMillis - TOMBSTONE_MILLIS)
+        > 0) {
+      sql.update("DELETE FROM former_blobs WHERE vm = ?", name);
+    }
+  }
+
+  private List<String> names(String query, Object... arguments) {
+    return exist() ? sql.list(query, row -> row.text(1), arguments) : List.of();
+  }
+}
