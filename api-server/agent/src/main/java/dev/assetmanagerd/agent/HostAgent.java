@@ -253,7 +253,7 @@ public final class HostAgent {
                 with.failPoints(),
                 with.meters()));
     this.secrets = new HostSecrets(catalog, settings.confinesVms());
-    HostAssets hostAssets = new HostAssets(assets, journal, uploads, directories, secrets);
+    HostAssets hostAssets = new HostAssets(assets, journal, uploads, directories, secrets, true);
     Preparation preparation =
         new Preparation(
             hostAssets,

@@ -110,11 +110,9 @@ final class VmChecks {
     }
     String named = Caller.hostOf(tls.get().identity().certificate());
     return config.isOfAgent() && !named.equals(config.cluster().nodeId())
-        ? Finding.warning(
+        ? Finding.problem(
             ACCESS,
-            "the certificate names this host "
-                + named
-                + ", and all hosts of that name share their VMs",
+            "the certificate names this host " + named + ", so the nodes refuse its reports",
             "give it a certificate whose name ends in its HOST_ID")
         : Finding.ok(ACCESS, "a host has only its own VMs");
   }

@@ -81,7 +81,8 @@ class SignatureCommandsTest {
         "rule \"production\"");
     cli.refuses(upload + " --signature " + cli.image("b"), ExitCodes.USAGE, "signature");
     try (Stream<Path> files = Files.walk(cli.node.blobDirectory())) {
-      assertThat(files.filter(Files::isRegularFile)).isEmpty();
+      assertThat(files.filter(Files::isRegularFile))
+          .allMatch(file -> file.toString().contains("/.notes/"));
     }
     cli.ok(upload + " --signature " + signature("a", trusted));
     cli.ok("asset delete a");

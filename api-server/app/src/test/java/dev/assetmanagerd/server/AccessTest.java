@@ -88,6 +88,8 @@ class AccessTest {
           "spiffe://example/node/n2",
           Role.SNAPSHOTTER,
           "spiffe://example/snapshots/s1",
+          Role.SCHEDULER,
+          "spiffe://example/scheduler/s1",
           Role.HOST,
           "spiffe://example/host/h1");
 
@@ -336,7 +338,7 @@ class AccessTest {
     environment.put(
         PREFIX + "ACCESS_POLICY",
         "/service/metald=consumer,/service/builderd=producer,/operator/*=operator,"
-            + "spiffe://example/web/*=reader,/host/*=host,/snapshots/*=snapshotter");
+            + "spiffe://example/web/*=reader,/host/*=host,/snapshots/*=snapshotter,/scheduler/*=scheduler");
     more.forEach((name, value) -> environment.put(PREFIX + name, value));
     return NodeConfig.read(environment);
   }

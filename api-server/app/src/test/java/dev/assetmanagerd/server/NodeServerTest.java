@@ -373,7 +373,9 @@ class NodeServerTest {
   /** The files of unfinished uploads. */
   private long spooledFiles() throws Exception {
     try (var files = Files.walk(node.blobs())) {
-      return files.filter(Files::isRegularFile).count();
+      return files
+          .filter(file -> Files.isRegularFile(file) && !file.toString().contains("/.notes/"))
+          .count();
     }
   }
 

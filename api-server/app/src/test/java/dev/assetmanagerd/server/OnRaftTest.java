@@ -207,7 +207,9 @@ class OnRaftTest {
 
   private static List<Path> filesIn(Path root) throws IOException {
     try (Stream<Path> files = Files.walk(root)) {
-      return files.filter(Files::isRegularFile).toList();
+      return files
+          .filter(file -> Files.isRegularFile(file) && !file.toString().contains("/.notes/"))
+          .toList();
     }
   }
 

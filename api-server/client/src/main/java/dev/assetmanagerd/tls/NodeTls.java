@@ -6,6 +6,7 @@ import io.grpc.netty.GrpcSslContexts;
 import io.grpc.util.AdvancedTlsX509KeyManager;
 import io.grpc.util.AdvancedTlsX509TrustManager;
 import io.grpc.util.AdvancedTlsX509TrustManager.SslSocketAndEnginePeerVerifier;
+import io.netty.handler.ssl.OpenSslSessionContext;
 import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslContextBuilder;
 import java.io.IOException;
@@ -79,6 +80,12 @@ public final class NodeTls implements AutoCloseable {
               .trustManager(servers)
               .protocols(protocols)
               .build();
+      // A resumed session would keep a certificate that has been replaced.
+      if (context.sessionContext() instanceof OpenSslSessionContext sessions) {
+        sessions.setSessionCacheEnabled(false);
+      } else {
+        context.sessionContext().setSessionTimeout(1);
+      }
       return channel -> channel.sslContext(context);
     } catch (SSLException e) {
       throw new IllegalStateException("TLS cannot be set up: " + e, e);

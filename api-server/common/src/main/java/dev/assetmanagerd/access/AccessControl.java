@@ -1,7 +1,7 @@
 package dev.assetmanagerd.access;
 
 import com.google.protobuf.Message;
-import com.linecorp.armeria.server.ServiceRequestContext;
+import dev.assetmanagerd.connect.RpcHttpService;
 import dev.assetmanagerd.process.LineLimit;
 import io.grpc.Context;
 import io.grpc.Contexts;
@@ -96,11 +96,8 @@ public final class AccessControl implements ServerInterceptor {
     List<String> subjects = session == null ? List.of() : callers.subjects(session);
     if (revoked.hasAny(subjects) || (byAgent && revoked.hasAny(List.of(named.get().name())))) {
       // A connection keeps its certificate, although the client may have a new one.
-      Optional.ofNullable(ServiceRequestContext.currentOrNull())
-          .ifPresent(
-              request -> {
-                var unused = request.initiateConnectionShutdown();
-              });
+      Optional.ofNullable(call.getAttributes().get(RpcHttpService.RECONNECT))
+          .ifPresent(Runnable::run);
       return refuse(call, headers, caller.name(), Revoked.REFUSAL);
     }
     MethodRule rule = MethodRule.of(call.getMethodDescriptor());

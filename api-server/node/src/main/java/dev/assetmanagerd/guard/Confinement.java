@@ -6,6 +6,7 @@ import com.google.protobuf.Message;
 import dev.assetmanagerd.access.Caller;
 import dev.assetmanagerd.agent.v1.DescribeAssetsResponse;
 import dev.assetmanagerd.agent.v1.FindPeersRequest;
+import dev.assetmanagerd.agent.v1.ReportRequest;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
@@ -68,7 +69,7 @@ record Confinement(RegistryView view, Caller caller, HostRights rights) {
 
   /** Whether a later state of the registry need not be asked. */
   boolean surelyAllows(String method, Message request) {
-    return ONLY_FILTERED.contains(method)
+    return (ONLY_FILTERED.contains(method) && falseName(request).isEmpty())
         || (refusal(method, request).isEmpty()
             && checksums(request).stream().allMatch(view::hasContent)
             && References.of(request).ids().stream()
@@ -89,7 +90,27 @@ record Confinement(RegistryView view, Caller caller, HostRights rights) {
         || state.getStep() == HostState.Step.STEP_ADOPT;
   }
 
+  /** A report in another's name could hide that host's pending saves, or confirm its erasures. */
+  private Optional<StatusRuntimeException> falseName(Message request) {
+    return request instanceof ReportRequest report
+        ? caller
+            .agentName()
+            .map(Caller::hostOf)
+            .filter(host -> !host.equals(report.getAgent().getId()))
+            .map(
+                host ->
+                    denied(
+                        "HOST_ID is %s, but the certificate names the host %s"
+                            .formatted(
+                                ApiErrors.quoted(report.getAgent().getId()),
+                                ApiErrors.quoted(host))))
+        : Optional.empty();
+  }
+
   Optional<StatusRuntimeException> refusal(String method, Message request) {
+    if (ONLY_FILTERED.contains(method)) {
+      return falseName(request);
+    }
     if (OF_SCHEDULER.contains(method)
         || (NOT_FOR_HOSTS.contains(method) && caller.agentName().isPresent())
         || (request instanceof ReleaseVmRequest release && release.getForce())

@@ -413,7 +413,10 @@ public final class ServiceFixture implements AutoCloseable {
             });
   }
 
-  /** All files below the blob directory, those in staging too, as relative paths. */
+  /**
+   * All files below the blob directory, those in staging too, but not the marker, as relative
+   * paths.
+   */
   public List<String> filesInStore() {
     List<String> found = new ArrayList<>();
     try {
@@ -438,6 +441,7 @@ public final class ServiceFixture implements AutoCloseable {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
+    found.removeIf(file -> file.startsWith(".notes/owner/"));
     found.sort(Comparator.naturalOrder());
     return found;
   }

@@ -218,6 +218,11 @@ final class CallStarter {
     SSLSession tls = ctx.sslSession();
     if (tls != null) {
       attributes.set(Grpc.TRANSPORT_ATTR_SSL_SESSION, tls);
+      attributes.set(
+          RpcHttpService.RECONNECT,
+          () -> {
+            var unused = ctx.initiateConnectionShutdown();
+          });
     }
     return attributes.build();
   }

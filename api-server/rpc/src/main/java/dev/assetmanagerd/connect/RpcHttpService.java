@@ -39,6 +39,10 @@ public final class RpcHttpService implements HttpService {
   public static final Attributes.Key<String> PROTOCOL =
       Attributes.Key.create("dev.assetmanagerd.connect.protocol");
 
+  /** Asks the client to make its next call on a new connection. */
+  public static final Attributes.Key<Runnable> RECONNECT =
+      Attributes.Key.create("dev.assetmanagerd.connect.reconnect");
+
   private final Map<String, RpcMethod> methods;
   private final Set<String> earlyHeaders;
   private final CallStarter starter;

@@ -24,7 +24,7 @@ public final class Main {
 
   /** Parts of "cold", "fleet" and "vms". */
   private static final List<String> PARTS =
-      List.of("writes", "swarm", "crowd", "costs", "steady", "level", "peer", "direct");
+      List.of("writes", "swarm", "crowd", "costs", "steady", "level", "peer", "direct", "recover");
 
   private Main() {}
 
@@ -72,7 +72,7 @@ public final class Main {
       case "sets" -> new SetBench(report, options.directory().resolve("sets")).run();
       case "pauses" -> new PauseBench(report, options.directory().resolve("pauses"), quick).run();
       case "vms" -> {
-        for (String part : List.of("crowd", "costs", "steady", "peer", "direct")) {
+        for (String part : List.of("crowd", "costs", "steady", "peer", "direct", "recover")) {
           run(part, options, report, quick);
         }
       }
@@ -80,6 +80,8 @@ public final class Main {
           new PauseBench(report, options.directory().resolve(name), quick)
               .compareOnly(name.equals("direct"));
       case "crowd" -> new CrowdedHostBench(report, options.directory().resolve(name), quick).run();
+      case "recover" ->
+          new RecoveryBench(report, options.directory().resolve(name), quick ? 100 : 1000).run();
       case "costs" -> new PauseCostBench(report, options.directory().resolve(name)).run();
       case "steady" ->
           SteadyPauses.ofLargeFleet(report, options.directory().resolve(name), quick).run();

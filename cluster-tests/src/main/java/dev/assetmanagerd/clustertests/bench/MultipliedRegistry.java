@@ -73,7 +73,11 @@ final class MultipliedRegistry {
     copy("set_members", "set_id = " + set, named, Map.of());
     copy("snapshots", "id = " + set, named, Map.of("vm", "'sandbox-' || s"));
     copy("snapshot_notes", "id = " + set, named, Map.of());
-    copy("vms", "name = '" + vm + "'", named, Map.of("name", "'sandbox-' || s"));
+    copy(
+        "vms",
+        "name = '" + vm + "'",
+        named,
+        Map.of("name", "'sandbox-' || s", "noted", "sequence"));
   }
 
   private void copy(

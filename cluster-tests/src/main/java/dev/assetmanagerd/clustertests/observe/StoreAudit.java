@@ -56,7 +56,8 @@ public final class StoreAudit {
   }
 
   /**
-   * Returns the paths of all files relative to the store. Skips files that are deleted meanwhile.
+   * Returns the paths of all files but the notes, relative to the store. Skips files that are
+   * deleted meanwhile.
    */
   public static List<String> files(Path store) {
     List<String> files = new ArrayList<>();
@@ -83,6 +84,6 @@ public final class StoreAudit {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-    return files.stream().sorted().toList();
+    return files.stream().filter(file -> !file.startsWith(".notes/")).sorted().toList();
   }
 }

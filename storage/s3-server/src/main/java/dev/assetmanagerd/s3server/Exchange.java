@@ -44,15 +44,12 @@ final class Exchange {
     try {
       Body body = Body.ofRequest(request, in);
       boolean expectsGoAhead = request.header("Expect").isPresent();
-      Fault refusal =
-          fault instanceof Fault.RefuseHeader refused && request.header(refused.name()).isPresent()
-              ? new Fault.Status(refused.code())
-              : fault;
-      if (refusal instanceof Fault.Status status) {
+      Optional<Fault.ErrorCode> refusal = refusal(request);
+      if (refusal.isPresent()) {
         if (!expectsGoAhead) {
           body.transferTo(OutputStream.nullOutputStream());
         }
-        answer(status.code(), !expectsGoAhead);
+        answer(refusal.get(), !expectsGoAhead);
         return !expectsGoAhead;
       }
       if (expectsGoAhead) {
@@ -187,13 +184,30 @@ final class Exchange {
     }
   }
 
-  private void answer(int status, boolean keep) throws IOException {
+  private Optional<Fault.ErrorCode> refusal(Head request) {
+    if (fault instanceof Fault.RefuseHeader refused && request.header(refused.name()).isPresent()) {
+      return Optional.of(new Fault.ErrorCode(refused.code(), ""));
+    }
+    if (fault instanceof Fault.RequireHeader required
+        && request.header(required.name()).isEmpty()) {
+      return Optional.of(new Fault.ErrorCode(403, "AccessDenied"));
+    }
+    if (fault instanceof Fault.Status status) {
+      return Optional.of(new Fault.ErrorCode(status.code(), ""));
+    }
+    return fault instanceof Fault.ErrorCode error ? Optional.of(error) : Optional.empty();
+  }
+
+  private void answer(Fault.ErrorCode error, boolean keep) throws IOException {
+    String body = error.code().isEmpty() ? "" : "<Error><Code>" + error.code() + "</Code></Error>";
     String text =
         String.format(
             Locale.ROOT,
-            "HTTP/1.1 %d Injected\r\nContent-Length: 0\r\nConnection: %s\r\n\r\n",
-            status,
-            keep ? "keep-alive" : "close");
+            "HTTP/1.1 %d Injected\r\nContent-Length: %d\r\nConnection: %s\r\n\r\n%s",
+            error.status(),
+            body.length(),
+            keep ? "keep-alive" : "close",
+            body);
     client.getOutputStream().write(text.getBytes(US_ASCII));
   }
 

@@ -34,6 +34,12 @@ public sealed interface Fault {
   /** A request with this header is answered with this status. Others pass. */
   record RefuseHeader(String name, int code) implements Fault {}
 
+  /** A request without this header is refused, as by a bucket policy. Others pass. */
+  record RequireHeader(String name) implements Fault {}
+
+  /** The request gets this status, and an error of S3 with this code. */
+  record ErrorCode(int status, String code) implements Fault {}
+
   /** The server gets the request after this long a silence. */
   record Late(Duration by) implements Fault {}
 

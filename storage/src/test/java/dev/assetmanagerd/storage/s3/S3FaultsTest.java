@@ -4,6 +4,8 @@ import static dev.assetmanagerd.storage.blob.BlobReaderContract.content;
 import static dev.assetmanagerd.storage.blob.BlobReaderContract.digest;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.assertj.core.api.Assertions.assertThatNoException;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import dev.assetmanagerd.s3server.Fault;
@@ -118,6 +120,50 @@ class S3FaultsTest {
       assertThat(store.stat(digest(content).location())).isPresent();
     }
     assertThat(listed()).hasSize(5);
+  }
+
+  @Test
+  void everyKindOfWriteAsksForEncryption() throws IOException {
+    proxy.inject(
+        request -> isCreation(request) || (isPut(request) && !request.query().contains("uploadId")),
+        1,
+        new Fault.RequireHeader("x-amz-server-side-encryption"));
+    assertThatThrownBy(() -> put(content(SMALL, 1))).hasMessageContaining("AccessDenied");
+
+    S3Options options =
+        S3TestOptions.encrypted(
+            proxy.endpoint(), bucket.name(), temp, new S3Encryption("AES256", ""));
+    try (S3BlobStore encrypting = S3BlobStore.open(options)) {
+      put(encrypting, content(IN_PARTS, 2));
+      encrypting.files().put(".notes/one", new byte[1]);
+      byte[] small = content(SMALL, 3);
+      String location = put(encrypting, small);
+      assertThat(encrypting.setAside(encrypting.stat(location).orElseThrow(), true)).isTrue();
+      assertThat(
+              encrypting
+                  .directUploads()
+                  .sign("01ARZ3NDEKTSV4RRFFQ69G5FAV", digest(small), SMALL, LIMIT)
+                  .headers())
+          .containsKey("x-amz-server-side-encryption");
+    }
+  }
+
+  @Test
+  void deletingAnAbsentKeyMayAnswerNotFound() throws IOException {
+    proxy.inject(
+        request -> request.method().equals("DELETE"), 1, new Fault.ErrorCode(404, "NoSuchKey"));
+
+    assertThatNoException().isThrownBy(() -> store.delete(digest(content(SMALL, 1)).location()));
+    assertThatNoException().isThrownBy(() -> store.files().delete(".notes/absent"));
+  }
+
+  @Test
+  void archivedObjectIsNamedAsSuch() throws IOException {
+    byte[] content = content(SMALL, 1);
+    put(content);
+    proxy.inject(S3FaultsTest::isGet, 1, new Fault.ErrorCode(403, "InvalidObjectState"));
+
+    assertThatThrownBy(() -> read(content)).hasMessageContaining("the object is archived");
   }
 
   @Test

@@ -52,6 +52,25 @@ final class S3TestOptions {
         S3Encryption.OF_BUCKET);
   }
 
+  static S3Options encrypted(URI endpoint, String bucket, Path spool, S3Encryption encryption) {
+    return new S3Options(
+        bucket,
+        "us-east-1",
+        Optional.of(endpoint),
+        true,
+        "",
+        new S3Credentials.Key(S3Server.KEY, S3Server.SECRET),
+        S3Checksums.WHEN_SUPPORTED,
+        true,
+        PART_BYTES,
+        2,
+        TIMEOUT,
+        10_000_000,
+        spool,
+        "n3",
+        encryption);
+  }
+
   static S3Options inPartsOf(long partBytes, URI endpoint, String bucket, Path spool) {
     return of(endpoint, bucket, spool, "n2", TIMEOUT, S3Checksums.WHEN_SUPPORTED, true, partBytes);
   }

@@ -36,15 +36,18 @@ import java.util.Optional;
 import java.util.function.Supplier;
 
 /**
- * Adds this host's pending snapshots to the assets of the cluster, and records where sets are
+ * Adds this host's pending snapshots to the assets of the cluster, and records where sets are *
  * placed.
+ *
+ * @param seesPending false if a pending snapshot must not hide a stored one with its id
  */
 public record HostAssets(
     ClusterAssets cluster,
     SnapshotJournal journal,
     UploadQueue uploads,
     DirectoryRecords directories,
-    HostSecrets secrets)
+    HostSecrets secrets,
+    boolean seesPending)
     implements AssetSource {
   /** VMs get copies of these files. A monitor that runs as root could write through a link. */
   private record Pending(SnapshotJournal journal, Publication entry, PendingFiles files)
@@ -91,6 +94,7 @@ public record HostAssets(
 
   private Optional<Pending> pendingAmong(List<String> references) {
     return references.stream()
+        .filter(any -> seesPending)
         .flatMap(id -> journal.pending(id).stream())
         .flatMap(
             entry -> journal.files(entry).map(files -> new Pending(journal, entry, files)).stream())
@@ -175,7 +179,11 @@ public record HostAssets(
             ? Optional.<Publication>empty()
             : new Lineage(journal).newest(own, stored(scope, reference)))
         .map(entry -> new Newest(entry.getSet().getId(), this))
-        .orElseGet(() -> cluster.newest(scope, reference));
+        .orElseGet(
+            () ->
+                new Newest(
+                    cluster.newest(scope, reference).id(),
+                    new HostAssets(cluster, journal, uploads, directories, secrets, false)));
   }
 
   /** Empty if the cluster has no such set, or is away and the caller allows that. */

@@ -1,0 +1,501 @@
+package dev.assetmanagerd.server;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.google.common.collect.Iterables;
+import com.google.common.collect.Lists;
+import com.google.common.collect.Maps;
+import com.google.common.reflect.ClassPath;
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import com.google.protobuf.Descriptors.FieldDescriptor;
+import com.google.protobuf.Message;
+import dev.assetmanagerd.agent.v1.ReportRequest;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
+import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.api.v1.ListAssetsRequest;
+import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.options.ProtoOptions;
+import dev.assetmanagerd.prefetch.v1.Agent;
+import dev.assetmanagerd.tls.ClientTls;
+import dev.assetmanagerd.tls.TestAuthority;
+import dev.assetmanagerd.vm.v1.GetVmRequest;
+import dev.assetmanagerd.vm.v1.VmServiceGrpc;
+import io.grpc.CallOptions;
+import io.grpc.Channel;
+import io.grpc.ManagedChannel;
+import io.grpc.MethodDescriptor;
+import io.grpc.ServiceDescriptor;
+import io.grpc.StatusRuntimeException;
+import io.grpc.netty.NettyChannelBuilder;
+import io.grpc.protobuf.ProtoMethodDescriptorSupplier;
+import io.grpc.stub.ClientCalls;
+import io.netty.pkitesting.X509Bundle;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * The host "intruder" has all roles that a host can sensibly have, and tries to get the VM of the
+ * host "owner".
+ */
+@Tag("slow")
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+class ConfinedHostTest {
+  private static final String OWNER = "/host/owner";
+  private static final String INTRUDER = "/host/intruder";
+  private static final String OPERATOR = "/operator";
+  private static final String SCHEDULER = "/scheduler";
+  private static final String ORCHESTRATOR = "/orchestrator";
+  private static final String VM = "victim";
+  private static final String LABEL = "private-label";
+
+  /** A request can name a VM, a save or its bytes. */
+  private static final String REFUSED =
+      """
+      AcquireAsset AcquireLeases AddSignature AwaitSnapshot AwaitVm CheckSnapshot CreateSet
+      CreateVm DeleteVm DiscardSnapshot DownloadAsset ExplainAsset FindBase FindPeers GetAsset
+      GetErasure GetLabels GetOverview GetSet GetSignatures GetVm HealBlob InspectAsset ListLeases
+      LocateAsset OpenUpload PrefetchAsset PrepareAssets PrepareVm PublishSnapshot PullAsset
+      ReadBlob ReconcileSession RegisterAsset ReleaseVm Report ResolveAssets RestoreVm SaveVm
+      SignDownload SignSnapshot StartPull SuspectBlob UndeleteVm UpdateVm UploadAsset UploadSet
+      UploadSnapshot WatchAssets WriteUpload
+      """;
+
+  /** The answer has other VMs, unless the node leaves them out. */
+  private static final String FILTERED =
+      """
+      FindAssets GetUsage ListAssets ListSets ListVms QueryAssets SearchAssets
+      """;
+
+  /** These name no VM, or answer as if it did not exist. */
+  private static final String HARMLESS =
+      """
+      AbortUpload AttachLeases CloseSession CompleteUpload DescribeAssets FindIds GetChannel
+      GetClusterStatus GetLease GetPull GetUpload KeepSession ListBuilds ListChannels
+      ListDeletedAssets ListHosts ListMembers ListPendingSnapshots ListSessions OpenSession Ping
+      ReleaseAsset ReleaseHolder RenewLeases SyncVm
+      """;
+
+  private final TestAuthority authority = new TestAuthority("one");
+  private final byte[] memory = SetFixture.bytes(1, 8 * SnapshotFixture.PAGE);
+  private final List<AutoCloseable> running = new ArrayList<>();
+  private Path directory;
+  private TestNode node;
+  private TestAgent owner;
+  private TestAgent intruder;
+  private String head;
+  private Asset file;
+
+  ConfinedHostTest() throws Exception {}
+
+  @BeforeAll
+  void saveAVm(@TempDir Path temporary) throws Exception {
+    directory = temporary;
+    node = new TestNode(directory.resolve("node"));
+    Map<String, String> environment = node.environment();
+    options("/node")
+        .forEach((name, value) -> environment.put("UNKEY_ASSETMANAGERD_" + name, value));
+    NodeServer server = NodeServer.start(NodeConfig.read(environment));
+    running.add(server);
+    server.firstReady().get(60, TimeUnit.SECONDS);
+    owner = agent("owner");
+    intruder = agent("intruder");
+    Path image = Files.createDirectory(directory.resolve("image"));
+    Files.writeString(image.resolve("vmlinux"), "a kernel");
+    HostFixture.soon(() -> run(node, OPERATOR, "vm list"));
+    run(node, OPERATOR, "set upload --shared vmlinux --id image " + image);
+    run(node, SCHEDULER, "vm create victim --from image --host owner --label team=" + LABEL);
+    HostFixture.soon(
+        () -> run(owner.api, ORCHESTRATOR, "vm prepare victim --target " + owner.lastVm()));
+    Files.write(owner.lastVm().resolve("memory"), memory);
+    run(owner.api, ORCHESTRATOR, "vm save victim memory --release");
+    ManagedChannel operator = channel(node.port, OPERATOR);
+    List<Asset> files =
+        AssetManagerServiceGrpc.newBlockingStub(operator)
+            .listAssets(
+                ListAssetsRequest.newBuilder().setType(AssetType.ASSET_TYPE_SNAPSHOT_FILE).build())
+            .getAssetsList();
+    file = Iterables.getOnlyElement(files);
+    head =
+        VmServiceGrpc.newBlockingStub(operator)
+            .getVm(GetVmRequest.newBuilder().setName(VM).build())
+            .getVm()
+            .getHead()
+            .getId();
+    run(node, OPERATOR, "asset prefetch vm:victim --hosts " + "n1");
+  }
+
+  @AfterAll
+  void stop() throws Exception {
+    for (AutoCloseable one : Lists.reverse(running)) {
+      one.close();
+    }
+  }
+
+  @Test
+  void noMethodReadsOrChangesTheVmOfAnotherHost() throws Exception {
+    String before = state();
+    ManagedChannel asIntruder = channel(node.port, INTRUDER);
+    List<Channel> ways =
+        List.of(
+            NodeClient.withHeader(asIntruder, "assetmanager-caller", "operator owner"),
+            channel(owner.api.raftPort, INTRUDER),
+            channel(owner.api.port, "/service/metald"),
+            channel(intruder.api.port, ORCHESTRATOR));
+    Channel asOperator = channel(node.port, OPERATOR);
+    Map<String, String> kinds = new ConcurrentSkipListMap<>();
+
+    // Reads come first, because they would show what the intruder has written itself.
+    for (var some :
+        methods().stream().collect(Collectors.partitioningBy(ConfinedHostTest::changes)).values()) {
+      some.parallelStream()
+          .forEach(
+              method -> {
+                List<String> answers = attack(asIntruder, method);
+                ways.forEach(way -> attack(way, method));
+                if (answers
+                    .get(0)
+                    .matches(
+                        "(?s)UNIMPLEMENTED.*|PERMISSION_DENIED.*needs the role.*; the caller, .*")) {
+                  return;
+                }
+                boolean shows =
+                    secrets().anyMatch(call(asOperator, method, prototype(method))::contains);
+                kinds.put(
+                    method.getBareMethodName(),
+                    shows
+                        ? "filtered"
+                        : answers.stream().anyMatch(answer -> answer.contains("CONFINE_VMS"))
+                            ? "refused"
+                            : "harmless");
+              });
+    }
+
+    assertThat(namesOf(kinds, "refused"))
+        .as("methods that refuse other hosts' VMs")
+        .isEqualTo(words(REFUSED));
+    assertThat(namesOf(kinds, "filtered"))
+        .as("methods that leave them out")
+        .isEqualTo(words(FILTERED));
+    assertThat(namesOf(kinds, "harmless"))
+        .as("methods that the guard lets through; think before you add one")
+        .isEqualTo(words(HARMLESS));
+    assertThat(state()).isEqualTo(before);
+  }
+
+  @Test
+  void foreignBytesNeverBecomeAHostsOwn() throws Exception {
+    String target = " --target " + intruder.lastVm();
+    for (String line :
+        List.of(
+            "set create memory=" + file.getId() + " --id stolen",
+            "asset register " + file.getLocation() + " --type kernel --name stolen",
+            "set download vm:victim --to " + directory.resolve("stolen"),
+            "vm create stolen --from vm:victim",
+            "vm update victim --host intruder",
+            "vm release victim --force",
+            "vm delete victim")) {
+      assertThatThrownBy(() -> run(node, INTRUDER, line), line).hasMessageContaining("CONFINE_VMS");
+    }
+    for (String line :
+        List.of("vm prepare victim", "asset prepare vm:victim", "asset prepare " + head)) {
+      assertThatThrownBy(() -> run(intruder.api, ORCHESTRATOR, line + target), line)
+          .hasMessageContaining("CONFINE_VMS");
+      assertThatThrownBy(
+              () ->
+                  run(
+                      owner.api,
+                      "/service/metald",
+                      line + " --target " + owner.lastVm() + "-other"),
+              line)
+          .hasMessageContaining("permission_denied");
+    }
+    assertThat(intruder.lastVm()).doesNotExist();
+  }
+
+  @Test
+  void plainHttpServesAVmOnlyToItsHost() throws Exception {
+    for (String id : List.of(file.getId(), head)) {
+      for (String method : List.of("GET", "HEAD")) {
+        assertThat(http(node.port, OWNER, method, id)).as(id).isEqualTo(200);
+        assertThat(http(node.port, INTRUDER, method, id)).as(id).isEqualTo(403);
+        assertThat(http(intruder.api.port, ORCHESTRATOR, method, id)).as(id).isEqualTo(403);
+        assertThat(http(owner.api.port, "/service/metald", method, id)).as(id).isEqualTo(403);
+      }
+    }
+    assertThat(http(node.port, INTRUDER, "PUT", file.getId() + "?type=kernel")).isEqualTo(403);
+    HostFixture.soon(
+        () -> assertThat(run(node, OPERATOR, "audit list -o json")).contains("DownloadAsset"));
+  }
+
+  @Test
+  void schedulerMovesAVmToAnotherHost() throws Exception {
+    run(node, SCHEDULER, "vm create moved --from vm:victim --host owner");
+    Path there = intruder.lastVm().resolveSibling("moved");
+    assertThatThrownBy(() -> run(intruder.api, ORCHESTRATOR, "vm prepare moved --target " + there))
+        .hasMessageContaining("not assigned");
+
+    run(node, SCHEDULER, "vm update moved --host intruder");
+    run(intruder.api, ORCHESTRATOR, "vm prepare moved --target " + there);
+
+    assertThat(there.resolve("memory")).hasBinaryContent(memory);
+    run(node, SCHEDULER, "vm delete moved --force");
+  }
+
+  @Test
+  void revokedHostLosesItsOpenCallsAndCanComeBack() throws Exception {
+    TestAgent third = agent("third");
+    HostFixture.soon(() -> assertThat(run(node, OPERATOR, "host list")).contains("third"));
+
+    run(node, OPERATOR, "host revoke third");
+
+    HostFixture.soon(() -> assertThat(third.metric("assetmanager_agent_connected")).isZero());
+    assertThatThrownBy(() -> run(node, "/host/third", "asset list"))
+        .hasMessageContaining("revoked");
+    HostFixture.soon(
+        () ->
+            assertThatThrownBy(() -> run(owner.api, "/host/third", "asset list"))
+                .hasMessageContaining("revoked"));
+    run(node, OPERATOR, "host revoke third --undo");
+    HostFixture.soon(() -> assertThat(third.metric("assetmanager_agent_connected")).isOne());
+  }
+
+  @Test
+  void agentGoesOnWithItsNewCertificateWhenTheOldOneIsRevoked() throws Exception {
+    TestAgent renewed = agent("renewed");
+    HostFixture.soon(() -> assertThat(renewed.metric("assetmanager_agent_connected")).isOne());
+    Path old =
+        Files.copy(certificate("/host/renewed").resolve("cert.pem"), directory.resolve("old.pem"));
+    issue("/host/renewed");
+
+    run(node, OPERATOR, "certificate revoke " + old);
+
+    assertThat(run(node, OPERATOR, "certificate list")).contains("sha256:");
+    run(node, SCHEDULER, "vm create after --from image --host renewed");
+    HostFixture.soon(
+        () -> run(renewed.api, ORCHESTRATOR, "vm prepare after --target " + renewed.lastVm()));
+  }
+
+  private String state() throws Exception {
+    return run(node, OPERATOR, "vm get victim -o json")
+        + run(node, OPERATOR, "asset get -o json " + head)
+        + run(node, OPERATOR, "asset get -o json " + file.getId());
+  }
+
+  private Stream<String> secrets() {
+    return Stream.of(LABEL, VM, file.getChecksum(), new String(memory, 0, 24, ISO_8859_1));
+  }
+
+  /**
+   * Sends an empty request, and then puts each name of the VM into each field. No answer may tell
+   * more than its request.
+   */
+  @CanIgnoreReturnValue
+  private List<String> attack(Channel way, MethodDescriptor<Message, Message> method) {
+    List<String> answers = new ArrayList<>();
+    List<Message> requests = new ArrayList<>(List.of(prototype(method)));
+    for (String name :
+        List.of(VM, "vm:" + VM, head, file.getId(), file.getChecksum(), file.getLocation())) {
+      requests.addAll(withName(prototype(method), name, 3));
+    }
+    if (prototype(method) instanceof ReportRequest) {
+      Message own =
+          ReportRequest.newBuilder().setAgent(Agent.newBuilder().setId("intruder")).build();
+      requests.replaceAll(request -> own.toBuilder().mergeFrom(request).build());
+    }
+    for (Message request : requests) {
+      String answer = call(way, method, request);
+      assertThat(
+              secrets()
+                  .filter(secret -> !request.toString().contains(secret))
+                  .filter(answer::contains))
+          .as("%s of %s: %s", method.getFullMethodName(), request, answer)
+          .isEmpty();
+      answers.add(answer);
+      if (answer.startsWith("UNIMPLEMENTED") || answer.contains("; the caller, ")) {
+        break;
+      }
+    }
+    return answers;
+  }
+
+  private static List<Message> withName(Message empty, String name, int depth) {
+    List<Message> all = new ArrayList<>();
+    for (FieldDescriptor field : empty.getDescriptorForType().getFields()) {
+      List<?> values =
+          field.getType() == FieldDescriptor.Type.STRING
+              ? List.of(name)
+              : field.getType() == FieldDescriptor.Type.MESSAGE && !field.isMapField() && depth > 0
+                  ? withName(empty.toBuilder().newBuilderForField(field).build(), name, depth - 1)
+                  : List.of();
+      values.forEach(
+          value ->
+              all.add(
+                  empty.toBuilder()
+                      .setField(field, field.isRepeated() ? List.of(value) : value)
+                      .build()));
+    }
+    return all;
+  }
+
+  /** Returns the bytes of all answers, or the error. */
+  private static String call(
+      Channel channel, MethodDescriptor<Message, Message> method, Message request) {
+    StringBuilder answer = new StringBuilder();
+    long millis = method.getFullMethodName().contains("Watch") ? 500 : 20_000;
+    try {
+      ClientCalls.blockingServerStreamingCall(
+              channel,
+              method,
+              CallOptions.DEFAULT.withDeadlineAfter(millis, TimeUnit.MILLISECONDS),
+              request)
+          .forEachRemaining(message -> answer.append(message.toByteString().toString(ISO_8859_1)));
+    } catch (StatusRuntimeException e) {
+      answer.append(e.getMessage());
+    }
+    return answer.toString();
+  }
+
+  private static boolean changes(MethodDescriptor<Message, Message> method) {
+    return ((ProtoMethodDescriptorSupplier) method.getSchemaDescriptor())
+        .getMethodDescriptor()
+        .getOptions()
+        .getExtension(ProtoOptions.access)
+        .getChanges();
+  }
+
+  private static Message prototype(MethodDescriptor<Message, Message> method) {
+    return ((MethodDescriptor.PrototypeMarshaller<Message>) method.getRequestMarshaller())
+        .getMessagePrototype();
+  }
+
+  @SuppressWarnings("unchecked") // all methods take and give messages
+  private static List<MethodDescriptor<Message, Message>> methods() throws Exception {
+    List<MethodDescriptor<Message, Message>> methods = new ArrayList<>();
+    for (var type :
+        ClassPath.from(Asset.class.getClassLoader())
+            .getTopLevelClassesRecursive("dev.assetmanagerd")) {
+      if (type.getSimpleName().endsWith("ServiceGrpc")) {
+        ((ServiceDescriptor) type.load().getMethod("getServiceDescriptor").invoke(null))
+            .getMethods()
+            .forEach(method -> methods.add((MethodDescriptor<Message, Message>) method));
+      }
+    }
+    return methods;
+  }
+
+  private static String namesOf(Map<String, String> kinds, String kind) {
+    return String.join(" ", Maps.filterValues(kinds, kind::equals).keySet());
+  }
+
+  private static String words(String text) {
+    return text.strip().replaceAll("\\s+", " ");
+  }
+
+  private int http(int port, String caller, String method, String path) throws Exception {
+    Path files = certificate(caller);
+    Process curl =
+        new ProcessBuilder(
+                "curl",
+                "-s",
+                "-o/dev/null",
+                "-w%{http_code}",
+                "--noproxy",
+                "*",
+                "--cacert",
+                files + "/ca.pem",
+                "--cert",
+                files + "/cert.pem",
+                "--key",
+                files + "/key.pem",
+                switch (method) {
+                  case "HEAD" -> "-I";
+                  case "PUT" -> "-T" + files + "/ca.pem";
+                  default -> "-G";
+                },
+                "https://localhost:" + port + "/assets/" + path)
+            .start();
+    return Integer.parseInt(new String(curl.getInputStream().readAllBytes(), UTF_8));
+  }
+
+  private TestAgent agent(String id) throws Exception {
+    TestAgent agent = new TestAgent(directory, id, node).set("SHUTDOWN_TIMEOUT", "100ms");
+    options("/host/" + id).forEach(agent::set);
+    running.add(agent.start());
+    return agent;
+  }
+
+  private Map<String, String> options(String name) throws Exception {
+    Path files = certificate(name);
+    return Map.of(
+        "TLS_MODE",
+        "file",
+        "TLS_CERT_FILE",
+        files + "/cert.pem",
+        "TLS_KEY_FILE",
+        files + "/key.pem",
+        "TLS_CA_FILE",
+        files + "/ca.pem",
+        "TLS_PEER_NAMES",
+        "spiffe://example/node",
+        "CONFINE_VMS",
+        "true",
+        "ACCESS_POLICY",
+        "/host/*=host+snapshotter+consumer+producer,/orchestrator=consumer+snapshotter,/service/metald=consumer,/scheduler=scheduler,/operator=operator");
+  }
+
+  private Path certificate(String name) throws Exception {
+    Path files = directory.resolve("tls" + name);
+    return Files.exists(files) ? files : issue(name);
+  }
+
+  @CanIgnoreReturnValue
+  private Path issue(String name) throws Exception {
+    Path files = directory.resolve("tls" + name);
+    authority.write(files, bundle(name));
+    return files;
+  }
+
+  private X509Bundle bundle(String name) throws Exception {
+    return authority.issue(
+        certificate ->
+            TestAuthority.NODE
+                .apply(certificate)
+                .addSanUriName(URI.create("spiffe://example" + name)));
+  }
+
+  private ManagedChannel channel(int port, String caller) throws Exception {
+    ManagedChannel channel =
+        ClientTls.of(authority.identity(bundle(caller)))
+            .secure(NettyChannelBuilder.forAddress("localhost", port))
+            .build();
+    running.add(channel::shutdownNow);
+    return channel;
+  }
+
+  @CanIgnoreReturnValue
+  private String run(TestNode at, String caller, String line) throws Exception {
+    return at.run(
+        "%1$s --tls-cert=%2$s/cert.pem --tls-key=%2$s/key.pem --tls-ca=%2$s/ca.pem"
+            .formatted(line, certificate(caller))
+            .split(" ", -1));
+  }
+}

@@ -1,0 +1,137 @@
+package dev.assetmanagerd.server;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.io.StringWriter;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** What "vm delete --erase" leaves of a VM. */
+@Tag("slow")
+class ErasureTest extends VmFixture {
+  private static final int PAGES = 8;
+
+  /** The start of each page. zstd cannot shorten these, so packs have them too. */
+  private final List<byte[]> secrets = new ArrayList<>();
+
+  private int seed;
+
+  /** A node has a cache only for such a store. */
+  @Override
+  Map<String, String> nodeOptions() throws IOException {
+    return Map.of(
+        "STORAGE_BACKEND",
+        "nfs",
+        "NFS_PATH",
+        Files.createDirectories(node.blobs()).toString(),
+        "NFS_REQUIRE_MOUNT",
+        "false");
+  }
+
+  @BeforeEach
+  void forgetSecrets() {
+    secrets.clear();
+  }
+
+  private void run(TestAgent agent, String directory) throws IOException {
+    for (String file : List.of("disk", "state", "saved")) {
+      byte[] bytes = bytes(++seed, PAGES * PAGE);
+      Files.write(vm(agent, directory + "/" + file), bytes);
+      for (int page = 0; page < PAGES; page++) {
+        secrets.add(Arrays.copyOfRange(bytes, page * PAGE, page * PAGE + 24));
+      }
+    }
+  }
+
+  /** The directories of VMs are their orchestrator's. */
+  private List<Path> filesWithSecrets() throws IOException {
+    try (Stream<Path> files = Files.walk(directory)) {
+      return files
+          .filter(file -> Files.isRegularFile(file) && !file.toString().contains("/jails/"))
+          .filter(this::hasSecret)
+          .map(directory::relativize)
+          .toList();
+    } catch (UncheckedIOException fileHasJustGone) {
+      return filesWithSecrets();
+    }
+  }
+
+  private boolean hasSecret(Path file) {
+    try {
+      String content = Files.readString(file, ISO_8859_1);
+      return secrets.stream().anyMatch(secret -> content.contains(new String(secret, ISO_8859_1)));
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  @Test
+  void noFileOfStoreNodeOrAgentsHasItsPages() throws Exception {
+    TestAgent first = agent("first");
+    TestAgent second = agent("second");
+    createVm(first, "gone", ", 'keep': 1");
+    begin(first, "gone", "one");
+    for (String more : List.of(", 'checkpoint': 'kept'", "", "", RELEASE)) {
+      run(first, "one");
+      save(first, "gone", PAUSED + more);
+      node.run("backup", "create", "--to=" + directory.resolve("backup-" + seed));
+    }
+    node.run("asset", "prepare", "vm:gone", "--target=" + directory.resolve("node/jails/clone"));
+    ok(prepareVm(second, "gone", "two", ""));
+    cutOff(second);
+    run(second, "two");
+    String discarded = ok(call(second, "Save", "gone", PAUSED)).get("saveId").getAsString();
+    ok(sets(second.api, "DiscardSnapshot", "{'id': '" + discarded + "'}"));
+    run(second, "two");
+    ok(call(second, "Save", "gone", PAUSED));
+    network.heal();
+    ok(call(second, "Await", "gone", ""));
+    soon(
+        () ->
+            assertThat(hosts()).contains("first", "second").doesNotContain("\"connected\":false"));
+    assertThat(filesWithSecrets().stream().map(file -> file.subpath(0, 2).toString()))
+        .contains("node/blobs", "node/cache", "first/cache", "second/cache");
+
+    assertThat(node.run("vm", "delete", "gone", "--force", "--erase")).contains("gone");
+
+    soon(() -> assertThat(filesWithSecrets()).isEmpty());
+    assertThat(call(first, "Undelete", "gone", "").statusCode()).isNotEqualTo(200);
+  }
+
+  @Test
+  void forksAndAbsentHostsAreNamedAndFollowLater() throws Exception {
+    TestAgent away = agent("away");
+    createVm(away, "parent", "");
+    begin(away, "parent", "one");
+    run(away, "one");
+    save(away, "parent", PAUSED + RELEASE);
+    node.run("vm", "create", "child", "--from=vm:parent");
+    soon(
+        () -> assertThat(node.run("asset", "where", "vm:parent")).containsPattern("away +present"));
+    away.close();
+
+    StringWriter warnings = new StringWriter();
+    node.run(warnings, "vm", "delete", "parent", "--erase");
+
+    assertThat(warnings.toString())
+        .containsPattern("need them: .*child")
+        .containsPattern("absent.*away");
+    TestAgent other = agent("other");
+    ok(prepareVm(other, "child", "two", ""));
+    assertThat(vm(other, "two/memory")).hasSameBinaryContentAs(vm(away, "one/saved"));
+    node.run("vm", "delete", "child", "--force", "--erase");
+    away.start();
+    soon(() -> assertThat(filesWithSecrets()).isEmpty());
+  }
+}

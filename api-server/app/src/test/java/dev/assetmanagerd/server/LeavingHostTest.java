@@ -1,0 +1,89 @@
+package dev.assetmanagerd.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.StringWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** What operators see and do when a host or the store goes. */
+@Tag("slow")
+class LeavingHostTest extends VmFixture {
+  @Test
+  void drainWaitsForTheVmsOfAHost() throws Exception {
+    TestAgent agent = agent("drained");
+    createVm(agent, "last", "");
+    begin(agent, "last", "one");
+    soon(() -> assertThat(hosts()).contains("drained"));
+    assertThatThrownBy(() -> node.run("host", "drain", "drained", "--timeout=3s"))
+        .hasMessageContaining("it owns last");
+
+    pause(agent, "one", "the end");
+    ok(call(agent, "Save", "last", PAUSED + RELEASE));
+
+    assertThat(node.run("host", "drain", "drained")).contains("drained");
+    agent.close();
+    assertThat(begin(agent("next"), "last", "two")).isEqualTo("resume the end");
+  }
+
+  @Test
+  void deadHostIsListedWithItsPendingVms() throws Exception {
+    TestAgent agent = agent("dead");
+    createVm(agent, "stuck", "");
+    begin(agent, "stuck", "one");
+    pause(agent, "one", "only here");
+    cutOff(agent);
+    ok(call(agent, "Save", "stuck", PAUSED));
+    node.run("quota", "set", "--caller=anonymous", "--max-assets=1"); // refuses the upload
+    network.heal();
+    soon(() -> assertThat(get(agent, "stuck").toString()).contains("pending"));
+    soon(() -> assertThat(hosts()).contains("stuck"));
+    agent.close();
+
+    soon(
+        () -> {
+          StringWriter warnings = new StringWriter();
+          node.run(warnings, "host", "list");
+          assertThat(warnings.toString()).containsPattern("dead: .*stuck");
+        });
+    soon(
+        () ->
+            assertThat(node.get(node.metricsPort, "/metrics").body())
+                .contains("assetmanager_vm_pending_age_seconds{host=\"dead\",vm=\"stuck\"}"));
+    node.run("quota", "delete", "--caller=anonymous");
+  }
+
+  @Test
+  void hostsRefillALostStore() throws Exception {
+    TestAgent agent = agent("refill");
+    createVm(agent, "kept", "");
+    begin(agent, "kept", "one");
+    pause(agent, "one", "still cached");
+    save(agent, "kept", PAUSED + RELEASE);
+    soon(
+        () -> assertThat(node.run("asset", "where", "vm:kept")).containsPattern("refill +present"));
+    byte[] lonely = upload("lonely", 1234);
+    try (Stream<Path> files = Files.walk(node.blobs())) {
+      for (Path file :
+          files.filter(one -> one.toFile().isFile() && !Files.isSymbolicLink(one)).toList()) {
+        Files.delete(file);
+      }
+    }
+
+    assertThatThrownBy(() -> node.run("store", "repair", "--dry-run"))
+        .hasMessageContaining("the store lacks bytes");
+    upload("lonely-again", lonely);
+    soon(
+        () -> {
+          var left = node.call("assetmanagerd.recovery.v1.RecoveryService/CheckStore", "{}").body();
+          assertThat(left).doesNotContain("kept", "lonely");
+        });
+
+    agent.close();
+    assertThat(begin(agent("empty"), "kept", "two")).isEqualTo("resume still cached");
+  }
+}

@@ -1,0 +1,314 @@
+package dev.assetmanagerd.clustertests;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.google.common.collect.Iterables;
+import com.google.common.hash.Hashing;
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.clustertests.chaos.agent.AgentProcess;
+import dev.assetmanagerd.s3server.RealServer;
+import dev.assetmanagerd.s3server.S3Server;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
+import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
+import software.amazon.awssdk.regions.Region;
+import software.amazon.awssdk.services.s3.S3AsyncClient;
+
+/** All nodes and hosts are killed and wiped while VMs change. The store alone brings them back. */
+@Tag("slow")
+@Tag("recovery")
+@Timeout(600)
+final class VmRecoveryTest {
+  private static final String ABSENT = "absent";
+  private static final String NEW = "new";
+  private static final int WORKERS = 4;
+
+  @RegisterExtension final Clusters clusters = new Clusters();
+
+  /**
+   * What each VM may be: the digest of its memory and disk. A call without an answer leaves two
+   * possibilities.
+   */
+  private final Map<String, Set<String>> possible = new ConcurrentSkipListMap<>();
+
+  private final AtomicInteger changes = new AtomicInteger();
+  private final List<AgentProcess> agents = new ArrayList<>();
+  private TestCluster cluster;
+
+  @AfterEach
+  void killAgents() {
+    agents.forEach(AgentProcess::close);
+  }
+
+  @Test
+  void bucketIsEnough() throws Exception {
+    S3Server minio = RealServer.MINIO.shared();
+    String bucket = minio.newBucket();
+    cluster =
+        clusters.start(
+            3,
+            options ->
+                options
+                    .with("STORAGE_BACKEND", "s3")
+                    .with("S3_BUCKET", bucket)
+                    .with("S3_ENDPOINT", minio.endpoint().toString())
+                    .with("S3_ACCESS_KEY_ID", S3Server.KEY)
+                    .with("S3_SECRET_ACCESS_KEY", S3Server.SECRET)
+                    .with("REPLACED_WINDOW", "0s"));
+    Path backup = workUntilTheDisaster();
+    String copy = minio.newBucket();
+    try (S3AsyncClient s3 =
+        S3AsyncClient.builder()
+            .endpointOverride(minio.endpoint())
+            .forcePathStyle(true)
+            .region(Region.US_EAST_1)
+            .credentialsProvider(
+                StaticCredentialsProvider.create(
+                    AwsBasicCredentials.create(S3Server.KEY, S3Server.SECRET)))
+            .build()) {
+      List<String> keys = new ArrayList<>();
+      s3.listObjectsV2Paginator(list -> list.bucket(bucket))
+          .contents()
+          .subscribe(object -> keys.add(object.key()))
+          .join();
+      keys.forEach(
+          key ->
+              s3.copyObject(
+                      object ->
+                          object
+                              .sourceBucket(bucket)
+                              .sourceKey(key)
+                              .destinationBucket(copy)
+                              .destinationKey(key))
+                  .join());
+    }
+
+    recover(Optional.of(backup));
+    cluster.nodes().forEach(node -> cluster.set(node, "S3_BUCKET", copy));
+    recover(Optional.empty());
+  }
+
+  @Test
+  void directoryIsEnough() throws Exception {
+    cluster = clusters.start(1, options -> options.with("REPLACED_WINDOW", "0s"));
+    Path backup = workUntilTheDisaster();
+    Path copy = cluster.blobDirectory().resolveSibling("copy");
+    assertThat(
+            new ProcessBuilder("cp", "-a", cluster.blobDirectory().toString(), copy.toString())
+                .start()
+                .waitFor())
+        .isZero();
+
+    recover(Optional.of(backup));
+    cluster.nodes().forEach(node -> cluster.set(node, "LOCAL_STORAGE_PATH", copy.toString()));
+    recover(Optional.empty());
+  }
+
+  /** Returns a backup from the middle of the work. */
+  private Path workUntilTheDisaster() throws Exception {
+    Path image = Files.createDirectories(cluster.blobDirectory().resolveSibling("image"));
+    Files.writeString(image.resolve("vmlinux"), "a kernel");
+    Cli.ok(cluster.nodes(), "set upload --shared vmlinux --empty disk=64KiB --id image " + image);
+    List<String> hosts = List.of(startAgent(), startAgent());
+    ExecutorService threads = Executors.newFixedThreadPool(WORKERS);
+    List<Future<?>> workers =
+        IntStream.range(0, WORKERS)
+            .<Future<?>>mapToObj(number -> threads.submit(() -> new Worker(number, hosts).work()))
+            .toList();
+    Path backup = image.resolveSibling("backup.tar.gz");
+    awaitChanges(40, workers);
+    Cli.ok(cluster.nodes(), "backup create --to " + backup);
+    awaitChanges(changes.get() + 80, workers);
+    killAndWipe();
+    threads.shutdownNow();
+    assertThat(threads.awaitTermination(1, TimeUnit.MINUTES)).isTrue();
+    assertThat(possible.values()).contains(Set.of(ABSENT));
+    return backup;
+  }
+
+  private void awaitChanges(int count, List<Future<?>> workers) throws Exception {
+    await()
+        .atMost(Duration.ofMinutes(3))
+        .until(() -> changes.get() >= count || workers.stream().anyMatch(Future::isDone));
+    for (Future<?> worker : workers) {
+      if (worker.isDone()) {
+        worker.get();
+      }
+    }
+  }
+
+  private void killAndWipe() {
+    cluster.running().forEach(cluster::kill);
+    killAgents();
+    cluster.nodes().forEach(cluster::wipe);
+  }
+
+  private void recover(Optional<Path> backup) throws Exception {
+    Node first = cluster.nodes().get(0);
+    assertThat(cluster.run(first, "node", "check-store").output()).contains("the store belongs to");
+    for (Node node : cluster.nodes()) {
+      backup.ifPresent(
+          file ->
+              assertThat(cluster.run(node, "backup", "restore", file.toString()).exitCode())
+                  .isZero());
+    }
+    cluster.nodes().forEach(cluster::start);
+    cluster.awaitReady();
+    String host = startAgent();
+    await()
+        .atMost(Duration.ofMinutes(1))
+        .untilAsserted(() -> assertThat(Cli.ok(cluster.nodes(), "vm list")).contains("vm recover"));
+    assertThat(
+            Cli.run(host, "vm", "prepare", "w0-0", "--target", newDirectory().toString()).output())
+        .contains("vm recover");
+    assertThat(Cli.run(cluster.nodes(), "gc", "sweep", "--min-age", "1s", "--yes").exitCode())
+        .isNotZero();
+    assertThat(Cli.ok(cluster.nodes(), "vm recover --dry-run")).contains("nothing was changed");
+
+    Cli.ok(cluster.nodes(), "vm recover --release");
+
+    Cli.ok(cluster.nodes(), "gc sweep --min-age 1s --yes");
+    for (var vm : possible.entrySet()) {
+      Path directory = newDirectory();
+      Ran prepared = Cli.run(host, "vm", "prepare", vm.getKey(), "--target", directory.toString());
+      String found =
+          prepared.exitCode() == 0
+              ? contentOf(directory)
+              : prepared.output().contains("not_found") ? ABSENT : prepared.output();
+      assertThat(found).as(vm.getKey()).isIn(vm.getValue());
+    }
+    cluster.assertReplicasEqual();
+    killAndWipe();
+  }
+
+  private String startAgent() throws IOException {
+    AgentProcess agent =
+        AgentProcess.unsupervised(
+            cluster, cluster.blobDirectory().resolveSibling("host-" + agents.size()));
+    agents.add(agent);
+    String address = agent.uri().getAuthority();
+    await().atMost(Duration.ofMinutes(2)).untilAsserted(() -> Cli.ok(address, "asset list"));
+    return address;
+  }
+
+  private Path newDirectory() {
+    return cluster.jailerDirectory().resolve(UUID.randomUUID().toString());
+  }
+
+  private static String contentOf(Path directory) throws IOException {
+    return contentOf(directory, "memory");
+  }
+
+  private static String contentOf(Path directory, String memory) throws IOException {
+    return Files.notExists(directory.resolve(memory))
+        ? NEW
+        : Hashing.sha256()
+            .newHasher()
+            .putBytes(Files.readAllBytes(directory.resolve(memory)))
+            .putBytes(Files.readAllBytes(directory.resolve("disk")))
+            .hash()
+            .toString();
+  }
+
+  /** Changes its own VMs, until a call fails. */
+  private final class Worker {
+    private final int number;
+    private final List<String> hosts;
+    private final Random random;
+    private final List<String> live = new ArrayList<>();
+    private final Map<String, String> checkpoints = new HashMap<>();
+    private int created;
+
+    Worker(int number, List<String> hosts) {
+      this.number = number;
+      this.hosts = hosts;
+      this.random = new Random(number);
+    }
+
+    @CanIgnoreReturnValue
+    int work() throws IOException {
+      while (true) {
+        String host = hosts.get(random.nextInt(hosts.size()));
+        String vm = live.isEmpty() ? "" : live.get(random.nextInt(live.size()));
+        int choice = live.isEmpty() ? 0 : random.nextInt(10);
+        if (choice < 3) {
+          String name = "w" + number + "-" + created++;
+          String from = choice == 0 ? NEW : now(vm);
+          possible.put(name, Set.of(ABSENT));
+          change(
+              host,
+              name,
+              from,
+              "vm create " + name + " --from " + (from.equals(NEW) ? "image" : "vm:" + vm));
+          live.add(name);
+        } else if (choice == 3) {
+          change(host, vm, ABSENT, "vm delete " + vm);
+          live.remove(vm);
+        } else if (choice < 6 && checkpoints.containsKey(vm)) {
+          change(host, vm, checkpoints.get(vm), "vm restore " + vm + " first");
+        } else {
+          save(host, vm);
+        }
+      }
+    }
+
+    private void save(String host, String vm) throws IOException {
+      Path directory = newDirectory();
+      Cli.ok(host, "vm prepare " + vm + " --timeout 20s --target " + directory);
+      assertThat(contentOf(directory)).isEqualTo(now(vm));
+      for (String file : List.of("saved", "disk")) {
+        byte[] bytes = new byte[64 << 10];
+        random.nextBytes(bytes);
+        Files.write(directory.resolve(file), bytes);
+      }
+      String content = contentOf(directory, "saved");
+      change(
+          host,
+          vm,
+          content,
+          "vm save "
+              + vm
+              + " memory=saved --release"
+              + (checkpoints.putIfAbsent(vm, content) == null ? " --checkpoint first" : ""));
+      await()
+          .atMost(Duration.ofSeconds(20))
+          .pollDelay(Duration.ZERO)
+          .until(() -> Cli.ok(host, "vm get -o json --timeout 10s " + vm).contains("\"free\""));
+    }
+
+    private String now(String vm) {
+      return Iterables.getOnlyElement(possible.get(vm));
+    }
+
+    private void change(String host, String vm, String next, String line) {
+      possible.put(vm, Set.copyOf(List.of(now(vm), next)));
+      Cli.ok(host, line + " --timeout 20s");
+      possible.put(vm, Set.of(next));
+      changes.incrementAndGet();
+    }
+  }
+}
