@@ -29,7 +29,7 @@ stage_lint() {
   deploy/ansible/check
   shellcheck -x .ci/* proto/generate-* cluster-tests/clients/run-examples.sh cluster-tests/pull/{fetch-debian,fetch-postgres,make-programs,postgres-life} \
     api-server/host/src/main/resources/dev/assetmanagerd/rootfs/init.sh deploy/package/src/root/usr/lib/assetmanagerd/before-stop \
-    docs/examples/{upload-debian-kernel,qemu-vm,firecracker-tour}
+    docs/examples/{upload-debian-kernel,qemu-vm,firecracker-tour,start-agents} deploy/container/check
   flake8 --max-line-length 120 docs/examples deploy/ansible/roles
   gofmt -d cluster-tests/pull/probe docs/examples/go | diff /dev/null -
   CGO_ENABLED=0 go vet cluster-tests/pull/probe/main.go
@@ -130,6 +130,14 @@ stage_scale() { tests_of raft-statemachine -Dgroups=scale -Dscale=true; }
 stage_nfs() {
   build
   cluster-tests/nfs/run
+}
+
+stage_containers() {
+  apt_install podman buildah runc podman-compose netavark aardvark-dns iptables
+  use_s3 minio
+  use_guests
+  build
+  BASE_TAR=$tools/container-base.tar deploy/container/check
 }
 
 stage_ansible() {

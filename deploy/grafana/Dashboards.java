@@ -254,7 +254,36 @@ final class Dashboards {
                 "s",
                 "Ahead of the leader's, up to 2 s too much. Leases do not depend on it.",
                 of("assetmanager_clock_skew_seconds{@}", "{{instance}}"))),
-        agents());
+        agents(),
+        pauses());
+  }
+
+  private static Row pauses() {
+    return new Row(
+        "Paused VMs",
+        graph(
+            "Pending snapshots",
+            "none",
+            "Only their hosts have them. The nodes also count those of dead hosts.",
+            overAgents("sum", "assetmanager_agent_snapshots_pending%s", "at agents"),
+            of("max by (host) (assetmanager_vms_pending{@})", "VMs on {{host}}")),
+        graph(
+            "Oldest pending snapshot",
+            "s",
+            "A host that is lost takes it along.",
+            overAgents("max", "assetmanager_agent_snapshots_pending_age_seconds%s", "at agents"),
+            of("max by (host, vm) (assetmanager_vm_pending_age_seconds{@})", "{{vm}} on {{host}}")),
+        graph(
+            "Refused snapshots",
+            "reqps",
+            "They stay pending.",
+            overAgents("sum", "rate(assetmanager_agent_snapshots_failed_total%s[R])", "")),
+        graph(
+            "Work for the leader",
+            "none",
+            "Each should return to 0.",
+            of("max(assetmanager_vms_unnoted{@})", "VMs to note in the store"),
+            of("max(assetmanager_snapshots_expired{@})", "snapshots to delete")));
   }
 
   /** Sums and extremes, because a line for each of hundreds of hosts shows nothing. */

@@ -117,6 +117,20 @@
                   </includes>
                 </resource>
                 <resource>
+                  <!-- Ansible finds it there by itself. -->
+                  <directory>../ansible</directory>
+                  <targetPath>${root}/usr/share/ansible/collections/ansible_collections/assetmanagerd/cluster</targetPath>
+                  <excludes>
+                    <exclude>tests/**</exclude>
+                    <exclude>check</exclude>
+                    <exclude>.ansible/**</exclude>
+                  </excludes>
+                </resource>
+                <resource>
+                  <directory>../../proto/src/main/proto</directory>
+                  <targetPath>${root}/usr/share/assetmanagerd/proto</targetPath>
+                </resource>
+                <resource>
                   <directory>../../docs</directory>
                   <targetPath>${root}/usr/share/doc/assetmanagerd</targetPath>
                 </resource>

@@ -522,6 +522,27 @@ groups:
           description: It has waited for its upload for over 10 minutes, and would be lost with the host's disk.
           runbook_url: docs/runbooks/AgentSnapshotPending.md
 
+      # From the nodes, so it outlives the host.
+      - alert: VmOnlyOnItsHost
+        expr: max by (cluster, host, vm) (assetmanager_vm_pending_age_seconds) > 900
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: Only {{ $labels.host }} has the last save of the VM {{ $labels.vm }}
+          description: That is its oldest pending save. It has waited for over 15 minutes, and no other host can resume the VM.
+          runbook_url: docs/runbooks/VmOnlyOnItsHost.md
+
+      - alert: StoreNotOwned
+        expr: max by (cluster) (assetmanager_store_owned) == 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: The cluster does not own its store
+          description: It resumes no VM and deletes no blob, because the store may have newer VMs than its registry.
+          runbook_url: docs/runbooks/StoreNotOwned.md
+
       - alert: AgentStateFileFailing
         expr: assetmanager_agent_state_file_failed == 1
         for: 5m

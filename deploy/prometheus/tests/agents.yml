@@ -172,6 +172,44 @@ tests:
               description: It has waited for its upload for over 10 minutes, and would be lost with the host's disk.
               runbook_url: docs/runbooks/AgentSnapshotPending.md
 
+  - name: VmOnlyOnItsHost  # no agent is scraped
+    interval: 1m
+    input_series:
+      - series: 'assetmanager_vm_pending_age_seconds{cluster="a", instance="n1", host="h1", vm="web"}'
+        values: '0+60x25'
+      - series: 'assetmanager_vm_pending_age_seconds{cluster="a", instance="n2", host="h1", vm="web"}'
+        values: '0+60x25'
+    alert_rule_test:
+      - eval_time: 14m
+        alertname: VmOnlyOnItsHost
+        exp_alerts: []
+      - eval_time: 19m
+        alertname: VmOnlyOnItsHost
+        exp_alerts:
+          - exp_labels: {cluster: a, host: h1, vm: web, severity: critical}
+            exp_annotations:
+              summary: Only h1 has the last save of the VM web
+              description: That is its oldest pending save. It has waited for over 15 minutes, and no other host can resume the VM.
+              runbook_url: docs/runbooks/VmOnlyOnItsHost.md
+
+  - name: StoreNotOwned
+    interval: 1m
+    input_series:
+      - series: 'assetmanager_store_owned{cluster="a", instance="n1"}'
+        values: '0x10 1x10'
+    alert_rule_test:
+      - eval_time: 7m
+        alertname: StoreNotOwned
+        exp_alerts:
+          - exp_labels: {cluster: a, severity: critical}
+            exp_annotations:
+              summary: The cluster does not own its store
+              description: It resumes no VM and deletes no blob, because the store may have newer VMs than its registry.
+              runbook_url: docs/runbooks/StoreNotOwned.md
+      - eval_time: 13m
+        alertname: StoreNotOwned
+        exp_alerts: []
+
   - name: AgentStateFileFailing  # h2 replaces a damaged file
     interval: 1m
     input_series:

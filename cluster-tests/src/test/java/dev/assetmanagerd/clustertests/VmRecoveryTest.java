@@ -132,7 +132,8 @@ final class VmRecoveryTest {
   private Path workUntilTheDisaster() throws Exception {
     Path image = Files.createDirectories(cluster.blobDirectory().resolveSibling("image"));
     Files.writeString(image.resolve("vmlinux"), "a kernel");
-    Cli.ok(cluster.nodes(), "set upload --shared vmlinux --empty disk=64KiB --id image " + image);
+    Files.writeString(image.resolve("disk"), "a disk");
+    Cli.ok(cluster.nodes(), "set upload --shared vmlinux --id image " + image);
     List<String> hosts = List.of(startAgent(), startAgent());
     ExecutorService threads = Executors.newFixedThreadPool(WORKERS);
     List<Future<?>> workers =
@@ -141,7 +142,14 @@ final class VmRecoveryTest {
             .toList();
     Path backup = image.resolveSibling("backup.tar.gz");
     awaitChanges(40, workers);
-    Cli.ok(cluster.nodes(), "backup create --to " + backup);
+    Ran made =
+        cluster.run(
+            cluster.leader(),
+            "backup",
+            "create",
+            "--to=" + backup,
+            "--endpoint=" + Cli.endpoints(cluster.nodes()));
+    assertThat(made.exitCode()).as(made.output()).isZero();
     awaitChanges(changes.get() + 80, workers);
     killAndWipe();
     threads.shutdownNow();
@@ -185,13 +193,13 @@ final class VmRecoveryTest {
     assertThat(
             Cli.run(host, "vm", "prepare", "w0-0", "--target", newDirectory().toString()).output())
         .contains("vm recover");
-    assertThat(Cli.run(cluster.nodes(), "gc", "sweep", "--min-age", "1s", "--yes").exitCode())
-        .isNotZero();
+    assertThat(Cli.run(cluster.nodes(), "gc", "sweep", "--min-age", "1s").output())
+        .contains("vm recover");
     assertThat(Cli.ok(cluster.nodes(), "vm recover --dry-run")).contains("nothing was changed");
 
     Cli.ok(cluster.nodes(), "vm recover --release");
 
-    Cli.ok(cluster.nodes(), "gc sweep --min-age 1s --yes");
+    Cli.ok(cluster.nodes(), "gc sweep --min-age 1s");
     for (var vm : possible.entrySet()) {
       Path directory = newDirectory();
       Ran prepared = Cli.run(host, "vm", "prepare", vm.getKey(), "--target", directory.toString());

@@ -40,7 +40,9 @@ final class TokenCommand implements Runnable {
             + " stored, and cannot be printed again."
       })
   int create(
-      @Parameters(paramLabel = "NAME", description = "Its owner, for errors and the audit trail.")
+      @Parameters(
+              paramLabel = "NAME",
+              description = "The owner of the token, for errors and the audit trail.")
           String name,
       @Option(
               names = "--role",

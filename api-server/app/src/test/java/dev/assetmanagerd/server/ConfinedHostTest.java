@@ -75,7 +75,8 @@ class ConfinedHostTest {
       GetErasure GetLabels GetOverview GetSet GetSignatures GetVm HealBlob InspectAsset ListLeases
       LocateAsset OpenUpload PrefetchAsset PrepareAssets PrepareVm PublishSnapshot PullAsset
       ReadBlob ReconcileSession RegisterAsset ReleaseVm Report ResolveAssets RestoreVm SaveVm
-      SignDownload SignSnapshot StartPull SuspectBlob UndeleteVm UpdateVm UploadAsset UploadSet
+      SignDownload SignSnapshot StartPull StartPullWithLogin
+      SuspectBlob UndeleteVm UpdateVm UploadAsset UploadSet
       UploadSnapshot WatchAssets WriteUpload
       """;
 

@@ -114,6 +114,33 @@ class RegistryPullTest extends PullFixture {
   }
 
   @Test
+  void ownLoginServesOnlyItsPullAndIsNeverStored() throws Exception {
+    web.index("private", "amd64");
+    protect(web, "private", BASIC::equals);
+    String mine =
+        pull("private")
+            + " --idempotency-key k --username me --password-file "
+            + Files.writeString(directory.resolve("password"), "s3cret\r\n");
+
+    run(0, mine);
+
+    run(6, pull("private"));
+    run(0, "backup create --to " + directory.resolve("node/backup.tar.gz"));
+    assertThat(
+            shell(
+                    "find node -type f -exec gzip -cdf {} + 2>/dev/null | grep -ac -e s3cret -e "
+                        + BASIC.substring("Basic ".length())
+                        + " || true")
+                .strip())
+        .isEqualTo("0");
+    logIn("{'auths': {'HOST': {'auth': 'bWU6czNjcmV0'}}}");
+    Files.writeString(directory.resolve("password"), "wrong");
+    assertThat(run(6, mine.replace("--idempotency-key k", "")))
+        .as("the cluster's login does not step in")
+        .contains("your login");
+  }
+
+  @Test
   void identityTokenIsExchangedAndNeverShown() throws Exception {
     web.index("azure", "amd64");
     protect(

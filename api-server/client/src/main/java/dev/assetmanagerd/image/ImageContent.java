@@ -262,6 +262,16 @@ public record ImageContent(Format format, String architecture, long claimedBytes
     };
   }
 
+  /** Whether it is a disk in a format that Firecracker does not read. */
+  public boolean isVirtualDisk() {
+    return format.kind == Kind.VIRTUAL_DISK;
+  }
+
+  /** Whether "asset import" may make something of it that boots. */
+  public boolean needsImport() {
+    return isVirtualDisk() || format == Format.TAR || format == Format.ZIP;
+  }
+
   /** Whether the file is what servers send instead of an image. */
   public boolean isFailedDownload() {
     return format == Format.HTML || format == Format.EMPTY;
@@ -270,13 +280,13 @@ public record ImageContent(Format format, String architecture, long claimedBytes
   private String remedy() {
     return switch (format) {
       case GZIP, XZ, ZSTD, BZIP2 -> "upload it with --decompress, or pull it";
-      case LZ4, LZMA, LZO, ZIP -> "unpack it first";
+      case LZ4, LZMA, LZO -> "unpack it first";
       case LZ4_FRAME -> "unpack it first, or compress an initrd with: lz4 -l";
       case CPIO_OLD -> "make an initrd with: cpio -H newc";
       case ELF_UNBOOTABLE, ZBOOT -> "use the uncompressed Image of the same kernel";
-      case QCOW2, QED, VMDK, VHD, VHDX, VDI, PARALLELS ->
-          "convert it with: qemu-img convert -O raw";
-      case TAR -> "pull a container image with oci://, or make a file system with: mke2fs -d";
+      case QCOW2, QED, VMDK, VHD, VHDX, VDI, PARALLELS -> "convert it with \"asset import\"";
+      case TAR, ZIP ->
+          "\"asset import\" takes an archive of a container image or a disk; for other files, use: mke2fs -d";
       case HTML, TEXT, EMPTY -> "check whether its download has failed";
       case UNKNOWN, ELF_PROGRAM -> "check that it is the right file";
       default -> "check its type";

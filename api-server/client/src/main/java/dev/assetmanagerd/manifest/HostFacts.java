@@ -46,6 +46,11 @@ public record HostFacts(Map<String, String> values) {
     return MACHINE.get();
   }
 
+  /** The first two numbers of this host's Linux. */
+  public static String kernel() {
+    return System.getProperty("os.version").replaceFirst("^(\\d+\\.\\d+).*", "$1");
+  }
+
   private static Map<String, String> readMachine() {
     String arch = System.getProperty("os.arch");
     try (Stream<String> lines = Files.lines(Path.of("/proc/cpuinfo"))) {

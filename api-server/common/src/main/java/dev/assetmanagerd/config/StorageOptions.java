@@ -52,8 +52,7 @@ public final class StorageOptions {
   public static final Option<Path> DATABASE_PATH =
       ALL.add("DATABASE_PATH", OptionTypes.PATH, "/opt/assetmanagerd/assets.db")
           .help(
-              "Database of the former single-node daemon. Only its directory is used, for the"
-                  + " default of DATA_DIR.");
+              "Database of the former single-node daemon. If the file exists, the node says that it should be imported. Its directory also gives the default of DATA_DIR.");
 
   public static final Option<Path> CACHE_DIR =
       ALL.add("CACHE_DIR", OptionTypes.PATH, "/opt/assetmanagerd/cache")

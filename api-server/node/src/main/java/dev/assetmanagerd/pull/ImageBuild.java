@@ -111,7 +111,7 @@ final class ImageBuild {
   }
 
   /** Fetches the layers, and stores the result. */
-  Asset run(RegistryClient registry, UploadAssetMetadata metadata, Meter meter) throws IOException {
+  Asset run(ImageSource registry, UploadAssetMetadata metadata, Meter meter) throws IOException {
     Optional<String> missing = Ext4Writer.problem();
     if (missing.isPresent()) {
       throw ApiErrors.failedPrecondition(missing.get());
@@ -186,8 +186,7 @@ final class ImageBuild {
   }
 
   private static void addLayers(
-      RegistryClient registry, List<Descriptor> blobs, Layers layers, Meter meter)
-      throws IOException {
+      ImageSource registry, List<Descriptor> blobs, Layers layers, Meter meter) throws IOException {
     meter.expect(blobs.stream().mapToLong(Descriptor::size).sum(), 70);
     for (int i = 0; i < blobs.size(); i++) {
       String part = "layer %d of %d".formatted(i + 1, blobs.size());

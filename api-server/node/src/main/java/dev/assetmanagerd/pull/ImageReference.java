@@ -39,7 +39,7 @@ record ImageReference(String registry, String repository, String version) {
       throw ApiErrors.invalid(
           field,
           text.replaceFirst("(?<=//|^)[^/]*@(?=.*/)", ""),
-          "must be REGISTRY/NAME:TAG or REGISTRY/NAME@sha256:DIGEST, with the name in lower case. A URL begins with https://; for a local file, use \"asset upload\"");
+          "must be REGISTRY/NAME:TAG or REGISTRY/NAME@sha256:DIGEST, with the name in lower case. A URL begins with https://; for a local file, use \"asset upload\" or \"asset import\"");
     }
     String registry =
         parts.group("registry") == null ? DOCKER_HUB : canonical(parts.group("registry"));

@@ -28,6 +28,7 @@ import dev.assetmanagerd.image.v1.InspectAssetRequest;
 import dev.assetmanagerd.image.v1.InspectAssetResponse;
 import dev.assetmanagerd.image.v1.PullAssetRequest;
 import dev.assetmanagerd.image.v1.PullAssetResponse;
+import dev.assetmanagerd.image.v1.PullWithLoginRequest;
 import dev.assetmanagerd.log.v1.Build;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.Feature;
@@ -45,13 +46,15 @@ public record ImageService(
     AssetContents contents,
     Fleet fleet)
     implements ImageServiceGrpc.AsyncService {
+  private static final int MAX_PASSWORD_CHARS = 16 << 10;
+
   @Override
   public void pullAsset(PullAssetRequest request, StreamObserver<PullAssetResponse> response) {
     Answers.answerBlocking(
         response,
         () ->
             PullAssetResponse.newBuilder()
-                .setPull(BuildListing.shown(request(checked(request))))
+                .setPull(BuildListing.shown(request(checked(request), Optional.empty())))
                 .build());
   }
 
@@ -60,15 +63,63 @@ public record ImageService(
     pullAsset(request, response);
   }
 
-  private Build request(PullAssetRequest request) {
+  @Override
+  public void startPullWithLogin(
+      PullWithLoginRequest request, StreamObserver<PullAssetResponse> response) {
+    Answers.answerBlocking(
+        response,
+        () -> {
+          // The log gets a digest of what is asked for, from which a password could be guessed.
+          CallScope.current().asksFor(request.getPull());
+          PullAssetRequest pull = checked(request.getPull());
+          if (!ImageReference.isImage(pull.getSource())) {
+            throw ApiErrors.invalid(
+                "pull.source", "must be an image, because the login is for a registry");
+          }
+          allowed(
+              "source", "https://" + ImageReference.parse("source", pull.getSource()).host() + "/");
+          if (Fields.requiredText("username", request.getUsername(), Fields.MAX_NAME_CHARS)
+                  .contains(":")
+              || request.getPassword().isEmpty()
+              || request.getPassword().length() > MAX_PASSWORD_CHARS) {
+            throw ApiErrors.invalid(
+                "login",
+                "needs a username without a colon, and a password of 1 to "
+                    + MAX_PASSWORD_CHARS
+                    + " characters");
+          }
+          Login login =
+              new Login(
+                  Login.basic(request.getUsername(), request.getPassword()),
+                  "",
+                  "",
+                  "check the name, and your login");
+          return PullAssetResponse.newBuilder()
+              .setPull(
+                  BuildListing.shown(
+                      request(pull.toBuilder().setOwnLogin(true).build(), Optional.of(login))))
+              .build();
+        });
+  }
+
+  private Build request(PullAssetRequest request, Optional<Login> login) {
     // Who asks does not matter, so a colleague's repeated command finds the same asset.
     PullAssetRequest.Builder same = request.toBuilder();
     same.getMetadataBuilder().clearCreatedBy();
-    String key = Hashing.sha256().hashBytes(Canonical.bytes(same.build())).toString();
+    if (login.isPresent()) {
+      same.getMetadataBuilder().setCreatedBy(Caller.current().name());
+    }
     CallScope scope = CallScope.current();
-    if (registry.replayed(scope, registry.deadline()).isEmpty()) {
+    boolean repeated = registry.replayed(scope, registry.deadline()).isPresent();
+    if (!repeated) {
+      ImageArchive.idIn(request.getSource())
+          .ifPresent(id -> same.setSource(ImageArchive.SCHEME + archive(id).getChecksum()));
+    }
+    String key = Hashing.sha256().hashBytes(Canonical.bytes(same.build())).toString();
+    if (!repeated) {
       var unused =
           registry.readLinearizableAndWait(registry.deadline(), view -> check(view, request, key));
+      login.ifPresent(own -> pulls.keepLogin(key, own));
     }
 
     return registry
@@ -78,12 +129,30 @@ public record ImageService(
         .getBuild();
   }
 
+  private Asset archive(String id) {
+    Asset archive =
+        registry.readLinearizableAndWait(
+            registry.deadline(), view -> AssetReads.found(view, "source", id));
+    if (!id.startsWith(ImageArchive.ID_PREFIX)
+        || archive.getType() != AssetType.ASSET_TYPE_DISK_IMAGE) {
+      throw ApiErrors.invalid(
+          "source", id, "must be a disk image whose id begins with " + ImageArchive.ID_PREFIX);
+    }
+    return archive;
+  }
+
   /** Refuses now what would fail after the download. */
   private static boolean check(RegistryView view, PullAssetRequest request, String key) {
     if ((request.getInit() || request.hasWarm()) && !view.has(Feature.PULL_OPTIONS)) {
       throw ApiErrors.failedPrecondition(
           "%s: needs format level %d; when all nodes are upgraded, run `cluster upgrade`"
               .formatted(request.getInit() ? "init" : "warm", Feature.PULL_OPTIONS.level()));
+    }
+    if ((request.getOwnLogin() || ImageArchive.idIn(request.getSource()).isPresent())
+        && !view.has(Feature.VMS)) {
+      throw ApiErrors.failedPrecondition(
+          "archives and logins need format level %d; when all nodes are upgraded, run `cluster upgrade`"
+              .formatted(Feature.VMS.level()));
     }
     if (!request.getBusybox().isEmpty()) {
       var unused = AssetReads.found(view, "busybox", request.getBusybox());
@@ -119,8 +188,17 @@ public record ImageService(
     }
     PullAssetRequest request = given.toBuilder().setChecksum(checksum).build();
     checkMetadata(request.getMetadata());
-    if (ImageReference.isImage(source)) {
-      checkImage(request, ImageReference.parse("source", source));
+    if (request.getOwnLogin()) {
+      throw ApiErrors.invalid("own_login", "must be left out; call StartPullWithLogin");
+    }
+    if (ImageArchive.idIn(source).isPresent()) {
+      Fields.id("source", ImageArchive.idIn(source).get());
+      checkImage(request);
+    } else if (ImageReference.isImage(source)) {
+      ImageReference image = ImageReference.parse("source", source);
+      checkImage(request);
+      String mirror = pulls.settings().mirrors().get(image.registry());
+      allowed("source", "https://" + (mirror == null ? image : image.at(mirror)).host() + "/");
       // An older leader knows only this scheme.
       request =
           request.toBuilder()
@@ -167,12 +245,10 @@ public record ImageService(
             assets);
   }
 
-  private void checkImage(PullAssetRequest request, ImageReference image) {
+  private void checkImage(PullAssetRequest request) {
     if (!request.getChecksum().isEmpty() || !request.getChecksumsUrl().isEmpty()) {
       throw ApiErrors.invalid("checksum", "is for URLs; name the image as NAME@sha256:DIGEST");
     }
-    String mirror = pulls.settings().mirrors().get(image.registry());
-    allowed("source", "https://" + (mirror == null ? image : image.at(mirror)).host() + "/");
     if (!request.getPlatform().isEmpty()) {
       var unused = Platform.parse("platform", request.getPlatform());
     }

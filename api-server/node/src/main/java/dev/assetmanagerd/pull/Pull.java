@@ -10,6 +10,7 @@ import dev.assetmanagerd.image.ImageContent;
 import dev.assetmanagerd.image.v1.PullAssetRequest;
 import dev.assetmanagerd.packing.Decompression;
 import dev.assetmanagerd.pull.Manifest.Descriptor;
+import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.http.WebClient;
 import dev.assetmanagerd.storage.http.WebResponse;
 import io.grpc.StatusRuntimeException;
@@ -29,16 +30,34 @@ record Pull(
     WebClient web,
     PullTarget target,
     PullAssetRequest request,
+    Optional<Login> login,
     Meter meter) {
   private static final int MAX_LIST_BYTES = 4 << 20;
 
   /** Returns the result, which is an earlier asset if nothing has changed. */
   Asset run() throws IOException {
+    Optional<String> archive = ImageArchive.idIn(request.getSource());
+    if (archive.isPresent()) {
+      return fromArchive(archive.get());
+    }
     if (!ImageReference.isImage(request.getSource())) {
       return fromUrl();
     }
     ImageReference image = ImageReference.parse("source", request.getSource());
-    return RegistryClient.use(web, settings, image, registry -> fromRegistry(image, registry));
+    // A mirror must not get the caller's login.
+    return login.isPresent()
+        ? fromImage(image, new RegistryClient(web, settings, image, login))
+        : RegistryClient.use(web, settings, image, registry -> fromImage(image, registry));
+  }
+
+  private Asset fromArchive(String id) throws IOException {
+    meter.begin("reading the archive");
+    try (LocalBlob file = target.hold(target.find("source", id))) {
+      ImageArchive archive = new ImageArchive(file.path());
+      PullAssetRequest named = request.toBuilder().setSource(archive.name().toString()).build();
+      return new Pull(settings, web, target, named, login, meter)
+          .fromImage(archive.name(), archive);
+    }
   }
 
   /** Whether the pull would build another image than an earlier one did. Fetches no layer. */
@@ -49,7 +68,7 @@ record Pull(
     return !new ImageBuild(settings, target, request, digest).repeats(metadata);
   }
 
-  private String resolve(RegistryClient registry) throws IOException {
+  private String resolve(ImageSource registry) throws IOException {
     return registry.resolve(Platform.parse("platform", request.getPlatform()));
   }
 
@@ -112,7 +131,10 @@ record Pull(
                   ApiErrors.invalid(
                       "source", "the file is " + content.description() + "; check its address"))
               : ApiErrors.invalid(
-                  "metadata.type", "must be given, because the file is " + content.description());
+                  content.needsImport() ? "source" : "metadata.type",
+                  content.needsImport()
+                      ? "is " + content.description() + "; use \"asset import\""
+                      : "must be given, because the file is " + content.description());
         }
       }
       if (metadata.getName().isEmpty()) {
@@ -128,7 +150,7 @@ record Pull(
     }
   }
 
-  private Asset fromRegistry(ImageReference image, RegistryClient registry) throws IOException {
+  private Asset fromImage(ImageReference image, ImageSource registry) throws IOException {
     meter.begin("reading the manifest");
     String digest = resolve(registry);
     Optional<Asset> known = fromEarlier(image, digest);
@@ -168,7 +190,7 @@ record Pull(
    * For registries that take nothing else, tools give a file an image's configuration, but an empty
    * one.
    */
-  private boolean isPlainFile(Manifest manifest, RegistryClient registry) throws IOException {
+  private boolean isPlainFile(Manifest manifest, ImageSource registry) throws IOException {
     Descriptor first = manifest.checkedLayers().get(0);
     return (!first.mediaType().contains(".tar")
             || !first.annotation("org.opencontainers.image.title").isEmpty())

@@ -50,8 +50,12 @@ record PullTarget(
     return registry.readLocal(view -> AssetReads.found(view, field, reference));
   }
 
+  LocalBlob hold(Asset asset) throws IOException {
+    return files.hold(asset, fetchTimeout);
+  }
+
   InputStream open(Asset asset) throws IOException {
-    try (LocalBlob file = files.hold(asset, fetchTimeout)) {
+    try (LocalBlob file = hold(asset)) {
       return Files.newInputStream(file.path());
     }
   }

@@ -1,21 +1,25 @@
 package dev.assetmanagerd.pull;
 
 import com.google.common.base.Ascii;
+import com.google.common.cache.CacheBuilder;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.build.LocalBuilds;
+import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.image.v1.PullAssetRequest;
 import dev.assetmanagerd.log.v1.Build;
 import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.MarkDeleting;
 import dev.assetmanagerd.log.v1.PullOrder;
 import dev.assetmanagerd.log.v1.RequestBuild;
 import dev.assetmanagerd.storage.http.WebClient;
 import dev.assetmanagerd.transfer.TransferModule;
+import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
@@ -36,6 +40,15 @@ public final class Pulls implements LocalBuilds.Maker, AutoCloseable {
   private final TransferModule transfers;
   private final AssetFiles files;
   private final Duration fetchTimeout;
+
+  /** By the key of their pull, until it begins. A queue of pulls can take hours. */
+  private final Map<String, Login> logins =
+      CacheBuilder.newBuilder()
+          .expireAfterWrite(Duration.ofDays(1))
+          .maximumSize(10_000)
+          .<String, Login>build()
+          .asMap();
+
   private @Nullable WebClient web;
 
   /** Deletes what the builds of an earlier process have left. */
@@ -57,6 +70,10 @@ public final class Pulls implements LocalBuilds.Maker, AutoCloseable {
     } catch (IOException e) {
       log.warn("cannot delete the files of earlier builds: {}", e.toString());
     }
+  }
+
+  void keepLogin(String key, Login login) {
+    logins.put(key, login);
   }
 
   PullSettings settings() {
@@ -90,16 +107,42 @@ public final class Pulls implements LocalBuilds.Maker, AutoCloseable {
               order.map(PullOrder::getOrigin).orElse(null),
               build.getSuggestedAssetId(),
               term);
-      return new Pull(settings, web(), target, request.build(), new Meter(progress)).run().getId();
+      Optional<Login> login = Optional.ofNullable(logins.remove(build.getKey()));
+      if (request.getOwnLogin() && login.isEmpty()) {
+        throw ApiErrors.unavailable(
+            "the leader has changed, and the new one lacks the login; repeat the pull");
+      }
+      return new Pull(settings, web(), target, request.build(), login, new Meter(progress))
+          .run()
+          .getId();
     } catch (IOException e) {
       throw PullErrors.of(e);
+    } finally {
+      ImageArchive.idIn(build.getImage()).ifPresent(id -> deleteArchive(id, term));
+    }
+  }
+
+  /** A later leader needs the archive, so this has no effect after the term. */
+  private void deleteArchive(String id, long term) {
+    try {
+      var unused =
+          registry.proposeInTerm(
+              term,
+              Command.newBuilder()
+                  .setMarkDeleting(
+                      MarkDeleting.newBuilder()
+                          .addAssetIds(id)
+                          .setReason(MarkDeleting.Reason.REASON_REQUESTED)));
+    } catch (StatusRuntimeException e) {
+      log.info("the archive {} stays for now: {}", id, e.getMessage());
     }
   }
 
   /** Asks the registry whether a request would now build another image than an earlier one. */
   boolean isOutdated(PullAssetRequest request, ByteString metadata, long term) throws IOException {
     var target = new PullTarget(registry, transfers, files, fetchTimeout, request, null, "", term);
-    return new Pull(settings, web(), target, request, new Meter((percent, step) -> {}))
+    return new Pull(
+            settings, web(), target, request, Optional.empty(), new Meter((percent, step) -> {}))
         .differsFrom(metadata);
   }
 

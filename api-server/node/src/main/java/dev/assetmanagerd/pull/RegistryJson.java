@@ -17,7 +17,7 @@ final class RegistryJson {
     byte[] bytes = in.readNBytes(MAX_BYTES + 1);
     if (bytes.length > MAX_BYTES) {
       throw PullErrors.unusableSource(
-          "the registry has sent more than %d MiB of JSON".formatted(MAX_BYTES >> 20));
+          "the registry or the archive has more than %d MiB of JSON".formatted(MAX_BYTES >> 20));
     }
     return bytes;
   }
@@ -26,7 +26,8 @@ final class RegistryJson {
     try {
       return Objects.requireNonNull(new Gson().fromJson(new String(json, UTF_8), type));
     } catch (RuntimeException e) { // Gson wraps what a constructor throws in a plain one
-      throw PullErrors.unusableSource("the registry has sent an invalid " + type.getSimpleName());
+      throw PullErrors.unusableSource(
+          "the registry or the archive has an invalid " + type.getSimpleName());
     }
   }
 }

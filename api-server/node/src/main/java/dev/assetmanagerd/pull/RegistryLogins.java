@@ -41,6 +41,7 @@ final class RegistryLogins implements WebClient.Logins {
   private final WebClient web;
   private final PullSettings settings;
   private final ImageReference image;
+  private final Optional<Login> own;
 
   /** By the root URL of the server. */
   private final Map<URI, String> headers = new HashMap<>();
@@ -48,7 +49,8 @@ final class RegistryLogins implements WebClient.Logins {
   private final Set<String> secrets = new LinkedHashSet<>();
   private String advice = "check the name";
 
-  RegistryLogins(WebClient web, PullSettings settings, ImageReference image) {
+  RegistryLogins(WebClient web, PullSettings settings, ImageReference image, Optional<Login> own) {
+    this.own = own;
     this.web = web;
     this.settings = settings;
     this.image = image;
@@ -68,11 +70,15 @@ final class RegistryLogins implements WebClient.Logins {
     Matcher path = REPOSITORY.matcher(target.getRawPath());
     String repository = path.matches() ? path.group(1) : image.repository();
     Login login =
-        settings
-            .authFile()
-            .map(
-                file -> DockerConfig.find(file, settings.credentialHelpers(), registry, repository))
-            .orElse(DockerConfig.missing(registry));
+        own.isPresent()
+            ? own.filter(any -> registry.equals(image.registry()))
+                .orElse(Login.anonymous("the login is only for " + image.registry()))
+            : settings
+                .authFile()
+                .map(
+                    file ->
+                        DockerConfig.find(file, settings.credentialHelpers(), registry, repository))
+                .orElse(DockerConfig.missing(registry));
     secrets.addAll(login.secrets());
     advice = login.advice();
     Optional<Challenge> bearer =

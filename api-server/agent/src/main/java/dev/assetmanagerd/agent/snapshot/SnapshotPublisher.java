@@ -327,6 +327,7 @@ public final class SnapshotPublisher {
         .getSetBuilder()
         .setSeenRevision(Lineage.seen(history.parent, entry.getSet().getVm().getName()))
         .getNoteBuilder()
+        .setHostKernel(HostFacts.kernel())
         .addAllDoubts(history.findings.doubts());
     ClusterCheck cluster = new ClusterCheck(assets, journal);
     CheckSnapshotResponse verdict;

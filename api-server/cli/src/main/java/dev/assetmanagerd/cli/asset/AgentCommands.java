@@ -110,10 +110,10 @@ public final class AgentCommands {
         "Its VMs stay its own until you release them with \"vm release --force\"."
       })
   static final class RevokeCommand extends ChangeCommand {
-    @Parameters(index = "0", paramLabel = "HOST", description = "Its id.")
+    @Parameters(index = "0", paramLabel = "HOST", description = "The id of the host.")
     private String host = "";
 
-    @Option(names = "--undo", description = "Lets it in again.")
+    @Option(names = "--undo", description = "Gives the host its access back.")
     private boolean undo;
 
     @Override

@@ -43,6 +43,7 @@ import picocli.CommandLine.Parameters;
     subcommands = {
       UploadCommand.class,
       PullCommand.class,
+      AssetImportCommand.class,
       DownloadCommand.class,
       AssetCommands.RegisterCommand.class,
       ListCommand.class,

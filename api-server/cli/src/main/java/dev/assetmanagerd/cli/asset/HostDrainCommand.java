@@ -35,7 +35,7 @@ final class HostDrainCommand extends RemoteCommand {
   private static final Duration MARGIN = Duration.ofSeconds(2);
   private static final int MAX_NAMED = 20;
 
-  @Parameters(index = "0", paramLabel = "HOST", description = "Its id.")
+  @Parameters(index = "0", paramLabel = "HOST", description = "The id of the host.")
   private String host = "";
 
   @Override

@@ -32,32 +32,33 @@ public final class SettingsOptions {
       names = {"-e", "--env"},
       paramLabel = "NAME[=VALUE]",
       description =
-          "A variable for the VM's program. NAME alone takes this command's value, which keeps a secret out of the list of processes. May be given several times, like the next two.")
+          "A variable for the VM's program. NAME alone takes this command's value, if it has one; that keeps a secret out of the list of processes. May be given several times.")
   private List<String> variables = new ArrayList<>();
 
   @Option(
       names = "--env-file",
       paramLabel = "FILE",
-      description = "Has one NAME=VALUE a line, without quotes.")
+      description =
+          "A file of variables for the VM's program: one NAME=VALUE a line, without quotes. May be given several times.")
   private List<Path> files = new ArrayList<>();
 
   @Option(
       names = {"-v", "--volume"},
       paramLabel = "DISK:PATH[:ro]",
       description =
-          "Mounts a disk in the VM: a file of this call, /dev/NAME, LABEL=TEXT or UUID=TEXT.")
+          "Mounts a disk in the VM: a file of this call, /dev/NAME, LABEL=TEXT or UUID=TEXT. May be given several times.")
   private List<String> volumes = new ArrayList<>();
 
   @Option(
       names = {"-u", "--user"},
       paramLabel = "USER[:GROUP]",
-      description = "Runs the program.")
+      description = "The user, and the group, that run the VM's program. Default: the image's.")
   private String user = "";
 
   @Option(
       names = {"-w", "--workdir"},
       paramLabel = "PATH",
-      description = "The program's working directory.")
+      description = "The working directory of the VM's program.")
   private String directory = "";
 
   @Option(
@@ -133,13 +134,14 @@ public final class SettingsOptions {
   private static void addVariable(VmSettings.Builder settings, String place, String text) {
     String[] parts = text.split("=", 2);
     String value = parts.length > 1 ? parts[1] : UserEnvironment.find(text).orElse(null);
-    if (value == null || !parts[0].matches("\\S+")) {
+    if (!parts[0].matches("\\S+")) {
       throw new CallFailedException(
           Status.Code.INVALID_ARGUMENT,
-          place
-              + ": must be NAME=VALUE, without \"export\" or a space before the =. NAME alone must be set in this command's environment");
+          place + ": must be NAME=VALUE, without \"export\" or a space before the  =");
     }
-    settings.putEnv(parts[0], value);
+    if (value != null) {
+      settings.putEnv(parts[0], value);
+    }
   }
 
   private static Mount mount(String text) {

@@ -140,7 +140,7 @@ public final class SignatureCommands {
         index = "1..*",
         arity = "1..*",
         paramLabel = "SIGNATURE",
-        description = "From \"asset signatures\".")
+        description = "A signature, as \"asset signatures\" shows it.")
     private List<String> signatures = new ArrayList<>();
 
     @Option(

@@ -63,11 +63,11 @@ final class TemporaryCopy {
       Optional<String> limit = Decompression.exceededLimit(e);
       if (limit.isPresent()) {
         throw new CallFailedException(
-            Status.Code.FAILED_PRECONDITION, "--decompress: " + limit.get());
+            Status.Code.FAILED_PRECONDITION, "the input is not unpacked: " + limit.get());
       }
       throw decompress
           ? new BadFileException(
-              "--decompress: the input cannot be unpacked: "
+              "the input cannot be unpacked: "
                   + Objects.requireNonNullElse(e.getMessage(), "it is cut off"),
               e)
           : e;

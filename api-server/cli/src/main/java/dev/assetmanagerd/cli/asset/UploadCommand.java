@@ -15,6 +15,7 @@ import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.packing.Decompression;
+import io.grpc.Channel;
 import io.grpc.Status;
 import java.io.FileInputStream;
 import java.io.IOException;
@@ -25,6 +26,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -37,6 +39,7 @@ import picocli.CommandLine.Parameters;
     description = {
       "Stores each file as a new asset. The exit code is 5 if the file changes meanwhile, and 8 if the stored bytes differ from it.",
       "Zeros are not sent, and nothing is if the cluster has the same bytes.",
+      "For qcow2 and the output of \"docker save\", use \"asset import\".",
       "With --resumable, an interrupted upload continues at the next node, or when the command is"
           + " run again.",
       "With --direct, the bytes go straight to a store such as S3 instead of through a node."
@@ -191,7 +194,7 @@ final class UploadCommand extends BulkCommand {
         }
         return direct && packing.baseId().isEmpty()
             ? new DirectUpload(client).upload(metadata, source, shown)
-            : stream(client, source, metadata, packing, shown);
+            : change(client, stream(source, metadata, packing, shown, (int) chunkBytes)).getAsset();
       } catch (CallFailedException e) {
         boolean mismatch = e.reason() == ErrorReason.CHECKSUM_MISMATCH;
         // The node refuses a file that has grown before the stream ends.
@@ -265,13 +268,13 @@ final class UploadCommand extends BulkCommand {
         .addAllMoreSignatures(asset.moreSignatures());
   }
 
-  /** Uploads in one stream to one node. The next node gets the whole file again. */
-  private Asset stream(
-      NodeClient client,
+  /** A call that uploads in one stream to one node. The next node gets the whole file again. */
+  static Function<Channel, UploadAssetResponse> stream(
       UploadedFile uploaded,
       UploadAssetMetadata metadata,
       UploadPacking packing,
-      Progress shown) {
+      Progress shown,
+      int chunkBytes) {
     FileStream.Source<UploadAssetRequest> source =
         new FileStream.Source<>(
             uploaded,
@@ -280,15 +283,11 @@ final class UploadCommand extends BulkCommand {
             UploadAssetRequest.newBuilder().setMetadata(metadata).build(),
             bytes -> UploadAssetRequest.newBuilder().setChunk(bytes).build(),
             chunk -> UploadAssetRequest.newBuilder().setPacked(chunk).build(),
-            (int) chunkBytes);
-    UploadAssetResponse response =
-        change(
-            client,
-            channel ->
-                FileStream.send(
-                    source,
-                    shown,
-                    AssetManagerServiceGrpc.newStub(uploaded.announcedOn(channel))::uploadAsset));
-    return response.getAsset();
+            chunkBytes);
+    return channel ->
+        FileStream.send(
+            source,
+            shown,
+            AssetManagerServiceGrpc.newStub(uploaded.announcedOn(channel))::uploadAsset);
   }
 }

@@ -126,6 +126,9 @@ public final class Table {
 
   private void printAligned(PrintWriter out, List<List<String>> printed, boolean narrow) {
     int width = narrow ? Terminal.OUTPUT.width() : Integer.MAX_VALUE;
+    // Programs such as grep need whole values, one row a line.
+    boolean fits =
+        narrow && (Terminal.OUTPUT.exists() || !UserEnvironment.get("COLUMNS").isEmpty());
     List<Integer> columns =
         IntStream.range(0, header.size())
             .filter(i -> !narrow || !wideOnly.contains(header.get(i)))
@@ -147,7 +150,7 @@ public final class Table {
                     : ids.contains(header.get(i)) ? NARROWEST : NARROWEST_TEXT);
       }
     }
-    if (narrow) {
+    if (fits) {
       if (!ids.contains(header.get(last)) && !cut.contains(header.get(last))) {
         widths[last] = Math.min(widths[last], NARROWEST);
       }
@@ -176,7 +179,7 @@ public final class Table {
             shortened
                 .computeIfAbsent(i, column -> shorten(column, widths[column]))
                 .getOrDefault(whole, whole);
-        if (narrow
+        if (fits
             && i == last
             && Terminal.widthOf(cell)
                 > Math.max(widths[i], width - Terminal.widthOf(line.toString()))) {

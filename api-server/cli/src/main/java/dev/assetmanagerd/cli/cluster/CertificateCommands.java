@@ -57,7 +57,8 @@ public final class CertificateCommands {
 
     @Option(
         names = "--undo",
-        description = "Accepts them again. --name also takes the subjects of \"certificate list\".")
+        description =
+            "Accepts the certificates again. --name also takes the subjects of \"certificate list\".")
     private boolean undo;
 
     @Override

@@ -154,7 +154,7 @@ public final class ClusterCommands {
         names = "--logger",
         paramLabel = "NAME",
         description = {
-          "Such as requests, or dev.assetmanagerd.asset with all loggers below it.",
+          "The logger to change, such as requests, or dev.assetmanagerd.asset with all loggers below it.",
           "Default: all loggers."
         })
     private String logger = "";

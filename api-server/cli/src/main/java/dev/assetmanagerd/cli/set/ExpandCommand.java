@@ -39,7 +39,7 @@ final class ExpandCommand extends PrintingCommand {
       names = "--to",
       required = true,
       paramLabel = "FILE",
-      description = "Gets the plain bytes.")
+      description = "The file that gets the plain bytes.")
   private Path to = Path.of("");
 
   @Override

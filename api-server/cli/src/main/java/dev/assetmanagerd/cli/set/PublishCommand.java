@@ -90,7 +90,7 @@ final class PublishCommand extends ChangeCommand {
   @Option(
       names = "--lease-ttl",
       paramLabel = "DURATION",
-      description = "Its length. Default: what the nodes configure.")
+      description = "How long the lease lasts. Default: what the nodes configure.")
   private @Nullable Duration leaseTtl;
 
   @Option(names = "--no-wait", description = "Ends as soon as the VM may go on. See \"set wait\".")

@@ -53,7 +53,10 @@ public final class SetCommands {
     @Option(names = "--id", paramLabel = "ID", description = "Id of the set. Default: a new id.")
     String id = "";
 
-    @Option(names = "--name", paramLabel = "NAME", description = "Its name. Default: the id.")
+    @Option(
+        names = "--name",
+        paramLabel = "NAME",
+        description = "The name of the set. Default: its id.")
     String name = "";
 
     @Option(

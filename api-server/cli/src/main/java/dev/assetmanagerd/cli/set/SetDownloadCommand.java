@@ -52,7 +52,7 @@ final class SetDownloadCommand extends RemoteCommand {
   @Option(
       names = "--variant",
       paramLabel = "N",
-      description = "Its number in \"set get\". Needed if there are several.")
+      description = "The number of the variant in \"set get\". Needed if there are several.")
   private @Nullable Integer number;
 
   @Mixin private Progress.Options progress = new Progress.Options();

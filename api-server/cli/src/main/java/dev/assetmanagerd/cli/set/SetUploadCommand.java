@@ -50,7 +50,7 @@ import picocli.CommandLine.Parameters;
 final class SetUploadCommand extends NewSetCommand {
   private static final int MAX_MANIFEST_BYTES = 1 << 20;
 
-  @Parameters(paramLabel = "DIR", description = "Has only regular files.")
+  @Parameters(paramLabel = "DIR", description = "A directory that has only regular files.")
   private Path directory = Path.of("");
 
   @Option(

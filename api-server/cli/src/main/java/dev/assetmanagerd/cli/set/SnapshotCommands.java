@@ -104,7 +104,7 @@ final class SnapshotCommands {
       name = "discard",
       description = "At an agent: deletes a pending snapshot. That cannot be undone.")
   static final class DiscardCommand extends ChangeCommand {
-    @Parameters(paramLabel = "SNAPSHOT", description = "Its id in \"set pending\".")
+    @Parameters(paramLabel = "SNAPSHOT", description = "The id of the snapshot in \"set pending\".")
     private String id = "";
 
     @Override
@@ -122,7 +122,7 @@ final class SnapshotCommands {
       name = "delete-vm",
       description = "Deletes all snapshots of a VM. An agent also discards its pending ones.")
   static final class DeleteVmCommand extends ChangeCommand {
-    @Parameters(paramLabel = "VM", description = "Its name.")
+    @Parameters(paramLabel = "VM", description = "The name of the VM.")
     private String name = "";
 
     @Override

@@ -91,7 +91,7 @@ public final class StoreCommands {
             "Finish without blobs that are missing or damaged. Their assets become unusable.")
     private boolean skipDamaged;
 
-    @Option(names = "--no-wait", description = "Return when the move has begun.")
+    @Option(names = "--no-wait", description = "Returns when the move has begun.")
     private boolean noWait;
 
     @Override

@@ -41,7 +41,7 @@ final class OwnerCommands {
         "-o name prints only that word. The exit code is 5 if the VM has another owner, and 3 if that owner's release takes over 20s, or --timeout."
       })
   static final class PrepareCommand extends VmCommand {
-    @Parameters(index = "0", paramLabel = "VM", description = "Its name.")
+    @Parameters(index = "0", paramLabel = "VM", description = "The name of the VM.")
     private String name = "";
 
     @Option(
@@ -99,7 +99,7 @@ final class OwnerCommands {
       description =
           "At the owner's agent: saves the monitor's files with all writable disks, and waits until that is durable.")
   static final class SaveCommand extends VmCommand {
-    @Parameters(index = "0", paramLabel = "VM", description = "Its name.")
+    @Parameters(index = "0", paramLabel = "VM", description = "The name of the VM.")
     private String name = "";
 
     @Parameters(
@@ -173,7 +173,7 @@ final class OwnerCommands {
         "The exit code is 7 if that is not known yet."
       })
   static final class WaitCommand extends RemoteCommand {
-    @Parameters(index = "0", paramLabel = "VM", description = "Its name.")
+    @Parameters(index = "0", paramLabel = "VM", description = "The name of the VM.")
     private String name = "";
 
     @Override
@@ -193,7 +193,7 @@ final class OwnerCommands {
       name = "release",
       description = "At the owner's agent: frees a VM without a save, and says what is given up.")
   static final class ReleaseCommand extends VmCommand {
-    @Parameters(index = "0", paramLabel = "VM", description = "Its name.")
+    @Parameters(index = "0", paramLabel = "VM", description = "The name of the VM.")
     private String name = "";
 
     @Option(

@@ -89,7 +89,7 @@ public final class VmCommands {
       name = "create",
       description = "Makes a VM of a set, of another VM, or of a directory. It copies no bytes.")
   static final class CreateCommand extends VmCommand {
-    @Parameters(index = "0", paramLabel = "NAME", description = "Its name.")
+    @Parameters(index = "0", paramLabel = "NAME", description = "The name of the VM.")
     private String name = "";
 
     @Option(
@@ -138,13 +138,13 @@ public final class VmCommands {
       name = "restore",
       description = "Takes a free VM back to an earlier save. Its last save stays as a checkpoint.")
   static final class RestoreCommand extends VmCommand {
-    @Parameters(index = "0", paramLabel = "VM", description = "Its name.")
+    @Parameters(index = "0", paramLabel = "VM", description = "The name of the VM.")
     private String name = "";
 
     @Parameters(
         index = "1",
         paramLabel = "CHECKPOINT",
-        description = "Its text, or the id of a save in \"vm get\".")
+        description = "The text of a checkpoint, or the id of a save in \"vm get\".")
     private String checkpoint = "";
 
     @Override
@@ -161,7 +161,7 @@ public final class VmCommands {
         "--image and --grow need a free VM. It boots next, and its last save stays as a checkpoint."
       })
   static final class UpdateCommand extends VmCommand {
-    @Parameters(index = "0", paramLabel = "VM", description = "Its name.")
+    @Parameters(index = "0", paramLabel = "VM", description = "The name of the VM.")
     private String name = "";
 
     @Mixin private RecordOptions options = new RecordOptions();
@@ -169,7 +169,7 @@ public final class VmCommands {
     @Option(
         names = "--remove-label",
         paramLabel = "KEY",
-        description = "May be given several times.")
+        description = "A label to remove. May be given several times.")
     private List<String> removedLabels = new ArrayList<>();
 
     @Option(
@@ -263,7 +263,7 @@ public final class VmCommands {
 
   @Command(name = "get", description = "Shows a VM and its saves, the last one first.")
   static final class GetCommand extends RemoteCommand {
-    @Parameters(index = "0", paramLabel = "VM", description = "Its name.")
+    @Parameters(index = "0", paramLabel = "VM", description = "The name of the VM.")
     private String name = "";
 
     @Override
@@ -283,7 +283,7 @@ public final class VmCommands {
       name = "undelete",
       description = "Brings back a deleted or expired VM, unless its name was used again.")
   static final class UndeleteCommand extends VmCommand {
-    @Parameters(index = "0", paramLabel = "DELETED-VM", description = "Its name.")
+    @Parameters(index = "0", paramLabel = "DELETED-VM", description = "The name of the VM.")
     private String name = "";
 
     @Override

@@ -34,7 +34,7 @@ import picocli.CommandLine.Parameters;
 final class VmDeleteCommand extends BulkCommand {
   private static final Duration POLL = Duration.ofMillis(250);
 
-  @Parameters(paramLabel = "VM", description = "Their names.")
+  @Parameters(paramLabel = "VM", description = "The names of the VMs.")
   private List<String> names = new ArrayList<>();
 
   @Option(

@@ -41,7 +41,7 @@ import picocli.CommandLine.Parameters;
     description =
         "Writes a free VM with its record, its saves and its image to a directory. The VM stays.")
 final class VmExportCommand extends RemoteCommand {
-  @Parameters(paramLabel = "VM", description = "Its name.")
+  @Parameters(paramLabel = "VM", description = "The name of the VM.")
   private String name = "";
 
   @Option(

@@ -70,10 +70,13 @@ final class VmImportCommand extends RemoteCommand {
 
   private VmOptions options = VmOptions.getDefaultInstance();
 
-  @Parameters(paramLabel = "DIR", description = "Has vm.json and blobs.")
+  @Parameters(paramLabel = "DIR", description = "A directory from \"vm export\".")
   private Path path = Path.of("");
 
-  @Option(names = "--name", paramLabel = "NAME", description = "Default: the name that it had.")
+  @Option(
+      names = "--name",
+      paramLabel = "NAME",
+      description = "The name of the VM in this cluster. Default: the name that it had.")
   private String name = "";
 
   @Mixin private Progress.Options progress = new Progress.Options();

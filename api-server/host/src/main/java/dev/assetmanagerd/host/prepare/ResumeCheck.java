@@ -1,8 +1,10 @@
 package dev.assetmanagerd.host.prepare;
 
+import com.google.common.base.Ascii;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.host.prepare.AssetSource.Found;
 import dev.assetmanagerd.manifest.FileRole;
+import dev.assetmanagerd.manifest.HostFacts;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SettingsFile;
 import dev.assetmanagerd.set.v1.SetFile;
@@ -15,6 +17,7 @@ import dev.assetmanagerd.text.FileText;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 
 /** Tells the caller of a prepare what may keep a snapshot from resuming. */
 final class ResumeCheck {
@@ -47,6 +50,10 @@ final class ResumeCheck {
             .allMatch(file -> FileRole.of(file.getName(), file.getShared()) == FileRole.DISK)) {
       return warnings;
     }
+    otherKernel(
+            layout.chosen.orElseThrow().getValue().getRequiresOrDefault(HostFacts.MONITOR, ""),
+            note.getHostKernel())
+        .ifPresent(warnings::add);
     for (PlacementItem item : items) {
       if (item.mode() == PlacementMode.COPY
           && item.secret()
@@ -62,6 +69,16 @@ final class ResumeCheck {
       }
     }
     return warnings;
+  }
+
+  static Optional<String> otherKernel(String monitor, String kernel) {
+    return kernel.isEmpty()
+            || kernel.equals(HostFacts.kernel())
+            || !Ascii.toLowerCase(monitor).contains("firecracker")
+        ? Optional.empty()
+        : Optional.of(
+            "the snapshot is from a host with Linux %s, and this one has %s; Firecracker may fail to load it"
+                .formatted(ApiErrors.quoted(kernel), HostFacts.kernel()));
   }
 
   private static boolean hasChanged(VmFiles directory, PlacementItem item) {

@@ -1,0 +1,200 @@
+package dev.assetmanagerd.cli.asset;
+
+import com.google.common.hash.Hashing;
+import com.google.common.io.MoreFiles;
+import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
+import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.api.v1.DeleteAssetRequest;
+import dev.assetmanagerd.api.v1.UploadAssetMetadata;
+import dev.assetmanagerd.api.v1.UploadAssetResponse;
+import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.channel.v1.ChannelServiceGrpc;
+import dev.assetmanagerd.channel.v1.MoveChannelRequest;
+import dev.assetmanagerd.cli.base.AssetTable;
+import dev.assetmanagerd.cli.base.Progress;
+import dev.assetmanagerd.client.CallFailedException;
+import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.image.ImageContent;
+import dev.assetmanagerd.image.v1.ImageServiceGrpc;
+import dev.assetmanagerd.image.v1.PullAssetRequest;
+import dev.assetmanagerd.image.v1.PullAssetResponse;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Locale;
+import java.util.UUID;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code asset import}. */
+@Command(
+    name = "import",
+    description = {
+      "Makes an asset of an image that no VM can use as it is. It may be compressed.",
+      "The output of \"docker save\", or an OCI archive, becomes an ext4 file system, as with \"asset pull\".",
+      "qcow2, VMDK, VHD, VHDX, VDI, or a tar or zip archive with one disk, becomes a sparse raw disk. That runs qemu-img on this machine."
+    })
+final class AssetImportCommand extends ImageCommand {
+  private static final int CHUNK_BYTES = 256 << 10;
+
+  @Parameters(
+      paramLabel = "SOURCE",
+      description = "A file, a URL that curl on this machine fetches, or - for standard input.")
+  private String source = "";
+
+  @Option(
+      names = "--checksum",
+      paramLabel = "HEX",
+      description = "SHA-256 or SHA-512 of the source, before it is unpacked.")
+  private String checksum = "";
+
+  @Option(
+      names = "--temp-dir",
+      paramLabel = "DIR",
+      defaultValue = "${env:TMPDIR:-/var/tmp}",
+      description = "Holds the unpacked and the converted file. Default: TMPDIR, else /var/tmp.")
+  private Path temporary = Path.of("");
+
+  @Mixin private Progress.Options progress = new Progress.Options();
+
+  @Override
+  protected int run(NodeClient client) throws IOException {
+    String wanted = checksum.strip().toLowerCase(Locale.ROOT).replaceFirst("^sha(256|512):", "");
+    require(
+        wanted.matches("([0-9a-f]{64}){0,2}"),
+        "--checksum: must have 64 or 128 hexadecimal digits");
+    require(!warming.warm || !channel.isEmpty(), "--warm needs --channel");
+    if (!channel.isEmpty()) {
+      Fields.channel("--channel", channel);
+    }
+    try (ImportedFile file = new ImportedFile(temporary)) {
+      file.fetch(source);
+      if (!wanted.isEmpty()) {
+        String found =
+            MoreFiles.asByteSource(file.path())
+                .hash(wanted.length() == 64 ? Hashing.sha256() : Hashing.sha512())
+                .toString();
+        if (!found.equals(wanted)) {
+          throw ImportedFile.damaged(
+              "the file should have the checksum %s, but has %s".formatted(wanted, found));
+        }
+      }
+      ImageContent content = file.convert();
+      return file.isContainerImage()
+          ? importContainer(client, file.path())
+          : importDisk(client, file.path(), content);
+    }
+  }
+
+  private int importContainer(NodeClient client, Path archive) throws IOException {
+    String id = "import-" + UUID.randomUUID();
+    PullAssetRequest request = request("archive://" + id).build();
+    var unused =
+        upload(
+            client,
+            archive,
+            UploadAssetMetadata.newBuilder()
+                .setId(id)
+                .setName("archive of an import")
+                .setType(AssetType.ASSET_TYPE_DISK_IMAGE));
+    PullAssetResponse begun;
+    try {
+      begun = change(client, ImageServiceGrpc.getStartPullMethod(), request);
+    } catch (CallFailedException e) {
+      if (!e.outcomeUnknown()) {
+        discard(client, id);
+      }
+      throw e;
+    }
+    if (!begun.getPull().getDockerImage().equals(request.getSource())) {
+      discard(client, id); // an equal import has its own archive
+    }
+    return finish(client, begun);
+  }
+
+  private void discard(NodeClient client, String id) {
+    try {
+      var unused =
+          client.change(
+              AssetManagerServiceGrpc.getDeleteAssetMethod(),
+              DeleteAssetRequest.newBuilder().setId(id).setNow(true).build());
+    } catch (CallFailedException e) {
+      warn(List.of("the archive stays as the asset " + id + " until garbage collection takes it"));
+    }
+  }
+
+  private int importDisk(NodeClient client, Path disk, ImageContent content) throws IOException {
+    PullAssetRequest options = request("").build();
+    require(
+        !init
+            && options.getBusybox().isEmpty()
+            && options.getPlatform().isEmpty()
+            && options.getOverlay().isEmpty()
+            && !options.hasFreeBytes(),
+        "--init, --busybox, --platform, --overlay and --free-space are for container images, but the file is %s",
+        content.description());
+    require(
+        !content.isFailedDownload(),
+        "SOURCE: the file is %s; check whether its download has failed",
+        content.description());
+    UploadAssetMetadata.Builder metadata =
+        options.getMetadata().toBuilder()
+            .setType(type == AssetType.ASSET_TYPE_UNSPECIFIED ? content.type() : type);
+    require(
+        metadata.getType() != AssetType.ASSET_TYPE_UNSPECIFIED,
+        "--type must be given, because the file is %s",
+        content.description());
+    if (content.claimedBytes() > Files.size(disk)) {
+      throw ImportedFile.damaged(
+          content.problem(metadata.getType(), Files.size(disk)).orElseThrow());
+    }
+    if (metadata.getName().isEmpty()) {
+      String name = ImportedFile.nameOf(source);
+      metadata.setName(name.matches("-?") ? "disk" : name);
+    }
+    UploadAssetResponse stored = upload(client, disk, metadata);
+    if (!channel.isEmpty()) {
+      var move =
+          MoveChannelRequest.newBuilder().setName(channel).setAssetId(stored.getAsset().getId());
+      var unused =
+          change(
+              client,
+              ChannelServiceGrpc.getMoveChannelMethod(),
+              (warming.warm ? move.setWarm(options.getWarm()) : move).build());
+    }
+    if (warming.warm) {
+      awaitMove(client, stored.getAsset().getId());
+    }
+    return print(stored, AssetTable.of(List.of(stored.getAsset())));
+  }
+
+  private UploadAssetResponse upload(
+      NodeClient client, Path path, UploadAssetMetadata.Builder metadata) throws IOException {
+    UploadedFile file = UploadedFile.read(path, false);
+    try (UploadPacking packing = new UploadPacking(err());
+        Progress shown = progress.start(metadata.getName(), file.before().size(), err())) {
+      while (!packing.ask(client, "", file)) {
+        file = UploadedFile.read(path, true);
+      }
+      while (true) {
+        try {
+          return client.changeOnce(
+              UUID.randomUUID().toString(),
+              UploadCommand.stream(
+                  file,
+                  metadata.setSizeBytes(file.before().size()).build(),
+                  packing,
+                  shown,
+                  CHUNK_BYTES));
+        } catch (CallFailedException e) {
+          if (!packing.fallBack(e)) {
+            throw e;
+          }
+        }
+      }
+    }
+  }
+}

@@ -1,0 +1,104 @@
+package dev.assetmanagerd.cli.asset;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.client.CallFailedException;
+import dev.assetmanagerd.image.ImageContent.Format;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.regex.Pattern;
+
+/**
+ * Converts a virtual disk with qemu-img. Such a file can name others, whose bytes must not end up
+ * in an asset.
+ */
+record QemuImage(Path file, Format format) {
+  private static final Pattern DATA =
+      Pattern.compile("\"length\": (\\d+),.*\"data\": true.*\"offset\": (\\d+)");
+  private static final int CORRUPT = 2;
+
+  /** Writes the disk sparsely. */
+  void convertTo(Path raw) throws IOException {
+    checkHeader();
+    String info = run("info", "--output=json").checked();
+    if (info.contains("\"backing-filename\"")
+        || info.contains("\"data-file\"")
+        || (format == Format.VMDK
+            && !info.matches("(?s).*\"create-type\": \"(monolithicSparse|streamOptimized)\".*"))) {
+      throw needsOtherFiles();
+    }
+    // qemu-img takes what is beyond the end of a file for zeros.
+    long size = Files.size(file);
+    if (run("check").exitCode() == CORRUPT
+        || DATA.matcher(run("map", "--output=json").checked())
+            .results()
+            .anyMatch(
+                part -> Long.parseLong(part.group(1)) + Long.parseLong(part.group(2)) > size)) {
+      throw ImportedFile.damaged("the disk is cut off or damaged");
+    }
+    var unused =
+        run(
+                "convert",
+                "-O",
+                "raw",
+                file.toAbsolutePath().toString(),
+                raw.toAbsolutePath().toString())
+            .checked();
+  }
+
+  /** Even "qemu-img info" opens some of the files that a header names. */
+  private void checkHeader() throws IOException {
+    ByteBuffer head = ByteBuffer.allocate(512);
+    try (InputStream in = Files.newInputStream(file)) {
+      head.put(in.readNBytes(head.capacity()));
+    }
+    boolean whole =
+        switch (format) {
+          case QCOW2 -> head.getLong(8) == 0 && (head.getInt(4) < 3 || (head.getLong(72) & 4) == 0);
+          case VMDK -> head.get(0) == 'K' && head.getLong(12) != 0;
+          case VHD -> head.getInt(60) != 4; // a differencing disk
+          default -> true;
+        };
+    if (!whole) {
+      throw needsOtherFiles();
+    }
+  }
+
+  private static CallFailedException needsOtherFiles() {
+    return ImportedFile.refused(
+        "the disk has a backing file or a data file; if you trust it, make one file of it with: qemu-img convert -O raw");
+  }
+
+  private record Result(int exitCode, String output) {
+    String checked() {
+      if (exitCode != 0) {
+        throw ImportedFile.damaged(
+            Table.shown(
+                output.strip().lines().reduce("qemu-img has failed", (earlier, last) -> last)));
+      }
+      return output;
+    }
+  }
+
+  private Result run(String verb, String... arguments) throws IOException {
+    List<String> words =
+        new ArrayList<>(
+            List.of("qemu-img", verb, "-f", format == Format.VHD ? "vpc" : format.id()));
+    words.addAll(List.of(arguments));
+    if (!verb.equals("convert")) {
+      words.add(file.toAbsolutePath().toString());
+    }
+    Process process =
+        ImportedFile.start(new ProcessBuilder(words).redirectErrorStream(true), "qemu-utils");
+    try (InputStream out = process.getInputStream()) {
+      String output = new String(out.readAllBytes(), UTF_8);
+      return new Result(process.onExit().join().exitValue(), output);
+    }
+  }
+}

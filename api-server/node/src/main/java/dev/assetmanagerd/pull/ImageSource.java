@@ -1,0 +1,80 @@
+package dev.assetmanagerd.pull;
+
+import com.google.common.hash.Hashing;
+import java.io.IOException;
+import java.io.InputStream;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Objects;
+
+/** The manifests and blobs of one image. For one thread. */
+abstract class ImageSource {
+  private static final int MAX_INDEXES = 3;
+
+  private final Map<String, Manifest> manifests = new HashMap<>();
+
+  /** The tag or digest of the first manifest. */
+  abstract String version();
+
+  abstract InputStream openManifest(String version) throws IOException;
+
+  abstract InputStream openBlob(Manifest.Descriptor blob) throws IOException;
+
+  boolean hasAnswered() {
+    return !manifests.isEmpty();
+  }
+
+  /** Returns the digest of the manifest for a platform. If an index names it, it is not fetched. */
+  String resolve(Platform platform) throws IOException {
+    String digest = fetchManifest(version());
+    for (int indexes = 0; indexes <= MAX_INDEXES; indexes++) {
+      if (manifest(digest).manifests() == null) {
+        return digest;
+      }
+      Manifest.Descriptor chosen = manifest(digest).choose(platform);
+      digest = chosen.digest();
+      if (chosen.mediaType().matches(".*\\.manifest\\.v[12]\\+json")) {
+        return digest;
+      }
+    }
+    throw PullErrors.unusableSource("more than " + MAX_INDEXES + " indexes lead to its manifest");
+  }
+
+  Manifest manifest(String digest) throws IOException {
+    return Objects.requireNonNull(
+        manifests.get(manifests.containsKey(digest) ? digest : fetchManifest(digest)));
+  }
+
+  /** Returns its digest. */
+  private String fetchManifest(String version) throws IOException {
+    byte[] bytes;
+    try (InputStream in = openManifest(version)) {
+      bytes = RegistryJson.read(in);
+    }
+    String digest =
+        version.startsWith("sha512:")
+            ? "sha512:" + Hashing.sha512().hashBytes(bytes)
+            : "sha256:" + Hashing.sha256().hashBytes(bytes);
+    if (version.contains(":") && !version.equals(digest)) {
+      throw PullErrors.damagedSource("the manifest " + version + " has the digest " + digest);
+    }
+    manifests.put(digest, RegistryJson.parse(bytes, Manifest.class));
+    return digest;
+  }
+
+  /** Opens a blob, whose digest is checked at its end. */
+  Fetched open(Manifest.Descriptor blob, Meter meter) throws IOException {
+    return new Fetched(
+        openBlob(blob),
+        "the blob " + blob.digest(),
+        blob.digest().replaceFirst(".*:", ""),
+        blob.size(),
+        meter);
+  }
+
+  ImageConfig config(Manifest.Descriptor blob, Meter meter) throws IOException {
+    try (InputStream in = open(blob, meter)) {
+      return RegistryJson.parse(RegistryJson.read(in), ImageConfig.class);
+    }
+  }
+}
