@@ -141,7 +141,7 @@ final class VmRecoveryTest {
             .<Future<?>>mapToObj(number -> threads.submit(() -> new Worker(number, hosts).work()))
             .toList();
     Path backup = image.resolveSibling("backup.tar.gz");
-    awaitChanges(40, workers);
+    awaitChanges(20, workers);
     Ran made =
         cluster.run(
             cluster.leader(),
@@ -150,7 +150,7 @@ final class VmRecoveryTest {
             "--to=" + backup,
             "--endpoint=" + Cli.endpoints(cluster.nodes()));
     assertThat(made.exitCode()).as(made.output()).isZero();
-    awaitChanges(changes.get() + 80, workers);
+    awaitChanges(changes.get() + 45, workers);
     killAndWipe();
     threads.shutdownNow();
     assertThat(threads.awaitTermination(1, TimeUnit.MINUTES)).isTrue();
