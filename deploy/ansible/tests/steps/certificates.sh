@@ -30,7 +30,7 @@ step_rotate_certs() {
   renews rotate_certs --limit n1,n2 -e assetmanagerd_revoke_replaced=true
   [[ $(cli 1 asset get kernel --tls-cert /root/operator.crt --tls-key /root/operator.key 2>&1) == *revoked* ]] || fail "a former certificate works"
   on 1 assetmanagerd asset upload /etc/os-release --type disk-image --id after-rotation
-  await on 1 assetmanagerd asset get after-rotation --endpoint 127.0.0.1:8093
+  await on 1 assetmanagerd asset get after-rotation --endpoint 127.0.0.1:8093 --tls-ca /etc/unkey/assetmanagerd/ca.crt
   [[ $(on 2 sha256sum /etc/assetmanagerd-proxy/proxy.pem) != "$proxy" ]] || fail "the proxy has its former certificate"
   asset_through_proxy get kernel
 

@@ -66,7 +66,7 @@ step_retire_host() {
   [[ $(cli 1 asset get kernel --tls-cert /root/vm1.pem --tls-key /root/vm1.pem 2>&1) == *revoked* ]] || fail "the host still has access"
   [[ -z $(on 5 'ss --no-header --listening --tcp sport = :8093; pgrep java; ls -d /var/lib/assetmanagerd-agent 2>/dev/null; ls /srv/assetmanagerd/agent-cache') ]] ||
     fail "the agent is left"
-  on 1 assetmanagerd vm prepare last "${vm[@]}" --endpoint 127.0.0.1:8093
+  on 1 assetmanagerd vm prepare last "${vm[@]}" "${agent[@]}"
   play retire_host "${options[@]}"
 }
 

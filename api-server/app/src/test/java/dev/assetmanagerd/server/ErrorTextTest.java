@@ -18,7 +18,7 @@ final class ErrorTextTest {
   private static final Set<String> TRANSLATORS =
       Set.of(
           "OlderNodeErrors", // released nodes
-          "PullCommand", // the registry stores a failed pull as "code: message"
+          "ImageCommand", // the registry stores a failed pull as "code: message"
           "DiskFailure", // the JDK has no errno
           "Verifier", // the same
           "StandardOutput", // the same

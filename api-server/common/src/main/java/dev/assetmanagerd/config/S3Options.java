@@ -151,8 +151,8 @@ public final class S3Options {
     if (first.isEmpty()) {
       return new S3Credentials.DefaultChain();
     }
-    if (values.find(S3_ACCESS_KEY_ID_FILE).isEmpty()
-        && values.find(S3_SECRET_ACCESS_KEY_FILE).isEmpty()) {
+    if (values.find(S3_ACCESS_KEY_ID).isPresent()
+        && values.find(S3_SECRET_ACCESS_KEY).isPresent()) {
       return first.get();
     }
     AtomicReference<S3Credentials.Key> last = new AtomicReference<>(first.get());
