@@ -30,7 +30,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Records are checked first. If most of them have no blob, this is probably the wrong store, and
  * nothing in it is changed. If most blobs have no record, this is probably the wrong registry, and
- * a scheduled sweep leaves them alone. A requested sweep deletes them.
+ * a scheduled sweep leaves them alone, as it does after a recovery. A requested sweep deletes them.
  */
 final class OrphanSweep {
   private static final Logger log = LoggerFactory.getLogger(OrphanSweep.class);
@@ -148,6 +148,9 @@ final class OrphanSweep {
       SweepReport report = new SweepReport();
       lookForMissing(plan, report, check);
       lookForOrphans(plan, report, check);
+      if (plan.asked() && !plan.dryRun()) {
+        ownership.stopKeepingOrphans();
+      }
       if (!plan.dryRun()) {
         report.uploads(parts.run(check));
         indexes.run(check);
@@ -193,7 +196,8 @@ final class OrphanSweep {
     } else if (!found.orphans().isEmpty() && !plan.allowEmpty() && isRegistryEmpty()) {
       refuseWithoutAssets(plan, found.orphans().size());
     } else if (!plan.asked()
-        && Plausibility.isImplausible(found.orphans().size(), found.listed())) {
+        && (Plausibility.isImplausible(found.orphans().size(), found.listed())
+            || (ownership.keepsOrphans() && !found.orphans().isEmpty()))) {
       refused.increment();
       log.error(
           "{} of {} blobs in the store have no record, so they probably belong to another"

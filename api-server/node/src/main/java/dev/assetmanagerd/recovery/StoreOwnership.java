@@ -167,6 +167,15 @@ public final class StoreOwnership {
     return refusal();
   }
 
+  /** Whether blobs without a record must wait for a sweep that somebody requests. */
+  public boolean keepsOrphans() {
+    return recorded().filter(StoreOwner::getKeepsOrphans).isPresent();
+  }
+
+  public synchronized void stopKeepingOrphans() {
+    recorded().ifPresent(old -> record(old, old.toBuilder().clearKeepsOrphans(), false));
+  }
+
   private boolean hasMarker(StoreOwner owner) {
     return owner.getLineage().equals(lineage) && !owner.getMarker().isEmpty();
   }
@@ -184,7 +193,13 @@ public final class StoreOwnership {
   /** Replaces the marker, and refuses calls about VMs until a recovery has ended. Blocks. */
   synchronized void takeOver(String why) throws IOException {
     StoreOwner old = recorded().orElse(StoreOwner.getDefaultInstance());
-    record(old, following(old, notes().owner()).setRecovering(true).setRefusal(why + CURE), true);
+    record(
+        old,
+        following(old, notes().owner())
+            .setKeepsOrphans(true)
+            .setRecovering(true)
+            .setRefusal(why + CURE),
+        true);
     look();
   }
 

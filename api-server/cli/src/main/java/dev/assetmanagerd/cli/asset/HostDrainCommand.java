@@ -61,7 +61,9 @@ final class HostDrainCommand extends RemoteCommand {
         throw new CallFailedException(
             agent.isEmpty() ? Status.Code.NOT_FOUND : Status.Code.FAILED_PRECONDITION,
             Table.shown(host)
-                + " is not connected, so nobody knows what only it has; start its agent, or give it up as a lost host");
+                + (agent.isEmpty()
+                    ? " has not reported within a day; check its id in \"host list\""
+                    : " is not connected, so nobody knows what only it has; start its agent, or give it up as a lost host"));
       }
       String left = left(client, agent.get(), waited.elapsed());
       if (left.isEmpty()) {

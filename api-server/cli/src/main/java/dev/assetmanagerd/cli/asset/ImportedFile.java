@@ -113,7 +113,7 @@ final class ImportedFile implements Closeable {
     } else {
       throw refused(
           Table.shown(source)
-              + " is not a readable file; for an image in a registry, use \"asset pull\"");
+              + " is not a readable file; pack an OCI directory with tar, and use \"asset pull\" for an image in a registry");
     }
   }
 

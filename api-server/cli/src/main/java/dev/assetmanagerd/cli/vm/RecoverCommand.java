@@ -99,6 +99,11 @@ final class RecoverCommand extends RemoteCommand {
                     : counts.entrySet().stream()
                         .map(one -> one.getValue() + " " + one.getKey())
                         .collect(Collectors.joining(", "))));
+    if (!dryRun) {
+      err()
+          .println(
+              "blobs that the registry lacks, such as images, stay until you run \"gc sweep\"; register those that you need first");
+    }
     if (vms.stream().anyMatch(vm -> !vm.getOwner().isEmpty())) {
       err()
           .println(

@@ -1,0 +1,43 @@
+package dev.assetmanagerd.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.assetmanagerd.base.DurableFiles;
+import java.nio.file.Path;
+import java.util.Map;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+@Tag("slow")
+class RecoveredStoreTest extends VmFixture {
+  @Override
+  Map<String, String> nodeOptions() {
+    return Map.of("GC_SWEEP_INTERVAL", "1s", "GC_ORPHAN_AGE", "1s");
+  }
+
+  private double refusedSweeps() throws Exception {
+    return Double.parseDouble(
+        node.get(node.metricsPort, "/metrics")
+            .body()
+            .replaceFirst("(?s).*\nassetmanager_sweeps_refused_total (\\S+).*", "$1"));
+  }
+
+  @Test
+  void imagesOutliveARecoveryWithoutABackupUntilSomebodySweeps() throws Exception {
+    image("web");
+    node.run("vm", "create", "web", "--from=web.set");
+    upload("unused", 1234);
+    Path blob = blob(asset("unused"));
+    stopNode();
+    DurableFiles.deleteRecursively(directory.resolve("node/data"));
+    startNode();
+
+    assertThat(node.run("vm", "recover")).contains("recovered");
+
+    double before = refusedSweeps();
+    soon(() -> assertThat(refusedSweeps()).isGreaterThan(before + 1));
+    assertThat(blob).exists();
+    soon(() -> node.run("gc", "sweep"));
+    soon(() -> assertThat(blob).doesNotExist());
+  }
+}
