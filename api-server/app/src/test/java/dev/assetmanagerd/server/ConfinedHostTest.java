@@ -295,10 +295,13 @@ class ConfinedHostTest {
         () -> run(renewed.api, ORCHESTRATOR, "vm prepare after --target " + renewed.lastVm()));
   }
 
+  /** The owner's agent counts its own lookups as uses. */
   private String state() throws Exception {
-    return run(node, OPERATOR, "vm get victim -o json")
-        + run(node, OPERATOR, "asset get -o json " + head)
-        + run(node, OPERATOR, "asset get -o json " + file.getId());
+    String all =
+        run(node, OPERATOR, "vm get victim -o json")
+            + run(node, OPERATOR, "asset get -o json " + head)
+            + run(node, OPERATOR, "asset get -o json " + file.getId());
+    return all.replaceAll(".*lastAccessedAt.*", "");
   }
 
   private Stream<String> secrets() {

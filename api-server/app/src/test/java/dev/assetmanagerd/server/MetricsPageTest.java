@@ -42,6 +42,8 @@ class MetricsPageTest {
   /** Needs another member or TLS. Other tests cover these metrics. */
   private static final Set<String> NOT_ON_A_PLAIN_NODE_ALONE =
       Set.of(
+          "assetmanager_vm_pending_age_seconds",
+          "assetmanager_vms_pending",
           "assetmanager_raft_follower_lag_entries",
           "assetmanager_tls_certificate_expiry_timestamp_seconds",
           "assetmanager_tls_certificate_lifetime_seconds");
