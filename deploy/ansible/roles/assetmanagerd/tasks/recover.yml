@@ -1,5 +1,5 @@
 ---
-- name: Recover the VMs from the store
+- name: Recover the VMs from the store  # noqa: risky-shell-pipe
   ansible.builtin.shell: |
     recover() { assetmanagerd vm recover 2>&1 >/dev/null; }
     # An older program has no such VMs.

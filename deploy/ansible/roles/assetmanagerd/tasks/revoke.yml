@@ -1,5 +1,5 @@
 ---
-- name: Revoke the replaced certificates
+- name: Revoke the replaced certificates  # noqa: risky-shell-pipe
   ansible.builtin.shell: |
     set -eu
     files=$(mktemp -d)

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.agent;
 
-import com.google.common.collect.Iterables;
 import com.google.common.collect.Lists;
 import dev.assetmanagerd.agent.catalog.CheckedFiles;
 import dev.assetmanagerd.agent.catalog.OfflineCatalog;
@@ -82,7 +81,7 @@ final class ClusterOrders {
     try {
       if (response.getErasuresCount() > 0) {
         erase(response.getErasuresList());
-        next.setErasedThrough(Iterables.getLast(response.getErasuresList()).getNumber());
+        next.setErasedThrough(response.getErasures(response.getErasuresCount() - 1).getNumber());
       }
     } finally {
       followed = next.build();

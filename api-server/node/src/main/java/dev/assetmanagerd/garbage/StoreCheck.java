@@ -81,7 +81,7 @@ record StoreCheck(
           CheckStoreResponse.Builder response =
               CheckStoreResponse.newBuilder()
                   .setChecked(page.size())
-                  .setNextPageToken(page.size() < PAGE ? "" : Iterables.getLast(page).getId());
+                  .setNextPageToken(page.size() < PAGE ? "" : page.get(page.size() - 1).getId());
           damaged.forEach(
               id -> view.asset(id).ifPresent(asset -> response.addDamaged(describe(view, asset))));
           return response.build();

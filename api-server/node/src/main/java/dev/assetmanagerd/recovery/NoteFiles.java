@@ -178,7 +178,7 @@ public record NoteFiles(StoreFiles files) {
     List<Name> names = list(REVOKED);
     return names.isEmpty()
         ? Optional.of(Revocations.getDefaultInstance())
-        : read(Iterables.getLast(names), Revocations.parser());
+        : read(names.get(names.size() - 1), Revocations.parser());
   }
 
   /** The checksum of gzip finds damage. */

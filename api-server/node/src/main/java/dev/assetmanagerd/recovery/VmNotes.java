@@ -229,7 +229,7 @@ public final class VmNotes implements LeaderJob {
     while (!page.isEmpty() && node.leader().holds(term) && ownership.refusal().isEmpty()) {
       Map<String, IOException> failed = write(term, page);
       failure = Iterables.getFirst(failed.values(), failure);
-      page = failed.size() == page.size() ? List.of() : unnoted(Iterables.getLast(page));
+      page = failed.size() == page.size() ? List.of() : unnoted(page.get(page.size() - 1));
     }
     if (failure != null) {
       throw failure;
@@ -269,7 +269,7 @@ public final class VmNotes implements LeaderJob {
   private Optional<Long> write(String name) throws IOException {
     NoteFiles notes = ownership.notes();
     List<NoteFiles.Name> stored = notes.of(name);
-    long newest = stored.isEmpty() ? 0 : Iterables.getLast(stored).sequence();
+    long newest = stored.isEmpty() ? 0 : stored.get(stored.size() - 1).sequence();
     if (newest > sequence(name)) {
       registry.awaitLinearizable();
       if (newest > sequence(name)) {
