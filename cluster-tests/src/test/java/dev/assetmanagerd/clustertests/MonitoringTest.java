@@ -63,6 +63,9 @@ final class MonitoringTest {
     assertThat(used).hasSizeGreaterThan(50);
     // MetricsPageTest has an agent, and checks these.
     used.keySet().removeIf(metric -> metric.startsWith("assetmanager_agent_"));
+    // These exist only while a save is pending; see LeavingHostTest.
+    used.keySet()
+        .removeAll(Set.of("assetmanager_vms_pending", "assetmanager_vm_pending_age_seconds"));
 
     // Certificates, a cache and snapshots are needed for some metrics.
     Authority authority = new Authority("one");

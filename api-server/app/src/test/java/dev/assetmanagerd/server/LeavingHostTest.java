@@ -53,7 +53,9 @@ class LeavingHostTest extends VmFixture {
     soon(
         () ->
             assertThat(node.get(node.metricsPort, "/metrics").body())
-                .contains("assetmanager_vm_pending_age_seconds{host=\"dead\",vm=\"stuck\"}"));
+                .contains(
+                    "assetmanager_vms_pending{host=\"dead\"} 1",
+                    "assetmanager_vm_pending_age_seconds{host=\"dead\",vm=\"stuck\"}"));
     node.run("quota", "delete", "--caller=anonymous");
   }
 
