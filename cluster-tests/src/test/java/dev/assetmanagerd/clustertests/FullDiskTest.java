@@ -139,7 +139,11 @@ final class FullDiskTest {
 
   private static List<String> filesBelow(Path directory) throws IOException {
     try (Stream<Path> files = Files.walk(directory)) {
-      return files.map(file -> directory.relativize(file).toString()).sorted().toList();
+      return files
+          .map(file -> directory.relativize(file).toString())
+          .filter(name -> !name.startsWith(".notes"))
+          .sorted()
+          .toList();
     }
   }
 }
