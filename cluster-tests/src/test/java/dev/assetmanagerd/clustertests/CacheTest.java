@@ -105,14 +105,18 @@ final class CacheTest {
     }
   }
 
-  /** Returns all keys in the bucket, read without the product. */
+  /** Returns all keys in the bucket but the marker, read without the product. */
   private static List<String> keys(S3Server server, String bucket) throws Exception {
     URI list = server.endpoint().resolve("/" + bucket + "?list-type=2");
     String answer =
         HttpClient.newHttpClient()
             .send(HttpRequest.newBuilder(list).build(), HttpResponse.BodyHandlers.ofString())
             .body();
-    return KEY.matcher(answer).results().map(key -> key.group(1)).toList();
+    return KEY.matcher(answer)
+        .results()
+        .map(key -> key.group(1))
+        .filter(key -> !key.contains("/.notes/"))
+        .toList();
   }
 
   @Test

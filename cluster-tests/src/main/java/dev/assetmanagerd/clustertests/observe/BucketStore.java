@@ -70,6 +70,7 @@ public final class BucketStore implements StoreView {
       Matcher next = NEXT.matcher(page);
       token = next.find() ? Optional.of(next.group(1)) : Optional.empty();
     }
+    keys.removeIf(key -> key.startsWith(".notes/"));
     return keys;
   }
 
