@@ -92,6 +92,7 @@ class HostileInputTest {
     Awaitility.await()
         .atMost(Duration.ofSeconds(60))
         .until(() -> node.get(node.port, "/readyz").statusCode() == 200);
+    node.awaitMarkedStore();
     register("kernel-1", "ASSET_TYPE_KERNEL", "images/kernel");
     for (String name : List.of("linked", "hole", "huge", "pipe", "folder", "hidden")) {
       register(name, "ASSET_TYPE_ROOTFS", "images/" + name + ".ext4");

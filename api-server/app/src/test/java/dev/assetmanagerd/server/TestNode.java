@@ -1,6 +1,7 @@
 package dev.assetmanagerd.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import com.google.common.collect.ObjectArrays;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
@@ -66,6 +67,13 @@ public final class TestNode {
 
   NodeConfig config() throws Exception {
     return NodeConfig.read(environment());
+  }
+
+  /** A new leader writes the store's marker in the background. */
+  void awaitMarkedStore() {
+    await()
+        .atMost(Duration.ofSeconds(60))
+        .untilAsserted(() -> assertThat(blobs().resolve(".notes/owner")).isNotEmptyDirectory());
   }
 
   Path blobs() {

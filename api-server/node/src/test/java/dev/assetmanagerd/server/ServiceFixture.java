@@ -254,6 +254,7 @@ public final class ServiceFixture implements AutoCloseable {
                 builds,
                 signatures(config),
                 ""));
+    module.markStore();
     module.leadershipListener().onLeaderReady(LEADER_TERM);
     NettyServerBuilder builder =
         NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))

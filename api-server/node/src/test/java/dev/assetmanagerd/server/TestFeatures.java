@@ -7,6 +7,7 @@ import dev.assetmanagerd.host.prepare.PrepareCounters;
 import dev.assetmanagerd.raft.LeadershipListener;
 import dev.assetmanagerd.tls.ChannelSecurity;
 import io.grpc.ServerServiceDefinition;
+import java.io.IOException;
 import java.util.List;
 
 /** The features of a node that need no Raft node. */
@@ -43,6 +44,15 @@ public final class TestFeatures implements AutoCloseable {
 
   public int runningDownloads() {
     return assets.transfers().runningDownloads();
+  }
+
+  /** The leader would do this in the background, while a test looks at the store's files. */
+  void markStore() {
+    try {
+      assets.notes().ownership().look();
+    } catch (IOException e) {
+      // The test has asked for a store that fails.
+    }
   }
 
   AccessTracker access() {
