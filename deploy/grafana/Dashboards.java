@@ -181,13 +181,13 @@ final class Dashboards {
                     "assetmanager_raft_log_sync_duration_seconds{@, quantile=\"0.5\"}",
                     "{{instance}} 50 %")),
             graph(
-                "Log and newest snapshot",
+                "Log and newest Raft snapshot",
                 "bytes",
-                "The log is shortened after each snapshot.",
+                "The log is shortened after each Raft snapshot.",
                 of("assetmanager_raft_log_bytes{@}", "{{instance}} log"),
                 of("assetmanager_raft_snapshot_bytes{@}", "{{instance}} snapshot")),
             graph(
-                "Entries since the snapshot",
+                "Entries since the Raft snapshot",
                 "short",
                 "Goes back to 0 whenever SNAPSHOT_THRESHOLD is reached.",
                 of(

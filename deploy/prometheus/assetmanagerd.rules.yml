@@ -126,7 +126,7 @@ groups:
           description: It is {{ $value }} entries behind, and has not come closer for 15 minutes.
           runbook_url: docs/runbooks/SnapshotInstallStuck.md
 
-      # In entries, not in hours: a cluster in which little is written rightly has old snapshots.
+      # In entries, not in hours: a cluster in which little is written rightly has old Raft snapshots.
       # Five times SNAPSHOT_THRESHOLD. A node that never took one has no index of it.
       - alert: SnapshotTooOld
         expr: |
@@ -136,7 +136,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} takes no snapshots'
+          summary: '{{ $labels.instance }} takes no Raft snapshots'
           description: It has applied {{ $value }} entries since its last one. Its log grows, and its next start takes long.
           runbook_url: docs/runbooks/SnapshotTooOld.md
 

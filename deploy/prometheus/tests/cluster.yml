@@ -322,12 +322,12 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: a, instance: a1, job: assetmanagerd, severity: warning}
             exp_annotations:
-              summary: a1 takes no snapshots
+              summary: a1 takes no Raft snapshots
               description: It has applied 600000 entries since its last one. Its log grows, and its next start takes long.
               runbook_url: docs/runbooks/SnapshotTooOld.md
           - exp_labels: {cluster: a, instance: a2, job: assetmanagerd, severity: warning}
             exp_annotations:
-              summary: a2 takes no snapshots
+              summary: a2 takes no Raft snapshots
               description: It has applied 700000 entries since its last one. Its log grows, and its next start takes long.
               runbook_url: docs/runbooks/SnapshotTooOld.md
 

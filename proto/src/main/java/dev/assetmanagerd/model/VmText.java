@@ -60,7 +60,7 @@ public final class VmText {
     return reasons.isEmpty()
         ? Optional.empty()
         : Optional.of(
-            "the VM \"%s\" is not free: %s. %s, or use \"vm release --force\" if the host is lost"
+            "the VM \"%s\" is not free: %s. %s, or use \"vm release --force\" if that host is lost or has lost its claim"
                 .formatted(name, String.join(", and ", reasons), advice));
   }
 

@@ -155,7 +155,7 @@ class AssetImportTest extends PullFixture {
     assertThat(run(8, importing("cut.tar"))).contains("cut off");
 
     assertThat(run(0, importing("docker.tar.gz") + " --id saved")).contains("saved:2");
-    run(0, importing("docker.tar") + " --id saved");
+    assertThat(run(0, importing("docker.tar") + " --id saved --progress none")).doesNotContain("%");
 
     assertThat(run(5, importing("docker.tar") + " --id saved --free-space 2MiB"))
         .contains("exists");

@@ -79,7 +79,7 @@ public final class ClusterOptions {
 
   public static final Option<Long> SNAPSHOT_THRESHOLD =
       ALL.add("SNAPSHOT_THRESHOLD", OptionTypes.ENTRIES, "100000")
-          .help("Number of applied log entries after which a node takes the next snapshot.");
+          .help("Number of applied log entries after which a node takes the next Raft snapshot.");
 
   public static final Option<Duration> REPLICA_CHECK_INTERVAL =
       ALL.add("REPLICA_CHECK_INTERVAL", OptionTypes.DURATION_OR_ZERO, "1h")

@@ -58,7 +58,8 @@ public final class StorageOptions {
       ALL.add("CACHE_DIR", OptionTypes.PATH, "/opt/assetmanagerd/cache")
           .help(
               "Directory for local copies of blobs from NFS, S3 and HTTP. If it is on the same"
-                  + " file system as the VM directories, files can be linked instead of copied.");
+                  + " file system as the VM directories, files can be linked instead of copied."
+                  + " An agent's cache can hold the only copy of a pause, so do not empty it.");
 
   public static final Option<Long> MAX_CACHE_SIZE =
       ALL.add("MAX_CACHE_SIZE", OptionTypes.BYTES, "107374182400")

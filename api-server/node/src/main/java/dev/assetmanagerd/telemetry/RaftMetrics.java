@@ -123,14 +123,14 @@ public final class RaftMetrics implements MultiCollector {
 
   private static void snapshot(RaftFiles.Snapshot newest, Families families) {
     families.gauge(
-        "assetmanager_raft_snapshot_bytes", "Size of the newest snapshot", newest.sizeBytes());
+        "assetmanager_raft_snapshot_bytes", "Size of the newest Raft snapshot", newest.sizeBytes());
     families.gauge(
         "assetmanager_raft_snapshot_index",
-        "Last log entry in the newest snapshot",
+        "Last log entry in the newest Raft snapshot",
         newest.index());
     families.gauge(
         "assetmanager_raft_snapshot_timestamp_seconds",
-        "When the newest snapshot was written",
+        "When the newest Raft snapshot was written",
         newest.modifiedMillis() / 1000.0);
   }
 

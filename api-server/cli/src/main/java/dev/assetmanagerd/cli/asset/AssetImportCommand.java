@@ -89,6 +89,11 @@ final class AssetImportCommand extends ImageCommand {
     }
   }
 
+  @Override
+  boolean showsProgress() {
+    return super.showsProgress() && !progress.isOff();
+  }
+
   private int importContainer(NodeClient client, Path archive) throws IOException {
     String id = "import-" + UUID.randomUUID();
     PullAssetRequest request = request("archive://" + id).build();

@@ -94,7 +94,9 @@ final class HostDrainCommand extends RemoteCommand {
           + " of its snapshots are pending; \"set pending\" at its agent says why";
     }
     // A report from before this command may miss a pause.
-    return agent.getSilentMillis() > waited.toMillis() ? "it has yet to report" : "";
+    return agent.getSilentMillis() > waited.toMillis()
+        ? "its agent reports every 10 s, and its next report may show a new pause"
+        : "";
   }
 
   private ListVmsResponse owned(NodeClient client) {

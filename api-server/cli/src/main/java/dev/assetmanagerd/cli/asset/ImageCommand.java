@@ -156,6 +156,10 @@ abstract class ImageCommand extends ChangeCommand {
     return freeBytes == null ? request : request.setFreeBytes(freeBytes);
   }
 
+  boolean showsProgress() {
+    return forPeople();
+  }
+
   private AutomaticBuild await(NodeClient client, AutomaticBuild begun) {
     var request = GetPullRequest.newBuilder().setKey(begun.getKey()).build();
     String shown = "";
@@ -169,7 +173,7 @@ abstract class ImageCommand extends ChangeCommand {
         throw new CallFailedException(code, error[error.length - 1]);
       }
       String line = "%3d%% %s".formatted(pull.getProgressPercent() / 5 * 5, pull.getCurrentStep());
-      if (forPeople() && !pull.getCurrentStep().isEmpty() && !line.equals(shown)) {
+      if (showsProgress() && !pull.getCurrentStep().isEmpty() && !line.equals(shown)) {
         shown = line;
         err().println(Table.shown(line));
         err().flush();

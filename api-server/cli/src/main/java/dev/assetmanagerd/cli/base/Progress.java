@@ -37,6 +37,11 @@ public final class Progress implements AutoCloseable {
         description = "How to show progress on standard error. Default: a bar, on a terminal only.")
     private Style style = Style.auto;
 
+    /** Whether the user has asked for no progress at all. */
+    public boolean isOff() {
+      return style == Style.none;
+    }
+
     public Progress start(String name, long totalBytes, PrintWriter err) {
       Style chosen = style != Style.auto ? style : Terminal.ERROR.exists() ? Style.tty : Style.none;
       return new Progress(chosen, name, totalBytes, err, System::nanoTime);

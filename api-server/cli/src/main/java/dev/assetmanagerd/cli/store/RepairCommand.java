@@ -85,7 +85,7 @@ final class RepairCommand extends RemoteCommand {
       if (left.size() < before && !left.isEmpty()) {
         before = left.size();
         quiet.reset().start();
-        progress("waiting for the hosts: " + before + " assets lack bytes");
+        progress("waiting for the hosts: " + before + " assets and files of sets lack bytes");
       }
       if (left.isEmpty() || quiet.elapsed().compareTo(patience) >= 0) {
         return left;

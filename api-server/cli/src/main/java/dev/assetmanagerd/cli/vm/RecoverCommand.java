@@ -93,7 +93,7 @@ final class RecoverCommand extends RemoteCommand {
                 Collectors.groupingBy(RecoveredVm::getResult, TreeMap::new, Collectors.counting()));
     err()
         .println(
-            (dryRun ? "nothing was changed: " : "the cluster owns the store: ")
+            (dryRun ? "nothing was changed; the result would be: " : "the cluster owns the store: ")
                 + (vms.isEmpty()
                     ? "it has no VMs"
                     : counts.entrySet().stream()
