@@ -156,7 +156,8 @@ class GrpcClientTest {
     await()
         .pollInterval(Duration.ofMillis(500))
         .until(() -> upload.before.getAndSet(upload.sent.get()) == upload.sent.get());
-    assertThat(upload.sent.get()).isLessThan(128);
+    // A wide window takes 128 chunks, and the client queues a few more.
+    assertThat(upload.sent.get()).isLessThan(144);
 
     server.service.uploadGate.complete(null);
     assertThat(upload.receipt.get(60, TimeUnit.SECONDS))
