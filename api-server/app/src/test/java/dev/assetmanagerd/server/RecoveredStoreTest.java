@@ -34,6 +34,7 @@ class RecoveredStoreTest extends VmFixture {
 
     assertThat(node.run("vm", "recover")).contains("recovered");
 
+    soon(() -> assertThat(node.run("gc", "sweep", "--min-age=100d")).contains("0 blobs"));
     double before = refusedSweeps();
     soon(() -> assertThat(refusedSweeps()).isGreaterThan(before + 1));
     assertThat(blob).exists();

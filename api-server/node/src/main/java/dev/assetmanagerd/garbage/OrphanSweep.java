@@ -148,9 +148,7 @@ final class OrphanSweep {
       SweepReport report = new SweepReport();
       lookForMissing(plan, report, check);
       lookForOrphans(plan, report, check);
-      if (plan.asked() && !plan.dryRun()) {
-        ownership.stopKeepingOrphans();
-      }
+
       if (!plan.dryRun()) {
         report.uploads(parts.run(check));
         indexes.run(check);
@@ -195,9 +193,14 @@ final class OrphanSweep {
       found.orphans().forEach(report::orphan);
     } else if (!found.orphans().isEmpty() && !plan.allowEmpty() && isRegistryEmpty()) {
       refuseWithoutAssets(plan, found.orphans().size());
+    } else if (!plan.asked() && ownership.keepsOrphans() && !found.orphans().isEmpty()) {
+      refused.increment();
+      log.error(
+          "SWEEP REFUSED: {} blobs have had no record since the recovery, and may be your images."
+              + " Register those that you need with asset register, and then run gc sweep",
+          found.orphans().size());
     } else if (!plan.asked()
-        && (Plausibility.isImplausible(found.orphans().size(), found.listed())
-            || (ownership.keepsOrphans() && !found.orphans().isEmpty()))) {
+        && Plausibility.isImplausible(found.orphans().size(), found.listed())) {
       refused.increment();
       log.error(
           "{} of {} blobs in the store have no record, so they probably belong to another"
@@ -206,7 +209,18 @@ final class OrphanSweep {
           found.listed());
     } else {
       orphans.condemn(plan.term(), found.orphans(), report, check);
+      if (plan.asked() && ownership.keepsOrphans() && !leavesYounger(found, check)) {
+        ownership.stopKeepingOrphans();
+      }
     }
+  }
+
+  /** Nobody has seen the blobs that were too young for this sweep, so they stay protected. */
+  private boolean leavesYounger(OrphanBlobs.Found found, Runnable check) throws IOException {
+    return !found
+        .orphans()
+        .keySet()
+        .containsAll(orphans.find(Duration.ZERO, check).orphans().keySet());
   }
 
   /**

@@ -71,7 +71,7 @@ final class HostDrainCommand extends RemoteCommand {
       }
       if (client.deadline().timeRemaining(TimeUnit.MILLISECONDS) < MARGIN.toMillis()) {
         throw new CallFailedException(
-            Status.Code.FAILED_PRECONDITION, host + " is not drained: " + left);
+            Status.Code.FAILED_PRECONDITION, host + " is not drained within the timeout: " + left);
       }
       if (!left.equals(shown)) {
         shown = left;
@@ -87,7 +87,8 @@ final class HostDrainCommand extends RemoteCommand {
     if (owned.getVmsCount() > 0) {
       return "it owns "
           + owned.getVmsList().stream().map(Vm::getName).collect(Collectors.joining(", "))
-          + (owned.getNextPageToken().isEmpty() ? "" : " and more");
+          + (owned.getNextPageToken().isEmpty() ? "" : " and more")
+          + "; \"vm save --release\" at its agent frees a VM";
     }
     if (agent.getPendingSnapshots() > 0) {
       return agent.getPendingSnapshots()

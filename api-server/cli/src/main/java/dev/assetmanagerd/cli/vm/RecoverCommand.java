@@ -102,12 +102,13 @@ final class RecoverCommand extends RemoteCommand {
     if (!dryRun) {
       err()
           .println(
-              "blobs that the registry lacks, such as images, stay until you run \"gc sweep\"; register those that you need first");
+              "blobs that the registry lacks, such as images, stay until you run \"gc sweep\"; first bring back those that you need with \"asset register\"");
     }
     if (vms.stream().anyMatch(vm -> !vm.getOwner().isEmpty())) {
       err()
           .println(
-              "VMs with an owner go on at that host. If it is lost too, free them with \"vm release --force\"");
+              "VMs with an owner go on at that host. If it is lost too, "
+                  + (dryRun ? "add --release" : "free them with \"vm release --force\""));
     }
     if (counts.containsKey("damaged")) {
       err()
