@@ -44,8 +44,8 @@ public enum PlantedBug {
       ImmutableSet.of(PauseRun.EXACT),
       new Edit(
           "api-server/agent/src/main/java/dev/assetmanagerd/agent/snapshot/SnapshotCopy.java",
-          "link(history.parent, name,",
-          "link(KnownSets.file(history.origin, name).isPresent() ? history.origin : history.parent, name,")),
+          "asParent(history.parent, name, true)",
+          "asParent(KnownSets.file(history.origin, name).isPresent() ? history.origin : history.parent, name, true)")),
 
   /** Assets are deleted although they were leased after the last look at them. */
   DELETE_WITHOUT_RECHECK(
