@@ -1,4 +1,4 @@
-# shellcheck shell=bash disable=SC2154 # run sets seed, chosen and work, and tools.sh sets tools
+# shellcheck shell=bash disable=SC2154 # run sets seed, short, chosen and work, and tools.sh sets tools
 # The stages of .ci/run. Each can run alone.
 
 last_release=49fb3257
@@ -40,14 +40,15 @@ stage_lint() {
   cd "$work/lint" && mvn -B -ntp -T1 -Plint test-compile
 }
 
+# A slow test that also has the name of another stage as a tag runs only in that stage.
 stage_slow() {
-  local others='images | recovery | console | fuzz | bugs | scale'
+  local others
+  others=$(printf '%s | ' "${short[@]}")'bugs | scale'
   [[ $chosen != *' images '* ]] || others+=' | vm' # that stage begins with the same VMs
   use_s3 minio
   use_guests
-  use_release $last_release
   use_newer_jdk
-  mvn -B -ntp verify -Pfull -Dgroups='slow | histories' -DexcludedGroups="$others"
+  mvn -B -ntp verify -Pfull -Dgroups=slow -DexcludedGroups="$others"
   touch "$work/built"
 }
 
@@ -71,15 +72,24 @@ stage_bugs() {
   chaos bugs
 }
 
-stage_recovery() {
+slow_tests() { # TAG
   use_s3 minio
   use_newer_jdk
-  tests_of cluster-tests -Dgroups=recovery
+  tests_of cluster-tests -Dgroups="$1" -Dtest.forks=4
+}
+
+stage_crashes() { slow_tests crashes; }
+
+stage_recovery() { slow_tests recovery; }
+
+stage_operations() {
+  use_release $last_release
+  slow_tests operations
 }
 
 stage_console() { tests_of cluster-tests -Dgroups=console; }
 
-stage_fuzz() { tests_of api-server/app -Dgroups=fuzz; }
+stage_fuzz() { tests_of api-server/app -Dgroups='fuzz | histories' -Dhistories.count=1000; }
 
 stage_conformance() {
   build
@@ -90,6 +100,7 @@ stage_conformance() {
 stage_clients() {
   build
   cluster-tests/clients/run-against-dev.sh
+  slow_tests clients
 }
 
 stage_s3() {

@@ -29,6 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** A cluster with {@code TLS_MODE=file}: who may connect, and how certificates are replaced. */
 @Tag("slow")
+@Tag("operations")
 @Timeout(400)
 final class EncryptedClusterTest {
   private static final int LOOPS = 4;

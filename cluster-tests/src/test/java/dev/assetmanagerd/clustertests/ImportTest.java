@@ -25,6 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Imports the database of a single-node daemon into a cluster that loses its leader meanwhile. */
 @Tag("slow")
+@Tag("operations")
 @Timeout(400)
 final class ImportTest {
   private static final OldDaemonData OLD = new OldDaemonData(1500, 6000, 750);

@@ -17,6 +17,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Nodes join and leave while clients acquire and release leases. */
 @Tag("slow")
+@Tag("operations")
 @Timeout(600)
 final class MembershipTest {
   private static final int LOOPS = 2;

@@ -31,6 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Alerts, dashboards and runbooks use only metrics that exist. */
 @Tag("slow")
+@Tag("operations")
 @Timeout(400)
 final class MonitoringTest {
   private static final Path PROJECT = Path.of("..").toAbsolutePath().normalize();

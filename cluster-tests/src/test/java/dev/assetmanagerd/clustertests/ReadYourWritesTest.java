@@ -30,6 +30,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** grpc-java gets the same answers from all three nodes and under both service names. */
 @Tag("slow")
+@Tag("clients")
 @Timeout(180)
 final class ReadYourWritesTest {
   private static final int ROUNDS = 200;

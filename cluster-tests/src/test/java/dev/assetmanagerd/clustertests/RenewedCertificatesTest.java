@@ -35,6 +35,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Every node's certificate is renewed every two seconds, under many kinds of load. */
 @Tag("slow")
+@Tag("operations")
 @Timeout(300)
 final class RenewedCertificatesTest {
   private static final long SECONDS = Long.getLong("assetmanagerd.renewals.seconds", 16);

@@ -39,6 +39,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Five hosts go from one image to another and back, while VMs are prepared on all of them. */
 @Tag("slow")
+@Tag("operations")
 @Timeout(420)
 final class RolloutTest {
   private static final String CHANNEL = "ubuntu/stable";

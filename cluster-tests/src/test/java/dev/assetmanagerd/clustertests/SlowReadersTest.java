@@ -53,6 +53,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Clients that do not read their answers cannot take the memory that other clients need. */
 @Tag("slow")
+@Tag("clients")
 @Timeout(180)
 final class SlowReadersTest {
   private static final int ASSETS = 300;

@@ -41,6 +41,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Three nodes that send traces to a collector and log in JSON. */
 @Tag("slow")
+@Tag("operations")
 @Timeout(180)
 final class TraceTest {
   private static final String CLIENT_SPAN = "00f067aa0ba902b7";

@@ -12,6 +12,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** The check that a rolling upgrade makes before each node. */
 @Tag("slow")
+@Tag("operations")
 @Timeout(180)
 final class UpgradeCheckTest {
   /** The exit code if a condition does not hold. */
