@@ -211,7 +211,7 @@ class CommandLineTest {
     Files.setLastModifiedTime(orphan, FileTime.fromMillis(0));
 
     assertThat(run("gc", "sweep", "--dry-run").out())
-        .contains("blob without an asset: ab/" + hex)
+        .contains("blob without an asset: ab/" + hex + " (1 B)")
         .contains("would delete 1 blobs");
     assertThat(orphan).exists();
     assertThat(run("gc", "sweep", "--min-age=1h").out()).contains("deletes 1 blobs");

@@ -2,6 +2,7 @@ package dev.assetmanagerd.server;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
 import java.io.StringWriter;
@@ -103,10 +104,12 @@ class ErasureTest extends VmFixture {
     assertThat(filesWithSecrets().stream().map(file -> file.subpath(0, 2).toString()))
         .contains("node/blobs", "node/cache", "first/cache", "second/cache");
 
+    assertThatThrownBy(() -> node.run("vm", "delete", "gone", "--erase"))
+        .hasMessageContaining("vm delete --force");
     assertThat(node.run("vm", "delete", "gone", "--force", "--erase")).contains("gone");
 
     soon(() -> assertThat(filesWithSecrets()).isEmpty());
-    assertThat(call(first, "Undelete", "gone", "").statusCode()).isNotEqualTo(200);
+    assertThat(call(first, "Undelete", "gone", "").body()).contains("not_found", "was erased");
   }
 
   @Test

@@ -78,6 +78,8 @@ class LeavingHostTest extends VmFixture {
 
     assertThatThrownBy(() -> node.run("store", "repair", "--dry-run"))
         .hasMessageContaining("the store lacks bytes");
+    assertThatThrownBy(() -> node.run("store", "repair", "--wait=15s"))
+        .hasMessageContainingAll("the hosts have refilled", "no host has sent");
     upload("lonely-again", lonely);
     soon(
         () -> {

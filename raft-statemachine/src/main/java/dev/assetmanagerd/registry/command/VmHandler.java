@@ -19,6 +19,7 @@ import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.model.Outcomes;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.DeletedRows;
+import dev.assetmanagerd.registry.table.ErasureRows;
 import dev.assetmanagerd.registry.table.Listing;
 import dev.assetmanagerd.registry.table.SnapshotRows;
 import dev.assetmanagerd.registry.table.VmRows;
@@ -161,7 +162,8 @@ final class VmHandler {
     }
     Optional<String> busy = VmRows.busy(name, vm.get());
     if (busy.isPresent() && !command.getForce()) {
-      return Outcomes.rejected(Rule.RULE_VM_STATE, "name", busy.get());
+      return Outcomes.rejected(
+          Rule.RULE_VM_STATE, "name", busy.get() + ". \"vm delete --force\" deletes it as it is");
     }
     vms.delete(name);
     return changed(OwnerHandler.givenUp(vm.get()));
@@ -176,6 +178,15 @@ final class VmHandler {
       return taken;
     }
     VmRecord vm = vms.get(name);
+    if (new ErasureRows(sql, time)
+        .lastOf(name)
+        .filter(erasure -> erasure.getRevision() == vm.getDeletedRevision())
+        .isPresent()) {
+      return Outcomes.rejected(
+          Rule.RULE_VM_NOT_FOUND,
+          "name",
+          "the VM \"" + name + "\" was erased, which cannot be undone");
+    }
     SnapshotRows snapshots = vms.snapshots();
     List<String> present = snapshots.endedWith(name);
     Map<Long, String> saves = new TreeMap<>(Comparator.reverseOrder());

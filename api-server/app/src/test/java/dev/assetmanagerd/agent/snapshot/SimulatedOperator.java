@@ -2,8 +2,10 @@ package dev.assetmanagerd.agent.snapshot;
 
 import dev.assetmanagerd.agent.snapshot.VmOracle.Content;
 import dev.assetmanagerd.agent.snapshot.VmOracle.Save;
+import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.EditVm;
+import dev.assetmanagerd.log.v1.EraseVm;
 import dev.assetmanagerd.log.v1.ExpireVm;
 import dev.assetmanagerd.log.v1.ForceRelease;
 import dev.assetmanagerd.log.v1.ImportVm;
@@ -169,6 +171,20 @@ record SimulatedOperator(SimulatedWorld world, VmOracle vm) {
         "delete",
         Command.newBuilder().setRemoveVm(RemoveVm.newBuilder().setName(vm.name).setForce(force)))) {
       vm.deleted(force);
+    }
+  }
+
+  void erase() {
+    boolean force = world.oneIn(2);
+    if (propose(
+        "erase",
+        Command.newBuilder()
+            .setEraseVm(
+                EraseVm.newBuilder()
+                    .setName(vm.name)
+                    .setForce(force)
+                    .setBackend(StorageBackend.STORAGE_BACKEND_LOCAL)))) {
+      vm.erased(force);
     }
   }
 

@@ -77,6 +77,7 @@ class VmHistoriesTest {
               "update",
               "force",
               "delete",
+              "erase",
               "undelete",
               "save",
               "publish",
@@ -261,7 +262,7 @@ class VmHistoriesTest {
       steps.addAll(
           List.of(
               operator::force,
-              operator::delete,
+              operator.world().oneIn(3) ? operator::erase : operator::delete,
               operator::newImage,
               operator.world().oneIn(4) ? operator::importVm : operator::fork));
     }

@@ -80,6 +80,9 @@ final class VmOracle {
   private final Set<Long> forced = new HashSet<>();
   private int landings;
 
+  /** The durable saves up to this place are erased. */
+  private int erasedThrough;
+
   VmOracle(String name, Consumer<String> note) {
     this.name = name;
     this.note = note;
@@ -284,6 +287,12 @@ final class VmOracle {
     life.deleted = true;
   }
 
+  void erased(boolean force) {
+    deleted(force);
+    life.saves.clear();
+    erasedThrough = landings;
+  }
+
   void undeleted(boolean done) {
     require(
         done == (life.deleted && !life.saves.isEmpty()),
@@ -306,6 +315,7 @@ final class VmOracle {
   }
 
   void assetUndeleted(Save save) {
+    require(save.order > erasedThrough, Promise.DELETED_STAYS_DELETED, save.id + " was erased");
     if (life.equals(save.life) && life.deleted) {
       require(!life.managed, Promise.DELETED_STAYS_DELETED, "one save has revived it");
       life.deleted = false;

@@ -143,7 +143,7 @@ final class AssetImportCommand extends ImageCommand {
         content.description());
     require(
         !content.isFailedDownload(),
-        "SOURCE: the file is %s; check whether its download has failed",
+        "source: the file is %s; check whether its download has failed",
         content.description());
     UploadAssetMetadata.Builder metadata =
         options.getMetadata().toBuilder()

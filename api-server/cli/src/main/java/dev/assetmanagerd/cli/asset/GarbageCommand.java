@@ -196,7 +196,11 @@ public final class GarbageCommand extends ChangeCommand {
       List<String> lines = new ArrayList<>();
       response
           .getOrphanBlobsList()
-          .forEach(blob -> lines.add("blob without an asset: " + blob.getLocation()));
+          .forEach(
+              blob ->
+                  lines.add(
+                      "blob without an asset: %s (%s)"
+                          .formatted(blob.getLocation(), Table.size(blob.getSizeBytes()))));
       response.getAssetsWithoutBlobList().forEach(id -> lines.add("asset without a blob: " + id));
       response.getAssetsFoundAgainList().forEach(id -> lines.add("blob found again: " + id));
       lines.add(

@@ -52,11 +52,11 @@ final class ImportedFile implements Closeable {
   }
 
   static CallFailedException refused(String why) {
-    return new CallFailedException(Status.Code.INVALID_ARGUMENT, "SOURCE: " + why);
+    return new CallFailedException(Status.Code.INVALID_ARGUMENT, "source: " + why);
   }
 
   static CallFailedException damaged(String why) {
-    return new CallFailedException(Status.Code.DATA_LOSS, "SOURCE: " + why);
+    return new CallFailedException(Status.Code.DATA_LOSS, "source: " + why);
   }
 
   static Process start(ProcessBuilder program, String debianPackage) {
@@ -101,7 +101,7 @@ final class ImportedFile implements Closeable {
       if (curl.onExit().join().exitValue() != 0) {
         throw new CallFailedException(
             Status.Code.FAILED_PRECONDITION,
-            "SOURCE: "
+            "source: "
                 + Table.shown(new String(curl.getErrorStream().readAllBytes(), UTF_8).strip()));
       }
     } else if (source.equals("-")) {

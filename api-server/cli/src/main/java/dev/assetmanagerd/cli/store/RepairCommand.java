@@ -47,7 +47,11 @@ final class RepairCommand extends RemoteCommand {
   protected int run(NodeClient client) {
     Collection<DamagedAsset> left = check(client, CheckStoreRequest.newBuilder().setDryRun(dryRun));
     if (!dryRun && !left.isEmpty()) {
+      int lost = left.size();
       left = awaitHosts(client);
+      if (left.size() < lost) {
+        err().printf("the hosts have refilled %d of %d assets%n", lost - left.size(), lost);
+      }
     }
     CheckStoreResponse all = CheckStoreResponse.newBuilder().addAllDamaged(left).build();
     if (left.isEmpty()) {
