@@ -96,6 +96,8 @@ class AssetImportTest extends PullFixture {
         "python3 -m zipfile -c x disk.raw && head -c -100 x >in | 8 | cut off",
         "head -c 9000000 disk.raw >in | 8 | copy it again",
         "tar -cf in disk.raw disk.qcow2 | 2 | 2 disks",
+        "echo 1 >a && echo 2 >b && tar -cf x a b disk.raw && head -c 2048 x >in | 8 | cut off",
+        "tar -cf x disk.raw && head -c 300 x >in | 8 | cut off",
         "echo '<html>' >in | 2 | download",
         "cp disk.qcow2 in && qemu-img resize -q in 1T | 2 | size_bytes"
       })
@@ -148,11 +150,13 @@ class AssetImportTest extends PullFixture {
         skopeo copy -q --insecure-policy oci:layout:2 docker-archive:docker.tar:saved:2
         gzip -k docker.tar && head -c 1500 docker.tar >cut.tar && mkdir parts && tar -xf docker.tar -C parts
         layer=$(cd parts && echo *.tar) && tar -cf lacking.tar -C parts --exclude $layer .
-        chmod u+w parts/$layer && printf x | dd of=parts/$layer bs=1 seek=9000 conv=notrunc status=none && tar -cf damaged.tar -C parts .
+        chmod u+w parts/$layer && printf damaged-here | dd of=parts/$layer bs=1 seek=9000 conv=notrunc status=none && tar -cf damaged.tar -C parts .
         """);
     assertThat(run(8, importing("damaged.tar"))).contains("SHA-256");
     assertThat(run(5, importing("lacking.tar"))).contains("the archive lacks");
     assertThat(run(8, importing("cut.tar"))).contains("cut off");
+    shell(": >empty.tar");
+    assertThat(run(2, importing("empty.tar") + " --init")).contains("has failed");
 
     assertThat(run(0, importing("docker.tar.gz") + " --id saved")).contains("saved:2");
     assertThat(run(0, importing("docker.tar") + " --id saved --progress none")).doesNotContain("%");

@@ -3,9 +3,11 @@ package dev.assetmanagerd.server;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.io.IOException;
 import java.io.StringWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -89,5 +91,46 @@ class LeavingHostTest extends VmFixture {
 
     agent.close();
     assertThat(begin(agent("empty"), "kept", "two")).isEqualTo("resume still cached");
+  }
+
+  @Test
+  void vmWithALostHeadNamesTheWayBack() throws Exception {
+    TestAgent agent = agent("wiped");
+    createVm(agent, "hurt", "");
+    begin(agent, "hurt", "one");
+    pause(agent, "one", "older");
+    save(agent, "hurt", PAUSED + ", 'checkpoint': 'good'");
+    List<Path> older = blobs();
+    pause(agent, "one", "lost");
+    save(agent, "hurt", PAUSED + RELEASE);
+    agent.close();
+    for (Path blob : blobs()) {
+      if (!older.contains(blob)) {
+        Files.delete(blob);
+      }
+    }
+    assertThatThrownBy(() -> node.run("store", "repair", "--wait=1s"))
+        .hasMessageContaining("vm restore");
+    TestAgent other = agent("without-cache");
+
+    String refusal = prepareVm(other, "hurt", "two", "").body();
+
+    assertThat(refusal).contains("hurt", "store repair", "vm restore");
+    node.run("vm", "restore", "hurt", "good");
+    assertThat(begin(other, "hurt", "three")).isEqualTo("resume older");
+    node.run("asset", "delete", refusal.replaceFirst(".*the save \\W+(\\w+).*", "$1"));
+    assertThat(node.call("assetmanagerd.recovery.v1.RecoveryService/CheckStore", "{}").body())
+        .doesNotContain("hurt");
+  }
+
+  private List<Path> blobs() throws IOException {
+    try (Stream<Path> files = Files.walk(node.blobs())) {
+      return files
+          .filter(
+              one ->
+                  one.getFileName().toString().matches("[0-9a-f]{64}.*")
+                      && !Files.isSymbolicLink(one))
+          .toList();
+    }
   }
 }

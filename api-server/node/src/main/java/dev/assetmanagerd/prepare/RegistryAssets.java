@@ -15,6 +15,7 @@ import dev.assetmanagerd.lease.WorkingLeases;
 import dev.assetmanagerd.log.v1.AcquireLeases;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.SnapshotRecord;
 import dev.assetmanagerd.log.v1.TouchAssets;
 import dev.assetmanagerd.manifest.SetContent;
 import dev.assetmanagerd.registry.RegistryView;
@@ -144,6 +145,14 @@ public final class RegistryAssets implements AssetSource {
       Asset asset =
           view.asset(id)
               .orElseThrow(() -> ApiErrors.notFound(field + ": no asset has the id " + quoted));
+      if (asset.getStatus() == AssetStatus.ASSET_STATUS_ERROR) {
+        String vm = view.snapshots().find(id).map(SnapshotRecord::getVm).orElse("");
+        if (!vm.isEmpty()) {
+          throw ApiErrors.failedPrecondition(
+              "%s: the save %s of the VM \"%s\" is ASSET_STATUS_ERROR, because the store lacks its bytes; run \"store repair\", or go back with \"vm restore\""
+                  .formatted(field, quoted, vm));
+        }
+      }
       if (asset.getStatus() != AssetStatus.ASSET_STATUS_AVAILABLE) {
         throw ApiErrors.failedPrecondition(
             field + ": " + AssetStates.notAvailable(id, asset.getStatus()));

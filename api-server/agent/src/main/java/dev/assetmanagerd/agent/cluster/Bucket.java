@@ -2,6 +2,7 @@ package dev.assetmanagerd.agent.cluster;
 
 import com.google.common.base.Ascii;
 import com.google.common.base.Suppliers;
+import com.google.common.base.Throwables;
 import com.google.common.collect.ImmutableSet;
 import com.google.common.collect.Maps;
 import dev.assetmanagerd.base.Backoff;
@@ -19,6 +20,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.cert.CertificateException;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.Future;
@@ -215,7 +217,10 @@ public final class Bucket implements AutoCloseable {
                   new HttpHost(request.getScheme(), request.getAuthority()), request, null);
     } catch (IOException e) {
       if (Answers.isAwaited() && !Thread.currentThread().isInterrupted()) {
-        avoid("it does not answer, or cannot be reached (" + e.getMessage() + ")");
+        avoid(
+            Throwables.getCausalChain(e).stream().anyMatch(CertificateException.class::isInstance)
+                ? "its certificate is not trusted; for your own authority, give the agent ASSETMANAGERD_JAVA_OPTS=-Djavax.net.ssl.trustStore=FILE"
+                : "it does not answer, or cannot be reached (" + e.getMessage() + ")");
       }
       throw e;
     }

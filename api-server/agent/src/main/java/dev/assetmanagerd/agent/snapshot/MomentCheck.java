@@ -101,7 +101,7 @@ final class MomentCheck {
               + before
               + " to "
               + size
-              + " bytes; save it again, or set full if it is whole");
+              + " bytes; save it again, or, if it is whole, as a full save (--full)");
     }
   }
 

@@ -132,6 +132,10 @@ final class AssetImportCommand extends ImageCommand {
   }
 
   private int importDisk(NodeClient client, Path disk, ImageContent content) throws IOException {
+    require(
+        !content.isFailedDownload(),
+        "source: the file is %s; check whether its download or export has failed",
+        content.description());
     PullAssetRequest options = request("").build();
     require(
         !init
@@ -141,10 +145,7 @@ final class AssetImportCommand extends ImageCommand {
             && !options.hasFreeBytes(),
         "--init, --busybox, --platform, --overlay and --free-space are for container images, but the file is %s",
         content.description());
-    require(
-        !content.isFailedDownload(),
-        "source: the file is %s; check whether its download has failed",
-        content.description());
+
     UploadAssetMetadata.Builder metadata =
         options.getMetadata().toBuilder()
             .setType(type == AssetType.ASSET_TYPE_UNSPECIFIED ? content.type() : type);

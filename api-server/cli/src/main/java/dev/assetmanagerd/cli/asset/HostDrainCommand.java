@@ -12,7 +12,6 @@ import dev.assetmanagerd.prefetch.v1.ListHostsResponse;
 import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
 import dev.assetmanagerd.vm.v1.ListVmsRequest;
 import dev.assetmanagerd.vm.v1.ListVmsResponse;
-import dev.assetmanagerd.vm.v1.Vm;
 import dev.assetmanagerd.vm.v1.VmServiceGrpc;
 import io.grpc.Status;
 import java.time.Clock;
@@ -86,7 +85,12 @@ final class HostDrainCommand extends RemoteCommand {
     ListVmsResponse owned = owned(client);
     if (owned.getVmsCount() > 0) {
       return "it owns "
-          + owned.getVmsList().stream().map(Vm::getName).collect(Collectors.joining(", "))
+          + owned.getVmsList().stream()
+              .map(
+                  vm ->
+                      vm.getName()
+                          + (vm.getOwner().getReleasing() ? " (until its save is uploaded)" : ""))
+              .collect(Collectors.joining(", "))
           + (owned.getNextPageToken().isEmpty() ? "" : " and more")
           + "; \"vm save --release\" at its agent frees a VM";
     }

@@ -3,6 +3,7 @@ package dev.assetmanagerd.cli.asset;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.google.common.io.MoreFiles;
 import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.image.ImageContent;
@@ -14,6 +15,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
 import java.util.function.Function;
 import java.util.regex.Pattern;
@@ -31,6 +33,8 @@ import org.apache.commons.compress.archivers.tar.TarFile;
  */
 final class ImportedFile implements Closeable {
   private static final int MAX_STEPS = 6;
+  private static final int TAR_BLOCK = 512;
+  private static final String CUT_TAR = "the tar archive is cut off or damaged";
   private static final Pattern DISK =
       Pattern.compile(
           "(?i)(.*/)?(?!\\._)[^/]*\\.(raw|img|ext4|qcow2?|vmdk|vhdx?|vdi)(\\.(gz|xz|zst|bz2))?");
@@ -180,6 +184,11 @@ final class ImportedFile implements Closeable {
                   .anyMatch(entry -> entry.getName().matches("(\\./)?(oci-layout|manifest\\.json)"))
               && files.stream().noneMatch(entry -> DISK.matcher(entry.getName()).matches());
       if (!container) {
+        // An archive that is cut between two files looks whole.
+        if (files.stream().noneMatch(entry -> DISK.matcher(entry.getName()).matches())
+            && !endsLikeATar()) {
+          throw damaged(CUT_TAR);
+        }
         replaceBy(
             TemporaryCopy.of(
                 tar.getInputStream(diskAmong(files, TarArchiveEntry::getName)), false, directory));
@@ -187,11 +196,19 @@ final class ImportedFile implements Closeable {
     }
   }
 
+  private boolean endsLikeATar() throws IOException {
+    long size = Files.size(file);
+    return size % TAR_BLOCK == 0
+        && Arrays.equals(
+            MoreFiles.asByteSource(file).slice(size - TAR_BLOCK, TAR_BLOCK).read(),
+            new byte[TAR_BLOCK]);
+  }
+
   private TarFile openTar() {
     try {
       return new TarFile(file);
     } catch (IOException | IllegalArgumentException e) {
-      throw damaged("the tar archive is cut off or damaged");
+      throw damaged(CUT_TAR);
     }
   }
 

@@ -50,7 +50,10 @@ final class RepairCommand extends RemoteCommand {
       int lost = left.size();
       left = awaitHosts(client);
       if (left.size() < lost) {
-        err().printf("the hosts have refilled %d of %d assets%n", lost - left.size(), lost);
+        err()
+            .printf(
+                "the hosts have refilled %d of %d assets and files of sets%n",
+                lost - left.size(), lost);
       }
     }
     CheckStoreResponse all = CheckStoreResponse.newBuilder().addAllDamaged(left).build();
@@ -76,7 +79,7 @@ final class RepairCommand extends RemoteCommand {
         .println(
             dryRun
                 ? "error: the store lacks bytes of these; without --dry-run, the hosts send what they have"
-                : "error: no host has sent the bytes of these; upload images again, and take VMs back with \"vm restore\"");
+                : "error: no host has sent the bytes of these; upload images again, take VMs with a lost head back with \"vm restore\", and give up older saves with \"asset delete\"");
     return ExitCodes.INTEGRITY;
   }
 

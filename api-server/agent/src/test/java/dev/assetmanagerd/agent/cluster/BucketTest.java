@@ -1,0 +1,54 @@
+package dev.assetmanagerd.agent.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.sun.net.httpserver.HttpsConfigurator;
+import com.sun.net.httpserver.HttpsServer;
+import dev.assetmanagerd.s3server.Authority;
+import dev.assetmanagerd.transfer.v1.SignedRequest;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.SSLContext;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class BucketTest {
+  @AutoClose("shutdownNow")
+  private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
+
+  @Test
+  void hostThatLacksTheAuthorityOfTheBucketNamesTheCure(@TempDir Path directory) throws Exception {
+    KeyManagerFactory keys = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
+    keys.init(new Authority("own").node("s3").toKeyStore(new char[0]), new char[0]);
+    SSLContext tls = SSLContext.getInstance("TLS");
+    tls.init(keys.getKeyManagers(), null, null);
+    HttpsServer server =
+        HttpsServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+    server.setHttpsConfigurator(new HttpsConfigurator(tls));
+    server.start();
+    SignedRequest put =
+        SignedRequest.newBuilder()
+            .setMethod("PUT")
+            .setUrl("https://localhost:" + server.getAddress().getPort() + "/pack")
+            .build();
+    Path pack = Files.writeString(directory.resolve("pack"), "bytes");
+
+    try (Bucket bucket = new Bucket(timer)) {
+      bucket.setOffered(true);
+      assertThatThrownBy(() -> bucket.put(put, pack)).isInstanceOf(IOException.class);
+
+      assertThat(bucket.isUsable()).isFalse();
+      assertThat(bucket.warning().orElseThrow()).contains("not trusted", "trustStore");
+    } finally {
+      server.stop(0);
+    }
+  }
+}
