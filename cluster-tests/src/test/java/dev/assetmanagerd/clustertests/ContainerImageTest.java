@@ -550,8 +550,8 @@ final class ContainerImageTest {
         mkdir split && cd split && dpkg-deb -x $debian/linux-image-*.deb modules && version=$(ls modules/lib/modules)
         mkdir -p image binary base/lib/modules/$version && mv modules/boot binary/
         mv modules/lib/modules/$version/modules.{builtin*,order} base/lib/modules/$version/
-        for part in image binary modules base; do
-          [ $part != base ] || ! bash $project/docs/examples/upload-debian-kernel 2>&1
+        for part in image base binary modules; do
+          [ $part = image ] || ! bash $project/docs/examples/upload-debian-kernel 2>&1
           install -d -m 755 $part/DEBIAN
           printf 'Package: linux-%s\\nVersion: 1\\nArchitecture: all\\n' $part >$part/DEBIAN/control
           dpkg-deb -Znone -b $part linux-$part-${version}_1_all.deb >/dev/null 2>&1
@@ -559,6 +559,8 @@ final class ContainerImageTest {
         ASSETMANAGERD_ENDPOINTS=$node bash $project/docs/examples/upload-debian-kernel 2>&1
         """);
 
-    assertThat(output).containsOnlyOnce("is not the whole kernel").doesNotContain("WARNING");
+    assertThat(output)
+        .containsSubsequence("add its linux-base", "add its linux-binary", "add its linux-modules")
+        .doesNotContain("WARNING");
   }
 }
