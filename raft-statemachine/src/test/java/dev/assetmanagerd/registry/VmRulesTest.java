@@ -8,10 +8,13 @@ import static dev.assetmanagerd.registry.VmTestCommands.sync;
 import static dev.assetmanagerd.registry.VmTestCommands.undelete;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.EraseVm;
 import dev.assetmanagerd.log.v1.NewHead;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.log.v1.UndeleteVm;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.vm.v1.HostState;
 import dev.assetmanagerd.vm.v1.VmOptions;
@@ -84,6 +87,27 @@ class VmRulesTest {
     assertThat(rule(first)).isEqualTo(Rule.RULE_CHANGED);
     assertThat(rule(next("b", "a"))).isEqualTo(Rule.RULE_CHANGED);
     accept(next("other", ""));
+  }
+
+  @Test
+  void erasureDoesNotKeepTheNextVmOfItsNameFromBeingUndeleted() {
+    String name = DELETE.getExpireVm().getName();
+    Command undelete =
+        Command.newBuilder().setUndeleteVm(UndeleteVm.newBuilder().setName(name)).build();
+    accept(
+        UPGRADE,
+        next("a", ""),
+        Command.newBuilder()
+            .setEraseVm(
+                EraseVm.newBuilder().setName(name).setBackend(StorageBackend.STORAGE_BACKEND_LOCAL))
+            .build());
+    assertThat(rule(undelete)).isEqualTo(Rule.RULE_VM_NOT_FOUND);
+    accept(pause("b", "", set -> set.getSnapshotBuilder().setTtlMillis(9000)));
+    registry.advanceClock(10_000);
+
+    accept(undelete);
+
+    assertThat(kept()).containsExactly("b");
   }
 
   @Test

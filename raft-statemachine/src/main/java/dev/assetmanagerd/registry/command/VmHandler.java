@@ -180,7 +180,7 @@ final class VmHandler {
     VmRecord vm = vms.get(name);
     if (new ErasureRows(sql, time)
         .lastOf(name)
-        .filter(erasure -> erasure.getRevision() == vm.getDeletedRevision())
+        .filter(erasure -> vm.getDeleted() && erasure.getRevision() == vm.getDeletedRevision())
         .isPresent()) {
       return Outcomes.rejected(
           Rule.RULE_VM_NOT_FOUND,

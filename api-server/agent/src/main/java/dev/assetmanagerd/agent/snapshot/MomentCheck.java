@@ -101,7 +101,7 @@ final class MomentCheck {
               + before
               + " to "
               + size
-              + " bytes; save it again, or, if it is whole, as a full save (--full)");
+              + " bytes; save it again, or mark it as full (--full) if it is whole");
     }
   }
 
