@@ -59,7 +59,7 @@
     <junit.version>6.1.3</junit.version>
     <logback.version>1.6.6</logback.version>
     <micrometer.version>1.17.2</micrometer.version>
-    <netty.version>4.2.17.Final</netty.version> <!-- newer ones are not published with every native library that armeria asks for -->
+    <netty.version>4.2.21.Final</netty.version>
     <nullaway.version>0.14.3</nullaway.version>
     <opentelemetry.version>1.68.0</opentelemetry.version>
     <opentelemetry-proto.version>1.7.0-alpha</opentelemetry-proto.version>
