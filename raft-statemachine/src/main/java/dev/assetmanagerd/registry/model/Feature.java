@@ -64,7 +64,14 @@ public enum Feature {
   /**
    * The blobs of snapshots get locations that are never used again, and need no lasting tombstones.
    */
-  UNIQUE_LOCATIONS(8);
+  UNIQUE_LOCATIONS(8),
+
+  /** A call can name the run of a VM that it applies to. */
+  VM_RUNS(9),
+  /** Recovery compares the registry with the store, and keeps both sides if they diverge. */
+  RECONCILIATION(9),
+  /** An erasure still applies after a recovery. */
+  LASTING_ERASURE(9);
 
   private final int level;
 
