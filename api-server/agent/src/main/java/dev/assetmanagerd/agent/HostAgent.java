@@ -22,12 +22,12 @@ import dev.assetmanagerd.agent.image.SnapshotReports;
 import dev.assetmanagerd.agent.lease.HostLeases;
 import dev.assetmanagerd.agent.lease.LeaseQueue;
 import dev.assetmanagerd.agent.settings.AgentSettings;
-import dev.assetmanagerd.agent.snapshot.DirectoryRecords;
 import dev.assetmanagerd.agent.snapshot.HostAssets;
-import dev.assetmanagerd.agent.snapshot.SnapshotJournal;
 import dev.assetmanagerd.agent.snapshot.SnapshotPublisher;
 import dev.assetmanagerd.agent.snapshot.Snapshots;
-import dev.assetmanagerd.agent.snapshot.UploadQueue;
+import dev.assetmanagerd.agent.snapshot.inventory.DirectoryRecords;
+import dev.assetmanagerd.agent.snapshot.journal.SnapshotJournal;
+import dev.assetmanagerd.agent.snapshot.upload.UploadQueue;
 import dev.assetmanagerd.agent.v1.BlobServiceGrpc;
 import dev.assetmanagerd.agent.v1.ReportRequest;
 import dev.assetmanagerd.agent.v1.ReportResponse;
@@ -49,6 +49,7 @@ import dev.assetmanagerd.revocation.v1.Revocations;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.PinnedBlobs;
+import dev.assetmanagerd.storage.place.BootId;
 import dev.assetmanagerd.storage.place.Placement;
 import dev.assetmanagerd.telemetry.CacheMetrics;
 import dev.assetmanagerd.telemetry.Meters;
@@ -187,7 +188,8 @@ public final class HostAgent {
         healer::healKnown);
     ClusterAssets assets = new ClusterAssets(cluster, catalog, offline, recent, healer);
     DirectoryRecords directories =
-        new DirectoryRecords(settings.directory().resolve("directories"), with.placement());
+        new DirectoryRecords(
+            settings.directory().resolve("directories"), with.placement(), BootId.current());
     SnapshotJournal journal =
         new SnapshotJournal(settings, cache, new SetFiles(files), directories, with.failPoints());
     Threads.repeat(
@@ -276,7 +278,13 @@ public final class HostAgent {
         new Snapshots(
             cluster,
             new SnapshotPublisher(
-                assets, preparation, journal, directories, uploads, with.signatures()),
+                assets,
+                preparation,
+                journal,
+                directories,
+                uploads,
+                with.signatures(),
+                Clock.systemUTC()),
             journal,
             uploads);
     this.orders =

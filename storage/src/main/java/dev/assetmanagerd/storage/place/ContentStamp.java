@@ -16,7 +16,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
@@ -45,17 +44,7 @@ final class ContentStamp {
   /** The kernel has written most pages of a file that has not changed for this long. */
   private static final Duration SETTLED = Duration.ofMinutes(1);
 
-  private static final String BOOT = bootId();
-
   private ContentStamp() {}
-
-  private static String bootId() {
-    try {
-      return Files.readString(Path.of("/proc/sys/kernel/random/boot_id")).strip();
-    } catch (IOException e) {
-      return UUID.randomUUID().toString(); // valid for this process only
-    }
-  }
 
   /**
    * Returns the stamp for a file in a VM's directory.
@@ -64,7 +53,7 @@ final class ContentStamp {
    */
   static String ofPlaced(PlacementSource.OfFile source, boolean writable) throws IOException {
     String stamp = source.stamp();
-    return writable && !stamp.isEmpty() ? stamp + " " + BOOT : stamp;
+    return writable && !stamp.isEmpty() ? stamp + " " + BootId.current() : stamp;
   }
 
   /**

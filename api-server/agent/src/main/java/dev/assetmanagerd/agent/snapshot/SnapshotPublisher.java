@@ -5,6 +5,17 @@ import com.google.protobuf.Message;
 import dev.assetmanagerd.agent.catalog.ClusterAssets;
 import dev.assetmanagerd.agent.cluster.Cluster;
 import dev.assetmanagerd.agent.lease.LeaseQueue;
+import dev.assetmanagerd.agent.snapshot.capture.SnapshotCopy;
+import dev.assetmanagerd.agent.snapshot.inventory.DirectoryRecords;
+import dev.assetmanagerd.agent.snapshot.inventory.Findings;
+import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
+import dev.assetmanagerd.agent.snapshot.inventory.Offer;
+import dev.assetmanagerd.agent.snapshot.journal.Lineage;
+import dev.assetmanagerd.agent.snapshot.journal.PendingFiles;
+import dev.assetmanagerd.agent.snapshot.journal.SnapshotJournal;
+import dev.assetmanagerd.agent.snapshot.upload.UploadAttempt;
+import dev.assetmanagerd.agent.snapshot.upload.UploadQueue;
+import dev.assetmanagerd.agent.snapshot.validate.VmHistory;
 import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.KnownSet;
@@ -66,6 +77,7 @@ public final class SnapshotPublisher {
   private final DirectoryRecords directories;
   private final UploadQueue uploads;
   private final SignatureCheck signatures;
+  private final Clock clock;
   private final Ulids ids = new Ulids(new SecureRandom());
   private final Striped<Lock> turns = Striped.lazyWeakLock(4096);
 
@@ -75,7 +87,9 @@ public final class SnapshotPublisher {
       SnapshotJournal journal,
       DirectoryRecords directories,
       UploadQueue uploads,
-      SignatureCheck signatures) {
+      SignatureCheck signatures,
+      Clock clock) {
+    this.clock = clock;
     this.assets = assets;
     this.preparation = preparation;
     this.journal = journal;
@@ -172,7 +186,7 @@ public final class SnapshotPublisher {
   /** Returns what an earlier call with this idempotency key has got. */
   public Optional<Publication> repeated(Message request) {
     String key = callerKey();
-    long oldest = Clock.systemUTC().instant().minus(KEY_LIFE).getEpochSecond();
+    long oldest = clock.instant().minus(KEY_LIFE).getEpochSecond();
     Optional<Publication> before =
         journal.latest(
             entry ->
@@ -205,7 +219,7 @@ public final class SnapshotPublisher {
             .setCallerKey(callerKey())
             .setToken(token)
             .setRequest(request)
-            .setAcceptedAt(Clock.systemUTC().instant().getEpochSecond())
+            .setAcceptedAt(clock.instant().getEpochSecond())
             .putAllHeaders(
                 LeaseQueue.keep(
                     Cluster.passedOn(SetServiceGrpc.getUploadSnapshotMethod(), received)));
@@ -253,7 +267,7 @@ public final class SnapshotPublisher {
   }
 
   private String newId() {
-    return ids.next(Clock.systemUTC().millis());
+    return ids.next(clock.millis());
   }
 
   private Publication accept(

@@ -1,6 +1,9 @@
 package dev.assetmanagerd.agent.snapshot;
 
 import com.google.common.collect.Sets;
+import dev.assetmanagerd.agent.snapshot.inventory.Findings;
+import dev.assetmanagerd.agent.snapshot.inventory.Offer;
+import dev.assetmanagerd.agent.snapshot.inventory.VmDirectories;
 import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;

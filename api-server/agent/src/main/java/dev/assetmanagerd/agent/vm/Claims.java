@@ -2,7 +2,7 @@ package dev.assetmanagerd.agent.vm;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.agent.catalog.CheckedFiles;
-import dev.assetmanagerd.agent.snapshot.SnapshotJournal;
+import dev.assetmanagerd.agent.snapshot.journal.SnapshotJournal;
 import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.base.DurableFiles;

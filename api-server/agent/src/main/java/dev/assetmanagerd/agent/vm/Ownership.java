@@ -2,8 +2,8 @@ package dev.assetmanagerd.agent.vm;
 
 import com.google.common.util.concurrent.Striped;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
-import dev.assetmanagerd.agent.snapshot.Lineage;
-import dev.assetmanagerd.agent.snapshot.SnapshotJournal;
+import dev.assetmanagerd.agent.snapshot.journal.Lineage;
+import dev.assetmanagerd.agent.snapshot.journal.SnapshotJournal;
 import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.Claim.State;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.agent.vm;
 
 import dev.assetmanagerd.agent.snapshot.HostAssets;
-import dev.assetmanagerd.agent.snapshot.VmDirectories;
+import dev.assetmanagerd.agent.snapshot.inventory.VmDirectories;
 import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.KnownSet;

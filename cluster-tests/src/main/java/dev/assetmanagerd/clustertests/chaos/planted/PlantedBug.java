@@ -34,7 +34,7 @@ public enum PlantedBug {
       PauseRun.ID,
       ImmutableSet.of(PauseRun.DURABLE),
       new Edit(
-          "api-server/agent/src/main/java/dev/assetmanagerd/agent/snapshot/JournalFiles.java",
+          "api-server/agent/src/main/java/dev/assetmanagerd/agent/snapshot/journal/JournalFiles.java",
           "entry == null ? isDisposable(directory) : !SnapshotJournal.isPending(entry)",
           "true")),
 
@@ -43,7 +43,7 @@ public enum PlantedBug {
       PauseRun.ID,
       ImmutableSet.of(PauseRun.EXACT),
       new Edit(
-          "api-server/agent/src/main/java/dev/assetmanagerd/agent/snapshot/SnapshotCopy.java",
+          "api-server/agent/src/main/java/dev/assetmanagerd/agent/snapshot/capture/SnapshotCopy.java",
           "asParent(history.parent, name, true)",
           "asParent(KnownSets.file(history.origin, name).isPresent() ? history.origin : history.parent, name, true)")),
 

@@ -1,0 +1,389 @@
+package dev.assetmanagerd.agent.snapshot.inventory;
+
+import com.google.common.collect.ArrayListMultimap;
+import com.google.common.collect.ListMultimap;
+import dev.assetmanagerd.agent.catalog.CheckedFiles;
+import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.agent.v1.KnownSet;
+import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
+import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.host.prepare.AssetSource;
+import dev.assetmanagerd.manifest.FileRole;
+import dev.assetmanagerd.manifest.SettingsFile;
+import dev.assetmanagerd.storage.place.Placement;
+import dev.assetmanagerd.storage.place.PlacementItem;
+import dev.assetmanagerd.storage.place.PlacementMode;
+import dev.assetmanagerd.storage.place.PlacementSource;
+import dev.assetmanagerd.storage.place.SecretBlobs;
+import dev.assetmanagerd.storage.place.VmFile;
+import dev.assetmanagerd.storage.place.VmFiles;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Remembers what this agent has prepared and published in each VM's directory, where the VM cannot
+ * write. A record ends with its directory. Thread-safe; blocks for I/O.
+ */
+public final class DirectoryRecords {
+  private static final Logger log = LoggerFactory.getLogger(DirectoryRecords.class);
+
+  /** An ACL on ext4 has room for about 500 users, so a burst of VMs cannot wait for the timer. */
+  private static final int USERS_BETWEEN_SWEEPS = 100;
+
+  private static final String LOST = "this agent has lost its record of the directory";
+
+  private final Path root;
+  private final Placement placement;
+  private final String bootId;
+
+  /** By the identity of the directory. */
+  private final Map<String, DirectoryRecord> records = new ConcurrentHashMap<>();
+
+  /** The secret files that ended VMs may still read: their paths in the cache, by identity. */
+  private final Map<String, String> toRevoke = new ConcurrentHashMap<>();
+
+  private final AtomicInteger newUsers = new AtomicInteger();
+
+  /**
+   * How each directory looked when it was last found to be there, by its identity. Opening it costs
+   * far more.
+   */
+  private Map<String, Object> lastSeen = Map.of();
+
+  public DirectoryRecords(Path root, Placement placement, String bootId) throws IOException {
+    this.bootId = bootId;
+    this.root = root;
+    this.placement = placement;
+    for (Path file : CheckedFiles.list(root)) {
+      try {
+        DirectoryRecord record = DirectoryRecord.parseFrom(CheckedFiles.read(file));
+        if (file.endsWith(record.getIdentity())) {
+          records.put(record.getIdentity(), record);
+          noteSecrets(record);
+          continue;
+        }
+      } catch (IOException e) {
+        log.warn("the history of a VM's directory is lost, as after a power cut: {}", e.toString());
+      }
+      DurableFiles.discard(file);
+    }
+  }
+
+  public String bootId() {
+    return bootId;
+  }
+
+  public Optional<DirectoryRecord> find(VmFiles directory) throws IOException {
+    DirectoryRecord record = records.get(directory.identity());
+    DirectoryRecord old = record == null ? records.get(directory.handle()) : null;
+    if (old == null) {
+      return Optional.ofNullable(record);
+    }
+    // Records of format level 7 have only the handle.
+    try (VmFiles recorded = placement.open(Path.of(old.getPath()))) {
+      return recorded.identity().equals(directory.identity()) ? Optional.of(old) : Optional.empty();
+    } catch (NoSuchFileException e) {
+      return Optional.empty();
+    }
+  }
+
+  /** Records an offer, and returns the directory's record. */
+  public DirectoryRecord note(Offer offer) throws IOException {
+    while (true) {
+      Optional<DirectoryRecord> before = find(offer.directory());
+      DirectoryRecord record =
+          offer.notedIn(
+              before.orElse(begin(offer.directory(), offer.request().getDirectory()).build()));
+      if (before.equals(Optional.of(record)) || putIf(record, before::equals)) {
+        return record;
+      }
+    }
+  }
+
+  public Collection<DirectoryRecord> all() {
+    return records.values();
+  }
+
+  public static DirectoryRecord.Builder begin(VmFiles directory, String path) throws IOException {
+    return DirectoryRecord.newBuilder()
+        .setPath(path)
+        .setIdentity(directory.identity())
+        .setInstance(UUID.randomUUID().toString());
+  }
+
+  public static DirectoryRecord.Placed.Builder describe(VmFile file) throws IOException {
+    return DirectoryRecord.Placed.newBuilder()
+        .setIdentity(file.identity())
+        .setModifiedNanos(file.modifiedNanos());
+  }
+
+  /** Whether two descriptions show one file that nobody has written to in between. */
+  public static boolean isSame(
+      DirectoryRecord.PlacedOrBuilder now, DirectoryRecord.@Nullable Placed before) {
+    return before != null
+        && before.getIdentity().equals(now.getIdentity())
+        && before.getModifiedNanos() == now.getModifiedNanos();
+  }
+
+  /**
+   * Looks at the files of a prepare. The result records them, once they are in place, and returns
+   * warnings.
+   */
+  public Supplier<List<String>> preparing(
+      AssetSource.PlacedSet placed, VmFiles directory, KnownSet set) {
+    PrepareAssetsRequest request = placed.request();
+    try {
+      DirectoryRecord.Builder record =
+          begin(directory, request.getTargetPath())
+              .setPrepared(set)
+              .setLast(set)
+              .setHolder(request.getPreparedFor())
+              .setMonitor(request.getMonitor());
+      placed.owner().ifPresent(owner -> record.setUid(owner.uid()));
+      for (PlacementItem item : placed.items()) {
+        var file =
+            describe(directory.file(item.fileName()))
+                .setWritable(item.mode() == PlacementMode.COPY);
+        if (item.secret()
+            && !file.getWritable()
+            && item.source() instanceof PlacementSource.OfFile blob) {
+          file.setSecretBlob(blob.path().toString());
+        }
+        record.putPlaced(item.fileName(), file.build());
+      }
+      DirectoryRecord fresh = record.build();
+      DirectoryRecord next =
+          directory.isNew(Placement.MANIFEST)
+              ? fresh
+              : find(directory)
+                  .map(before -> repeated(before, fresh, directory::isNew))
+                  .orElseGet(() -> fresh.toBuilder().setDiffDoubt(LOST).build());
+      // After a crash, a repeated prepare knows the files only if their record came first.
+      boolean early =
+          directory.isNew(Placement.MANIFEST)
+              && (set.getInfo().hasVm() || find(directory).isEmpty());
+      if (early) {
+        put(next);
+      }
+      return () -> {
+        if (!early) {
+          put(next);
+        }
+        countUser(placed);
+        return next.getDiffDoubt().isEmpty()
+            ? List.of()
+            : List.of(
+                "the next snapshot from this directory must be a full one, because "
+                    + next.getDiffDoubt());
+      };
+    } catch (IOException e) {
+      String warning =
+          request.getTargetPath()
+              + " has no history, so its snapshots must name their parent: "
+              + e;
+      return () -> List.of(warning);
+    }
+  }
+
+  /**
+   * A repeated prepare keeps the history, as it keeps the disks. Nothing shows for sure whether the
+   * VM runs on, or starts again from the set.
+   */
+  private static DirectoryRecord repeated(
+      DirectoryRecord before, DirectoryRecord fresh, Predicate<String> made) {
+    DirectoryRecord.Builder record = before.toBuilder();
+    boolean resumes =
+        fresh.getPrepared().getVariant().getFilesList().stream().anyMatch(FileRole::isSaved);
+    if (before.getSequence() > 0) {
+      record.setDiffDoubt(
+          Findings.quoting(
+              "%s was prepared here again after the snapshot %s",
+              fresh.getPrepared().getId(), before.getLast().getId()));
+    }
+    if (!fresh.getMonitor().isEmpty()) {
+      record.setMonitor(fresh.getMonitor());
+    }
+    if (fresh.hasUid()) {
+      record.setUid(fresh.getUid());
+    }
+    fresh
+        .getPlacedMap()
+        .forEach(
+            (name, file) -> {
+              if (!file.getWritable() || made.test(name) || !before.containsPlaced(name)) {
+                record.putPlaced(name, file);
+              }
+              if (resumes
+                  && file.getWritable()
+                  && made.test(name)
+                  && !name.equals(SettingsFile.NAME)) {
+                record
+                    .setLast(before.getPrepared())
+                    .clearLastDiffs(); // a VM that runs on would need no new copy
+              }
+            });
+    return record.build();
+  }
+
+  private void countUser(AssetSource.PlacedSet placed) {
+    if (placed.owner().isPresent()
+        && placed.items().stream().anyMatch(PlacementItem::secret)
+        && newUsers.incrementAndGet() % USERS_BETWEEN_SWEEPS == 0) {
+      sweep();
+    }
+  }
+
+  /** No VM waits for a flush here: the journal has the record until {@link #flush}. */
+  public void put(DirectoryRecord record) {
+    var unused = putIf(record, before -> true);
+  }
+
+  /** Returns false if another call has changed the record meanwhile. */
+  private boolean putIf(DirectoryRecord record, Predicate<Optional<DirectoryRecord>> expected) {
+    DirectoryRecord now =
+        records.compute(
+            record.getIdentity(),
+            (identity, before) -> {
+              if (!expected.test(Optional.ofNullable(before))) {
+                return before;
+              }
+              if (before != null && !before.getInstance().equals(record.getInstance())) {
+                noteSecrets(before);
+              }
+              Path file = root.resolve(identity);
+              try {
+                CheckedFiles.createDirectory(root);
+                if (before == null) {
+                  Files.write(file, CheckedFiles.encode(record)); // a part of it fails its checksum
+                } else {
+                  Files.move(
+                      Files.write(DurableFiles.temporaryOf(file), CheckedFiles.encode(record)),
+                      file,
+                      StandardCopyOption.ATOMIC_MOVE);
+                }
+              } catch (IOException e) {
+                DurableFiles.discard(file); // an outdated record would name the wrong parent
+                log.warn(
+                    "a restart would lose the history of {}: {}", record.getPath(), e.toString());
+              }
+              return record;
+            });
+    return record.equals(now);
+  }
+
+  /** Takes a record from the journal, unless the directory has gone on. */
+  public void recover(DirectoryRecord record) {
+    DirectoryRecord known = records.get(record.getIdentity());
+    if (known == null
+        || (known.getInstance().equals(record.getInstance())
+            && known.getSequence() < record.getSequence())) {
+      // The lost record may have known of a refused diff.
+      put(
+          known == null || known.getDiffDoubt().equals(LOST)
+              ? record.toBuilder().setDiffDoubt(LOST).build()
+              : record);
+    }
+  }
+
+  public void flush(DirectoryRecord record) throws IOException {
+    try {
+      DurableFiles.syncFile(root.resolve(record.getIdentity()));
+      DurableFiles.syncDirectory(root);
+    } catch (NoSuchFileException e) {
+      // The VM has ended.
+    }
+  }
+
+  /**
+   * Forgets the directories that are gone, and takes the right to read shared memory from their
+   * users.
+   */
+  public synchronized void sweep() {
+    Map<String, Object> seen = new HashMap<>();
+    for (DirectoryRecord record : List.copyOf(records.values())) {
+      Object look = look(record);
+      if (look.equals(lastSeen.get(record.getIdentity())) || !isGone(record)) {
+        seen.put(record.getIdentity(), look);
+      } else if (records.remove(record.getIdentity(), record)) {
+        noteSecrets(record);
+        DurableFiles.discard(root.resolve(record.getIdentity()));
+      }
+    }
+    lastSeen = seen;
+    if (!toRevoke.isEmpty()) {
+      revoke();
+    }
+  }
+
+  private static Object look(DirectoryRecord record) {
+    try {
+      BasicFileAttributes now =
+          Files.readAttributes(Path.of(record.getPath()), BasicFileAttributes.class);
+      return Arrays.asList(now.fileKey(), now.lastModifiedTime());
+    } catch (IOException e) {
+      return e; // equals no other look
+    }
+  }
+
+  private void revoke() {
+    ListMultimap<String, SecretBlobs.Reader> readers = ArrayListMultimap.create();
+    for (DirectoryRecord record : records.values()) {
+      OptionalInt uid = record.hasUid() ? OptionalInt.of(record.getUid()) : OptionalInt.empty();
+      record
+          .getPlacedMap()
+          .forEach(
+              (name, file) -> {
+                if (toRevoke.containsKey(file.getIdentity())) {
+                  readers.put(
+                      file.getIdentity(),
+                      new SecretBlobs.Reader(Path.of(record.getPath(), name), uid));
+                }
+              });
+    }
+    toRevoke
+        .entrySet()
+        .removeIf(
+            file -> {
+              try {
+                return SecretBlobs.keepOnly(
+                    Path.of(file.getValue()), file.getKey(), readers.get(file.getKey()));
+              } catch (IOException e) {
+                log.debug("cannot check who may read {}", file.getValue(), e);
+                return false;
+              }
+            });
+  }
+
+  private void noteSecrets(DirectoryRecord record) {
+    record.getPlacedMap().values().stream()
+        .filter(file -> record.hasUid() && !file.getSecretBlob().isEmpty())
+        .forEach(file -> toRevoke.put(file.getIdentity(), file.getSecretBlob()));
+  }
+
+  public boolean isGone(DirectoryRecord record) {
+    try (VmFiles directory = placement.open(Path.of(record.getPath()))) {
+      return !directory.identity().startsWith(record.getIdentity());
+    } catch (IOException e) {
+      return Files.notExists(Path.of(record.getPath()));
+    }
+  }
+}

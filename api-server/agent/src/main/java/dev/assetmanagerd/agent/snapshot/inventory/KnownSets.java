@@ -1,0 +1,79 @@
+package dev.assetmanagerd.agent.snapshot.inventory;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.common.collect.Lists;
+import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.agent.v1.KnownSet;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.host.prepare.AssetSource.Found;
+import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.manifest.SetContent;
+import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.set.v1.Variant;
+import dev.assetmanagerd.storage.file.SparseFiles.Data;
+import dev.assetmanagerd.storage.place.PlacementSource;
+import java.util.List;
+import java.util.Optional;
+
+/** Makes and reads the messages of the journal. */
+public final class KnownSets {
+  private KnownSets() {}
+
+  /** Describes a variant of a durable set. */
+  public static KnownSet of(Found set, Variant variant) {
+    SetContent content = set.content();
+    KnownSet.Builder known =
+        KnownSet.newBuilder()
+            .setId(set.asset().getId())
+            .addHistory(set.asset().getId())
+            .addMarks(set.asset().getChecksum())
+            .setInfo(set.snapshot())
+            .addAllProofs(content.manifest().getProofsList());
+    known.getVariantBuilder().putAllRequires(variant.getRequiresMap());
+    variant
+        .getFilesList()
+        .forEach(
+            file ->
+                known.getVariantBuilder().addFiles(Manifests.withIds(file, content.memberIds())));
+    set.members().forEach(member -> known.addMembers(member.asset()));
+    if (!set.signatures().isEmpty()
+        && set.metadata().orElse(null) instanceof PlacementSource.OfBytes json) {
+      known
+          .addProofsBuilder()
+          .setManifest(new String(json.bytes(), UTF_8))
+          .addAllSignatures(set.signatures());
+    }
+    return known.build();
+  }
+
+  /** The file of this name, unless it is an empty disk. */
+  public static Optional<SetFile> file(KnownSet set, String name) {
+    return set.getVariant().getFilesList().stream()
+        .filter(file -> file.getName().equals(name) && !file.getEmpty())
+        .findAny();
+  }
+
+  public static Asset member(KnownSet set, String checksum) {
+    return set.getMembersList().stream()
+        .filter(member -> member.getChecksum().equals(checksum))
+        .findAny()
+        .orElseThrow(
+            () ->
+                ApiErrors.notFound(
+                    "snapshot " + ApiErrors.quoted(set.getId()) + " was discarded or deleted"));
+  }
+
+  public static DirectoryRecord.Diff.Builder diff(List<Data> ranges) {
+    DirectoryRecord.Diff.Builder diff = DirectoryRecord.Diff.newBuilder();
+    ranges.forEach(range -> diff.addRanges(range.start()).addRanges(range.end()));
+    return diff;
+  }
+
+  public static List<Data> ranges(DirectoryRecord.Diff diff) {
+    return Lists.partition(diff.getRangesList(), 2).stream()
+        .map(pair -> new Data(pair.get(0), pair.get(1)))
+        .toList();
+  }
+}

@@ -1,0 +1,155 @@
+package dev.assetmanagerd.agent.snapshot.journal;
+
+import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
+import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
+import dev.assetmanagerd.agent.v1.KnownSet;
+import dev.assetmanagerd.agent.v1.Publication.Checksum;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.host.files.SetFiles;
+import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.packing.BadPackException;
+import dev.assetmanagerd.packing.Packs;
+import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.cache.BlobCache;
+import dev.assetmanagerd.storage.cache.CacheRoom;
+import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.storage.file.SparseFiles.Data;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.EnumMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.Set;
+
+/** Gets the files of the durable sets that snapshots build on. Thread-safe; blocks. */
+public record DurableSets(BlobCache cache, SetFiles stored, Duration fetchTimeout) {
+  // Uploads must not wait long for room in the cache, because only they may be able to free it.
+  private static final Duration ROOM_TIMEOUT = Duration.ofSeconds(1);
+  private static final Duration BASE_TIMEOUT = Duration.ofMinutes(1);
+
+  /** The name of a file's plain bytes in the cache; empty if the file is not durable. */
+  static String cacheName(SetFile file) {
+    return file.hasPack() ? SetFiles.nameOf(file).hex() : file.getChecksum();
+  }
+
+  /** The quickest way to check a file's plain bytes; empty if the file is not durable. */
+  Optional<Checksum> checksum(KnownSet set, SetFile file) {
+    if (file.getChecksum().isEmpty()) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        file.hasPack()
+            ? checksum(cacheName(file), file.getPack().getSparseDigest())
+            : checksumOfMember(set, file.getChecksum()));
+  }
+
+  private Checksum checksumOfMember(KnownSet set, String checksum) {
+    return checksum(
+        checksum,
+        set.getMembersList().stream()
+            .filter(member -> member.getChecksum().equals(checksum))
+            .findAny()
+            .map(stored.files().digests()::of)
+            .orElse(""));
+  }
+
+  private Checksum checksum(String cacheName, String sparseDigest) {
+    OptionalInt crc = cache.crc(new Sha256(cacheName));
+    if (crc.isPresent()) {
+      return PendingFiles.checksumOf(crc.getAsInt());
+    }
+    Checksum.Builder checksum = Checksum.newBuilder();
+    return (sparseDigest.isEmpty()
+            ? checksum.setSha256(cacheName)
+            : checksum.setSparseDigest(sparseDigest))
+        .build();
+  }
+
+  /** Returns a file if the cache has it, plain or packed. */
+  Optional<ParentFile> asParent(KnownSet set, SetFile file) throws IOException {
+    Optional<LocalBlob> plain = stored.cached(file);
+    if (plain.isPresent() || !file.hasPack()) {
+      return plain.map(blob -> ParentFile.of(blob, checksum(set, file)));
+    }
+    ParentFile packed = new ParentFile(new EnumMap<>(Form.class), Optional.empty());
+    for (String checksum : Manifests.checksums(file)) {
+      Optional<LocalBlob> member = cached(set, checksum);
+      if (member.isEmpty()) {
+        packed.close();
+        return Optional.empty();
+      }
+      packed
+          .links()
+          .put(
+              packed.links().isEmpty() ? Form.LINK_PACK : Form.LINK_BASE,
+              new ParentFile.Link(member.get(), Optional.of(checksumOfMember(set, checksum))));
+    }
+    return Optional.of(packed);
+  }
+
+  private Optional<LocalBlob> cached(KnownSet set, String checksum) throws IOException {
+    Optional<Asset> member =
+        set.getMembersList().stream().filter(one -> one.getChecksum().equals(checksum)).findAny();
+    return member.isEmpty() ? Optional.empty() : stored.files().cached(member.get());
+  }
+
+  /**
+   * The pages in which a file differs from the base of its next pack; empty if the cache cannot
+   * tell.
+   */
+  Optional<List<Data>> changesSinceBase(SetFile file) throws IOException {
+    List<String> members = Manifests.checksums(file);
+    if (members.isEmpty() || !cache.has(new Sha256(members.get(members.size() - 1)))) {
+      return Optional.empty();
+    }
+    if (members.size() == 1) {
+      return Optional.of(List.of());
+    }
+    try (LocalBlob pack =
+        cache
+            .holdCached(new Sha256(file.getChecksum()), Manifests.storedBytes(file))
+            .orElse(null)) {
+      return pack == null ? Optional.empty() : Optional.of(Packs.pages(pack.path(), true));
+    } catch (BadPackException e) {
+      return Optional.empty();
+    }
+  }
+
+  LocalBlob hold(KnownSet set, String name) throws IOException {
+
+    return stored.hold(
+        KnownSets.file(set, name).orElseThrow(),
+        checksum -> KnownSets.member(set, checksum),
+        fetchTimeout);
+  }
+
+  /** Reads what the cache has of a file, and fetches the damaged parts again. */
+  LocalBlob holdVerified(KnownSet set, String name) throws IOException {
+    SetFile file = KnownSets.file(set, name).orElseThrow();
+    Set<String> names = new HashSet<>(Manifests.checksums(file));
+    names.add(cacheName(file));
+    names.remove("");
+    for (String cached : names) {
+      var unused = cache.verify(new Sha256(cached));
+    }
+    return hold(set, name);
+  }
+
+  /** Returns false if the cache had a damaged copy of a member, which it has now set aside. */
+  boolean verify(Asset member) throws IOException {
+    return cache.verifyQuickly(new Sha256(member.getChecksum()));
+  }
+
+  /** Returns the raw bytes of a member that a pack builds on. */
+  LocalBlob holdBase(Asset member, long dataBytes) throws IOException {
+    if (!stored.files().needsNoFetch(member)) {
+      try (CacheRoom room = cache.room()) {
+        room.grow(Math.min(dataBytes, member.getSizeBytes()), ROOM_TIMEOUT);
+      }
+    }
+    return stored.files().hold(member, BASE_TIMEOUT);
+  }
+}

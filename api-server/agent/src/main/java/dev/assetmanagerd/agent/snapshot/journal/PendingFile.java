@@ -1,0 +1,349 @@
+package dev.assetmanagerd.agent.snapshot.journal;
+
+import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
+import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
+import dev.assetmanagerd.agent.v1.KnownSet;
+import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.Publication.Checksum;
+import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.host.files.MovableFile;
+import dev.assetmanagerd.packing.Layers;
+import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.storage.file.SparseCrc;
+import dev.assetmanagerd.storage.place.DiffCopy;
+import dev.assetmanagerd.storage.place.Diffs;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * One file of a pending snapshot. It gives out only the bytes that were accepted: a damaged parent
+ * is fetched again, a damaged merge is repeated, and all other damage is DATA_LOSS. The caller
+ * retains the files. Thread-safe.
+ */
+public record PendingFile(
+    SnapshotJournal journal, Publication entry, PendingFiles files, String name) {
+  private static final Logger log = LoggerFactory.getLogger(PendingFile.class);
+
+  public Path path(Form form) {
+    return files.path(name, form);
+  }
+
+  public boolean isDiff() {
+    return entry.containsDiffs(name);
+  }
+
+  public boolean isInherited() {
+    return !isDiff() && entry.containsLinkedNanos(name);
+  }
+
+  DiffCopy diff() {
+    return files.diff(entry, name);
+  }
+
+  /** Returns the plain bytes, after reading them once. Merges a diff first. */
+  public LocalBlob hold() throws IOException {
+    if (isInherited()) {
+      return hasParentsBytes(path(Form.LINK)) ? files.held(path(Form.LINK)) : fetchParent();
+    }
+    if (isDiff()) {
+      merge();
+    } else if (!hasPlain()) {
+      throw lost("its copy is damaged or missing");
+    }
+    return files.held(path(Form.PLAIN).toRealPath());
+  }
+
+  /** Like {@link #hold}, but the caller may move a newly merged file into its VM's directory. */
+  public LocalBlob holdForVm() throws IOException {
+    if (!isDiff() || Files.exists(path(Form.PLAIN))) {
+      return hold();
+    }
+    return new MovableFile(
+        written(),
+        left -> {
+          if (files.retain()) {
+            try {
+              keepAsPlain(left);
+            } finally {
+              files.release();
+            }
+          }
+        });
+  }
+
+  /** Reads all bytes of a file, and returns their CRC. */
+  interface Pass {
+    int read(Layers bytes) throws IOException;
+  }
+
+  private interface Source {
+    Layers open() throws IOException;
+  }
+
+  /** Repeats a pass over the forms of this file, until one has given it the accepted bytes. */
+  void read(Pass pass) throws IOException {
+    if (isInherited()) {
+      try (LocalBlob plain = hold()) {
+        var unused = pass.read(Layers.of(plain.path()));
+        recheck(plain.path());
+      }
+      return;
+    }
+    if (mayHavePlain() && gives(pass, () -> Layers.of(path(Form.PLAIN)), this::hasPlain)) {
+      return;
+    }
+    if (!isDiff() || !hasDiff()) {
+      throw lost((isDiff() ? "its diff" : "its copy") + " is damaged or missing");
+    }
+    try (ParentFile linked = overLinks().orElse(null)) {
+      if (linked != null && gives(pass, linked::layers, this::hasDiffAndLinks)) {
+        return;
+      }
+    }
+    try (LocalBlob parent = fetchParent()) {
+      if (!gives(
+          pass,
+          () -> Layers.of(parent.path()).with(diff()),
+          () -> hasDiff() && hasParentsBytes(parent.path()))) {
+        throw lost("its diff and its parent do not give the accepted bytes");
+      }
+    }
+  }
+
+  /**
+   * @param partsAreIntact decides until the CRC of the whole file is known
+   */
+  private boolean gives(Pass pass, Source source, PendingFiles.Check partsAreIntact)
+      throws IOException {
+    Optional<Integer> whole = files.checksum(name, Form.PLAIN).map(Checksum::getSparseCrc);
+    int crc;
+    try {
+      crc = pass.read(source.open());
+    } catch (IOException e) {
+      if (PendingFiles.holds(
+          whole.isPresent() ? () -> source.open().crc() == whole.get() : partsAreIntact)) {
+        throw e; // the failure was not this file's
+      }
+      return false;
+    }
+    boolean right = whole.isPresent() ? crc == whole.get() : partsAreIntact.run();
+    if (right) {
+      files.expect(name, Form.PLAIN, crc);
+    }
+    return right;
+  }
+
+  /**
+   * Returns this file as the parent of a later one; empty if it is damaged.
+   *
+   * @param checked whether to read its bytes, too
+   */
+  Optional<ParentFile> asParent(boolean checked) throws IOException {
+    if (isInherited()) {
+      return isLinkUntouched()
+          ? Optional.of(ParentFile.of(files.held(path(Form.LINK)), files.checksum(name, Form.LINK)))
+          : Optional.empty();
+    }
+    if (checked ? hasPlain() : mayHavePlain()) {
+      return Optional.of(
+          ParentFile.of(files.held(path(Form.PLAIN)), files.checksum(name, Form.PLAIN)));
+    }
+    if (!isDiff() || !(checked ? hasDiffAndLinks() : hasDiff())) {
+      return Optional.empty();
+    }
+    // Format level 7 has recorded none, and the later snapshot cannot ask its own parent for it.
+    if (isLinkUntouched() && files.checksum(name, Form.LINK).isEmpty()) {
+      Optional<Checksum> known = journal.checksum(linkedSet(), name);
+      files.expect(
+          name,
+          Form.LINK,
+          known.isPresent() ? known.get() : PendingFiles.checksumOf(SparseCrc.of(path(Form.LINK))));
+    }
+    return overLinks();
+  }
+
+  private Optional<ParentFile> overLinks() throws IOException {
+    Map<Form, ParentFile.Link> links = new EnumMap<>(Form.class);
+    if (isLinkUntouched() || Files.exists(path(Form.LINK_PACK))) {
+      linkedForms()
+          .forEach(
+              form ->
+                  links.put(
+                      form,
+                      new ParentFile.Link(files.held(path(form)), files.checksum(name, form))));
+    }
+    return links.isEmpty()
+        ? Optional.empty()
+        : Optional.of(new ParentFile(links, Optional.of(diff())));
+  }
+
+  private List<Form> linkedForms() {
+    return ParentFile.FORMS.stream()
+        .filter(form -> files.checksum(name, form).isPresent() || Files.exists(path(form)))
+        .toList();
+  }
+
+  private boolean hasDiffAndLinks() throws IOException {
+    boolean intact = hasDiff();
+    for (Form form : linkedForms()) {
+      intact =
+          intact && (form == Form.LINK ? hasParentsBytes(path(form)) : files.isIntact(name, form));
+    }
+    return intact;
+  }
+
+  /** Checks the result of {@link #hold} again after its use, so that no damage falls between. */
+  public void recheck(Path held) throws IOException {
+    if (!(isInherited() ? hasParentsBytes(held) : hasPlain())) {
+      throw new IOException(held + " has changed while it was read");
+    }
+  }
+
+  /** Whether the copy, or the merged diff, is there and right. */
+  public boolean hasPlain() throws IOException {
+    return mayHavePlain() && files.isIntact(name, Form.PLAIN);
+  }
+
+  private boolean mayHavePlain() throws IOException {
+    // A crash may have come between a merge and the record of its checksum.
+    boolean unrecorded =
+        files.checksum(name, Form.DIFF).isPresent() && files.checksum(name, Form.PLAIN).isEmpty();
+    return !unrecorded && hasItsSize(path(Form.PLAIN));
+  }
+
+  private boolean hasItsSize(Path file) throws IOException {
+    return Files.exists(file)
+        && Files.size(file)
+            == KnownSets.file(entry.getContent(), name).orElseThrow().getSizeBytes();
+  }
+
+  private boolean hasDiff() throws IOException {
+    return files.isIntact(name, Form.DIFF)
+        && (hasItsSize(path(Form.DIFF))
+            || Files.size(path(Form.DIFF)) == Diffs.bytes(diff().ranges()));
+  }
+
+  /** Whether the link looks as it did at the pause. Reads no bytes. */
+  private boolean isLinkUntouched() throws IOException {
+    return hasItsSize(path(Form.LINK))
+        && PendingFiles.modifiedNanos(path(Form.LINK)) == entry.getLinkedNanosOrThrow(name);
+  }
+
+  /** The set that describes the linked file. */
+  private KnownSet linkedSet() {
+    boolean stored =
+        !KnownSets.file(entry.getContent(), name).orElseThrow().getChecksum().isEmpty();
+    return stored ? entry.getContent() : entry.getParent();
+  }
+
+  private boolean hasParentsBytes(Path file) throws IOException {
+    // The link beneath a diff may be from an earlier snapshot than its parent.
+    Optional<Checksum> expected =
+        files
+            .checksum(name, Form.LINK)
+            .filter(any -> isInherited() || file.equals(path(Form.LINK)))
+            .or(() -> journal.checksum(linkedSet(), name));
+    return expected.isPresent()
+        ? PendingFiles.matches(file, expected.get())
+        : !file.equals(path(Form.LINK)) || isLinkUntouched();
+  }
+
+  private LocalBlob fetchParent() throws IOException {
+    if (KnownSets.file(linkedSet(), name).isEmpty()) {
+      throw lost("its copy is damaged or missing");
+    }
+    LocalBlob parent;
+    try {
+      parent = journal.holdVerified(linkedSet(), name);
+    } catch (StatusRuntimeException e) {
+      throw switch (e.getStatus().getCode()) {
+        case NOT_FOUND, DATA_LOSS ->
+            lost(
+                "its parent's file is damaged, and has no other copy: "
+                    + e.getStatus().getDescription());
+        default -> e;
+      };
+    }
+    try {
+      if (!hasParentsBytes(parent.path())) {
+        throw lost("its parent's file is damaged, and the other copy differs too");
+      }
+    } catch (IOException | RuntimeException e) {
+      parent.close();
+      throw e;
+    }
+    log.warn(
+        "{} of snapshot {} is damaged, so another copy is used",
+        path(Form.LINK),
+        entry.getSet().getId());
+    return parent;
+  }
+
+  private void merge() throws IOException {
+    synchronized (files) {
+      if (hasPlain()) {
+        return;
+      }
+      long reserved = path(Form.RESERVE).toFile().length();
+      Files.deleteIfExists(path(Form.PLAIN));
+      Files.deleteIfExists(path(Form.RESERVE));
+      try {
+        keepAsPlain(written());
+      } finally {
+        if (reserved > 0 && Files.notExists(path(Form.PLAIN))) {
+          var unused = files.tryReserve(name, Form.RESERVE, reserved);
+        }
+      }
+    }
+    try {
+      journal.update(entry, unchanged -> {}); // saves the checksum
+    } catch (IOException e) {
+      log.warn("a restart would merge {} again: {}", path(Form.DIFF), e.toString());
+    }
+  }
+
+  /** Writes the plain bytes into a new file. */
+  private Path written() throws IOException {
+    Path target = files.room.newFile();
+    try {
+      read(
+          bytes -> {
+            files.room.freeDisk(bytes.dataBytes());
+            return bytes.writeTo(target);
+          });
+      return target;
+    } catch (IOException | RuntimeException e) {
+      DurableFiles.discard(target);
+      throw e;
+    }
+  }
+
+  private void keepAsPlain(Path merged) throws IOException {
+    try {
+      DurableFiles.syncFile(merged);
+      DurableFiles.move(merged, path(Form.PLAIN));
+    } finally {
+      DurableFiles.discard(merged);
+    }
+    files.recount();
+  }
+
+  private StatusRuntimeException lost(String why) {
+    return ApiErrors.dataLoss(
+        "file %s of snapshot %s in %s is lost: %s"
+            .formatted(
+                ApiErrors.quoted(name),
+                ApiErrors.quoted(entry.getSet().getId()),
+                files.directory(),
+                why));
+  }
+}

@@ -1,0 +1,379 @@
+package dev.assetmanagerd.agent.snapshot.journal;
+
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.agent.settings.AgentSettings;
+import dev.assetmanagerd.agent.snapshot.inventory.DirectoryRecords;
+import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
+import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
+import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.agent.v1.KnownSet;
+import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.Publication.Checksum;
+import dev.assetmanagerd.agent.v1.PublicationOrBuilder;
+import dev.assetmanagerd.call.Answers;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.host.files.SetFiles;
+import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.process.FailPoint;
+import dev.assetmanagerd.process.FailPoints;
+import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.storage.cache.BlobCache;
+import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.storage.file.SparseFiles.Data;
+import java.io.IOException;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+
+/**
+ * The snapshots that this agent has accepted, with a file for each. An entry is pending until it is
+ * durable or discarded. It stays for a time after that, to answer for its id and its idempotency
+ * key. Thread-safe; only changes wait for the disk.
+ */
+public final class SnapshotJournal {
+  private static final int MAX_PENDING = 4096;
+
+  /** A snapshot names a limited number of ancestors, and one of them must be durable. */
+  private static final int MAX_PENDING_ANCESTORS = 256;
+
+  /** The entries are in memory. More than 256 wait only while they are this small together. */
+  private static final long MAX_PENDING_BYTES = 16 << 20;
+
+  private static final int MAX_ENDED = 2048;
+
+  private final JournalFiles disk;
+  private final UnknownFiles unknown;
+  private final BlobCache cache;
+  private final DurableSets durableSets;
+  private final DirectoryRecords directories;
+  private final FailPoints failPoints;
+
+  // By token.
+  private final Map<String, Publication> entries = new ConcurrentHashMap<>();
+  private final Map<String, PendingFiles> files = new ConcurrentHashMap<>();
+
+  /** The tokens by the numbers of their entries. */
+  private final NavigableMap<Long, String> order = new ConcurrentSkipListMap<>();
+
+  private final AtomicLong ends = new AtomicLong();
+  private long lastNumber;
+
+  public SnapshotJournal(
+      AgentSettings settings,
+      BlobCache cache,
+      SetFiles stored,
+      DirectoryRecords directories,
+      FailPoints failPoints)
+      throws IOException {
+    this(
+        new JournalFiles(settings.directory(), settings.cache().directory()),
+        new DurableSets(cache, stored, settings.prepare().fetchTimeout()),
+        directories,
+        failPoints);
+  }
+
+  public SnapshotJournal(
+      JournalFiles disk,
+      DurableSets durableSets,
+      DirectoryRecords directories,
+      FailPoints failPoints)
+      throws IOException {
+    this.disk = disk;
+    this.durableSets = durableSets;
+    this.cache = durableSets.cache();
+    this.unknown = new UnknownFiles(cache);
+    this.directories = directories;
+    this.failPoints = failPoints;
+    for (Publication entry : disk.recover(unknown)) {
+      entries.put(entry.getToken(), entry);
+      order.put(entry.getNumber(), entry.getToken());
+      lastNumber = Math.max(lastNumber, entry.getNumber());
+      if (isPending(entry)) {
+        PendingFiles own =
+            new PendingFiles(
+                disk.directoryOf(entry.getToken()), cache.room(), entry.getChecksumsMap());
+        own.recount();
+        files.put(entry.getToken(), own);
+      }
+    }
+    pending().forEach(entry -> directories.recover(entry.getDirectory()));
+  }
+
+  public static boolean isPending(Publication entry) {
+    return entry.getEndCase() == Publication.EndCase.END_NOT_SET;
+  }
+
+  public UnknownFiles unknown() {
+    return unknown;
+  }
+
+  DurableSets durableSets() {
+    return durableSets;
+  }
+
+  /** The oldest first. */
+  public List<Publication> pending() {
+    return unordered().sorted(Comparator.comparingLong(Publication::getNumber)).toList();
+  }
+
+  public Optional<Publication> pending(String id) {
+    return unordered().filter(entry -> entry.getSet().getId().equals(id)).findAny();
+  }
+
+  private Stream<Publication> unordered() {
+    return files.keySet().stream()
+        .map(entries::get)
+        .filter(entry -> entry != null && isPending(entry));
+  }
+
+  /** Counts the snapshots that have ended since the start. */
+  public long ends() {
+    return ends.get();
+  }
+
+  public Optional<Publication> find(String token) {
+    return Optional.ofNullable(entries.get(token));
+  }
+
+  public Optional<Publication> latest(Predicate<Publication> wanted) {
+    return order.descendingMap().values().stream()
+        .map(entries::get)
+        .filter(entry -> entry != null && wanted.test(entry))
+        .findFirst();
+  }
+
+  public Collection<Publication> all() {
+    return entries.values();
+  }
+
+  public Optional<Publication> latest(String id) {
+    return latest(entry -> entry.getSet().getId().equals(id));
+  }
+
+  /** Empty once the snapshot has ended. */
+  public Optional<PendingFiles> files(Publication entry) {
+    return Optional.ofNullable(files.get(entry.getToken()));
+  }
+
+  /** Adds the ids and checksums that a pending set has got meanwhile. */
+  public KnownSet current(KnownSet set) {
+    return find(set.getPublication())
+        .filter(Publication::hasContent)
+        .map(Publication::getContent)
+        .orElse(set);
+  }
+
+  /** The pending snapshots of a VM, the oldest first. */
+  public List<Publication> pendingOf(String vm) {
+    return unordered()
+        .filter(entry -> entry.getSet().hasVm() && entry.getSet().getVm().getName().equals(vm))
+        .sorted(Comparator.comparingLong(Publication::getNumber))
+        .toList();
+  }
+
+  public static boolean comesFrom(PublicationOrBuilder later, Publication earlier) {
+    return later.getContent().getMarksList().contains(earlier.getToken());
+  }
+
+  /** What the plain bytes of a set's file must match, if that is known. */
+  public Optional<Checksum> checksum(KnownSet set, String name) {
+    return pendingFile(set, name)
+        .flatMap(file -> file.files().checksum(name, file.isInherited() ? Form.LINK : Form.PLAIN))
+        .or(
+            () ->
+                KnownSets.file(current(set), name)
+                    .flatMap(file -> durableSets.checksum(current(set), file)));
+  }
+
+  private Optional<PendingFile> pendingFile(KnownSet set, String name) {
+    return find(set.getPublication())
+        .filter(SnapshotJournal::isPending)
+        .flatMap(entry -> files(entry).map(own -> new PendingFile(this, entry, own, name)));
+  }
+
+  /**
+   * Returns a set's file if this host has it. A paused VM waits, so nothing is hashed for a file
+   * that the store has, too.
+   *
+   * @param checked whether to read the file of a pending snapshot, for a caller that relies on its
+   *     bytes
+   */
+  public Optional<ParentFile> asParent(KnownSet set, String name, boolean checked)
+      throws IOException {
+    PendingFile file = pendingFile(set, name).orElse(null);
+    if (file == null || !file.files().retain()) {
+      return durableSets.asParent(current(set), KnownSets.file(current(set), name).orElseThrow());
+    }
+    try {
+      return file.asParent(checked);
+    } finally {
+      file.files().release();
+    }
+  }
+
+  /** The pages in which a set's file differs from the base of its next pack, if that is known. */
+  public Optional<List<Data>> changesSinceBase(KnownSet set, String name) throws IOException {
+    PendingFile file = pendingFile(set, name).orElse(null);
+    if (file == null) {
+      Optional<SetFile> stored = KnownSets.file(current(set), name);
+      return stored.isEmpty() ? Optional.empty() : durableSets.changesSinceBase(stored.get());
+    }
+    return file.isDiff() || file.isInherited()
+        ? changesSinceBase(file.entry().getParent(), name)
+        : Optional.of(List.of());
+  }
+
+  /** Returns the plain bytes of a set's file, from wherever they are. */
+  public LocalBlob hold(KnownSet set, String name) throws IOException {
+    Optional<LocalBlob> pending = holdPending(set, name);
+    return pending.isPresent() ? pending.get() : durableSets.hold(current(set), name);
+  }
+
+  /** Like {@link #hold(KnownSet, String)}, but does not trust the cache. */
+  LocalBlob holdVerified(KnownSet set, String name) throws IOException {
+    Optional<LocalBlob> pending = holdPending(set, name);
+    return pending.isPresent() ? pending.get() : durableSets.holdVerified(current(set), name);
+  }
+
+  private Optional<LocalBlob> holdPending(KnownSet set, String name) throws IOException {
+    PendingFile file = pendingFile(set, name).orElse(null);
+    if (file == null || !file.files().retain()) {
+      return Optional.empty();
+    }
+    try {
+      return Optional.of(file.hold());
+    } finally {
+      file.files().release();
+    }
+  }
+
+  /** The names in the cache that the next diffs of this host's VMs may be laid over. */
+  public Set<String> parentsInUse() {
+    Set<String> names = new HashSet<>();
+    for (DirectoryRecord record : directories.all()) {
+      for (SetFile file : current(record.getLast()).getVariant().getFilesList()) {
+        if (file.getSecret()) {
+          names.add(DurableSets.cacheName(file));
+          names.addAll(Manifests.checksums(file));
+        }
+      }
+    }
+    return names;
+  }
+
+  /**
+   * Makes the directory for a new snapshot. The caller releases it unless {@link #accept} succeeds.
+   */
+  public PendingFiles begin(String token, String id) throws IOException {
+    requireRoomFor(id);
+    return new PendingFiles(disk.begin(token), cache.room(), Map.of());
+  }
+
+  private void requireRoomFor(String id) {
+    if (pending(id).isPresent()) {
+      throw ApiErrors.alreadyExists("id: snapshot " + ApiErrors.quoted(id) + " is being uploaded");
+    }
+    if (files.size() >= MAX_PENDING
+        || (files.size() >= MAX_PENDING_ANCESTORS
+            && unordered().mapToLong(Publication::getSerializedSize).sum() > MAX_PENDING_BYTES)) {
+      throw ApiErrors.resourceExhausted(
+          files.size() + " snapshots wait for their upload on this host; try again later");
+    }
+  }
+
+  /** Throws if too many snapshots that a new one would come from are pending. */
+  public void requireRoomAfter(KnownSet parent) {
+    if (parent.getMarksList().stream().filter(files::containsKey).count()
+        >= MAX_PENDING_ANCESTORS) {
+      throw ApiErrors.resourceExhausted(
+          MAX_PENDING_ANCESTORS
+              + " snapshots of this VM wait for their upload on this host; try again later");
+    }
+  }
+
+  /** When this returns, the snapshot survives a power cut. */
+  public Publication accept(Publication.Builder draft, PendingFiles own) throws IOException {
+    own.flush();
+    failPoints.hit(FailPoint.PUBLISH_AFTER_COPY);
+    Answers.checkAwaited();
+    Publication entry;
+    synchronized (this) {
+      requireRoomFor(draft.getSet().getId());
+      entry = draft.setNumber(++lastNumber).putAllChecksums(own.checksums()).build();
+      disk.add(entry);
+      entries.put(entry.getToken(), entry);
+      files.put(entry.getToken(), own);
+      order.put(entry.getNumber(), entry.getToken());
+    }
+    failPoints.hit(FailPoint.PUBLISH_AFTER_JOURNAL);
+    directories.put(entry.getDirectory());
+    return entry;
+  }
+
+  /** Changes an entry. Returns false if it is not pending any more. */
+  @CanIgnoreReturnValue
+  public synchronized boolean update(Publication entry, Consumer<Publication.Builder> change)
+      throws IOException {
+    Optional<Publication.Builder> now =
+        find(entry.getToken()).filter(SnapshotJournal::isPending).map(Publication::toBuilder);
+    if (now.isPresent()) {
+      files(entry).ifPresent(own -> now.get().putAllChecksums(own.checksums()));
+      change.accept(now.get());
+      Publication changed = now.get().build();
+      disk.replace(changed);
+      entries.put(changed.getToken(), changed);
+    }
+    return now.isPresent();
+  }
+
+  /** Makes an entry durable or discarded, and deletes its files. */
+  public void end(Publication entry, Consumer<Publication.Builder> end) throws IOException {
+    directories.flush(entry.getDirectory());
+    update(
+        entry,
+        end.andThen(
+            ended ->
+                ended.clearParent().clearDiffs().clearDirectory().clearPlan().clearChecksums()));
+    failPoints.hit(FailPoint.PUBLISH_AFTER_END);
+    Optional.ofNullable(files.remove(entry.getToken())).ifPresent(PendingFiles::release);
+    ends.incrementAndGet();
+  }
+
+  /** Forgets the oldest entries, and frees the memory for content that nothing refers to. */
+  public synchronized void trim() {
+    Set<String> needed = new HashSet<>(files.keySet());
+    pending().forEach(entry -> needed.add(entry.getParent().getPublication()));
+    directories
+        .all()
+        .forEach(
+            record ->
+                needed.addAll(
+                    List.of(
+                        record.getPrepared().getPublication(), record.getLast().getPublication())));
+    int newer = 0;
+    for (String token : order.descendingMap().values()) {
+      Publication entry = Objects.requireNonNull(entries.get(token));
+      int age = needed.contains(token) ? 0 : newer;
+      newer += isPending(entry) ? 0 : 1;
+      if (age > MAX_ENDED) {
+        order.remove(entry.getNumber());
+        entries.remove(token);
+        disk.forget(entry.getToken());
+      } else if (age > MAX_PENDING_ANCESTORS && entry.hasContent()) {
+        entries.put(entry.getToken(), entry.toBuilder().clearContent().build());
+      }
+    }
+  }
+}

@@ -1,0 +1,5 @@
+/** Keeps accepted saves on this host until they are durable. */
+@NullMarked
+package dev.assetmanagerd.agent.snapshot.journal;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,413 @@
+package dev.assetmanagerd.agent.snapshot.upload;
+
+import com.google.common.collect.Iterables;
+import com.google.common.collect.Lists;
+import dev.assetmanagerd.agent.catalog.ClusterAssets;
+import dev.assetmanagerd.agent.cluster.Bucket;
+import dev.assetmanagerd.agent.cluster.Cluster;
+import dev.assetmanagerd.agent.lease.LeaseQueue;
+import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
+import dev.assetmanagerd.agent.snapshot.journal.EarlyPack;
+import dev.assetmanagerd.agent.snapshot.journal.Lineage;
+import dev.assetmanagerd.agent.snapshot.journal.PendingFile;
+import dev.assetmanagerd.agent.snapshot.journal.PendingFiles;
+import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
+import dev.assetmanagerd.agent.snapshot.journal.PendingPack;
+import dev.assetmanagerd.agent.snapshot.journal.SnapshotJournal;
+import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
+import dev.assetmanagerd.agent.v1.DescribeAssetsRequest;
+import dev.assetmanagerd.agent.v1.KnownSet;
+import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.Publication.Checksum;
+import dev.assetmanagerd.agent.v1.PublicationOrBuilder;
+import dev.assetmanagerd.agent.v1.ResolveAssetsResponse;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.CallHeaders;
+import dev.assetmanagerd.call.Deadlines;
+import dev.assetmanagerd.client.CallFailure;
+import dev.assetmanagerd.client.ErrorReason;
+import dev.assetmanagerd.host.files.SetFiles;
+import dev.assetmanagerd.host.prepare.AssetSource.Found;
+import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.manifest.SetUpload;
+import dev.assetmanagerd.set.v1.CreateSetRequest;
+import dev.assetmanagerd.set.v1.Pack;
+import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.set.v1.SetServiceGrpc;
+import dev.assetmanagerd.set.v1.SnapshotDetails;
+import dev.assetmanagerd.set.v1.StoredPacks;
+import dev.assetmanagerd.set.v1.Variant;
+import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.storage.file.ByteSink;
+import dev.assetmanagerd.storage.file.SparseCrc;
+import dev.assetmanagerd.storage.index.ByteCounts;
+import io.grpc.CallOptions;
+import io.grpc.Channel;
+import io.grpc.ClientCall;
+import io.grpc.ClientInterceptors;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import io.grpc.stub.MetadataUtils;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** One attempt to make a pending snapshot durable. For one thread. */
+public final class UploadAttempt implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(UploadAttempt.class);
+  private static final Duration TIMEOUT = Duration.ofHours(24);
+  private static final Duration SIGN_TIMEOUT = Duration.ofSeconds(15);
+  private static final int IDS_PER_CALL = 100;
+
+  private final ClusterAssets assets;
+  private final SnapshotJournal journal;
+  private final Publication entry;
+  private final PendingFiles files;
+  private final KnownSet parent;
+  private final List<LocalBlob> held = new ArrayList<>();
+
+  /** What the cluster has under the ids that the snapshot or its parent name. */
+  private final Map<String, Asset> existing = new HashMap<>();
+
+  /** By which the node has verified the uploaded files, by their names. */
+  private final Map<String, String> sparseDigests = new HashMap<>();
+
+  /** The files whose copies this attempt has found intact. */
+  private final Set<String> checked = new HashSet<>();
+
+  private String node;
+
+  public UploadAttempt(
+      ClusterAssets assets, SnapshotJournal journal, Publication entry, PendingFiles files) {
+    this.assets = assets;
+    this.journal = journal;
+    this.entry = entry;
+    this.files = files;
+    this.parent = journal.current(entry.getParent());
+    this.node = assets.cluster().nodes().home();
+  }
+
+  public static boolean isPacked(PublicationOrBuilder entry) {
+    return entry.getRequest().getPacked() || entry.getRequest().hasVm();
+  }
+
+  public static CreateSetRequest request(
+      SnapshotJournal journal, PublicationOrBuilder entry, Variant variant) {
+    CreateSetRequest.Builder set =
+        entry.getSet().toBuilder()
+            .addAllAncestors(new Lineage(journal).ancestry(entry.getParent()));
+    if (set.hasVm() && set.getSeenRevision() == 0) {
+      // Its parent may have become durable since, and so knows which VM of this name it is.
+      set.setSeenRevision(Lineage.seen(journal.current(entry.getParent()), set.getVm().getName()));
+    }
+    set.getManifestBuilder().addVariants(variant).addAllProofs(entry.getContent().getProofsList());
+    return (entry.getLeaseReleased() ? set.clearLease() : set).build();
+  }
+
+  private PendingFile file(String name) {
+    return new PendingFile(journal, entry, files, name);
+  }
+
+  private Path plain(String name) throws IOException {
+    LocalBlob plain = file(name).hold();
+    held.add(plain);
+    return plain.path();
+  }
+
+  /** Finds a node that answers, and learns which members still exist. Call it before planning. */
+  public void askCluster() {
+    existing.clear();
+    List<String> ids =
+        Stream.of(entry.getContent(), parent)
+            .flatMap(set -> set.getMembersList().stream())
+            .map(Asset::getId)
+            .distinct()
+            .toList();
+    for (List<String> some : ids.isEmpty() ? List.of(ids) : Lists.partition(ids, IDS_PER_CALL)) {
+      var reply =
+          Cluster.await(
+              assets
+                  .cluster()
+                  .call(
+                      AgentServiceGrpc.getDescribeAssetsMethod(),
+                      DescribeAssetsRequest.newBuilder().addAllAssetIds(some).build(),
+                      new Metadata()));
+      node = reply.node();
+      reply
+          .message()
+          .getAssetsList()
+          .forEach(known -> existing.put(known.getAsset().getId(), known.getAsset()));
+    }
+  }
+
+  /**
+   * Returns the earlier plan if its packs are intact, and the cluster still has all that it builds
+   * on. An earlier attempt may have succeeded unnoticed, and only the same request finds its set.
+   */
+  Optional<Variant> validPlan() throws IOException {
+    for (SetFile file : entry.getPlan().getFilesList()) {
+      if (Manifests.isNew(file)
+          && file.hasPack()
+          && !new PendingPack(file(file.getName())).isIntact()) {
+        return Optional.empty();
+      }
+    }
+    return Optional.of(entry.getPlan())
+        .filter(plan -> entry.hasPlan() && plan.getFilesList().stream().allMatch(this::hasMembers));
+  }
+
+  private boolean hasMembers(SetFile file) {
+    return Manifests.hasMembers(
+        file,
+        id ->
+            Optional.ofNullable(existing.get(id))
+                .filter(any -> !entry.getLostIdsList().contains(id)));
+  }
+
+  /** Writes the packs. Inherited files that the cluster has lost become new ones. */
+  public Variant newPlan() throws IOException {
+    Variant.Builder plan = entry.getContent().getVariant().toBuilder().clearFiles();
+    for (SetFile file : entry.getContent().getVariant().getFilesList()) {
+      if (!Manifests.isNew(file) && hasMembers(file)) {
+        plan.addFiles(file);
+      } else {
+        SetFile.Builder own =
+            file.toBuilder()
+                .clearAssetId()
+                .clearChecksum()
+                .clearPack()
+                .setSecret(true)
+                .setInherited(Manifests.isInherited(file));
+        plan.addFiles(isPacked(entry) ? own.setPack(pack(file.getName())) : own);
+      }
+    }
+
+    files.recount();
+    return plan.build();
+  }
+
+  private Pack pack(String name) throws IOException {
+    EarlyPack early = files.earlyPacks.remove(name);
+    Optional<Pack> ready = early == null ? Optional.empty() : early.take();
+    if (ready.isPresent()) {
+      return ready.get();
+    }
+    if (!file(name).isDiff() && !file(name).isInherited()) {
+      checked.add(name);
+    }
+    return new PendingPack(file(name))
+        .write(
+            KnownSets.file(parent, name)
+                .map(Manifests::nextBase)
+                .filter(
+                    base ->
+                        !base.getBaseId().isEmpty()
+                            && hasMembers(SetFile.newBuilder().setPack(base).build())));
+  }
+
+  private void recheckPack(String name) throws IOException {
+    if (!files.isIntact(name, Form.PACK)) {
+      throw new IOException("the pack of " + name + " is damaged, and is written again");
+    }
+  }
+
+  /** Blocks until the set is durable. */
+  public Asset send(Variant plan) throws IOException {
+    Map<String, SetUpload.NewFile> sent = new LinkedHashMap<>();
+    for (SetFile file : Iterables.filter(plan.getFilesList(), Manifests::isNew)) {
+      String name = file.getName();
+      sent.put(
+          name,
+          file.hasPack()
+              ? new SetUpload.NewFile(files.path(name, Form.PACK), "", pack -> recheckPack(name))
+              : new SetUpload.NewFile(
+                  plain(name),
+                  KnownSets.file(parent, name)
+                      .filter(old -> !old.hasPack())
+                      .map(SetFile::getAssetId)
+                      .orElse(""),
+                  file(name)::recheck));
+    }
+    CreateSetRequest request = request(journal, entry, plan);
+    Metadata headers =
+        LeaseQueue.headers(entry.getHeadersMap(), Manifests.checksum(request.toByteString()));
+    SetUpload upload =
+        new SetUpload(
+            SetServiceGrpc.getUploadSnapshotMethod(),
+            request,
+            List.copyOf(sent.values()),
+            new ByteCounts());
+    try {
+      Optional<Asset> direct =
+          isPacked(entry)
+              ? viaBucket(upload, request, List.copyOf(sent.keySet()), headers)
+              : Optional.empty();
+      Asset set =
+          direct.isPresent() ? direct.get() : upload.send(channel(headers, TIMEOUT), ByteSink.NONE);
+      sent.forEach((name, file) -> sparseDigests.put(name, upload.sparseDigest(file.path())));
+      return set;
+    } catch (StatusRuntimeException e) {
+      if (CallFailure.of(e).isNodeFailure()
+          || CallFailure.of(e).isOverload()
+          || ErrorReason.of(e) == ErrorReason.TOO_MANY_STREAMS) {
+        assets.cluster().nodes().avoid(node);
+        throw e;
+      }
+      if (ErrorReason.of(e) == ErrorReason.BASE_UNREADABLE) {
+        Optional<String> lost = ErrorReason.subjectOf(e).filter(existing::containsKey);
+        journal.update(entry, next -> lost.ifPresent(next::addLostIds));
+        throw ApiErrors.unavailable(String.valueOf(e.getStatus().getDescription()));
+      }
+      if (e.getStatus().getCode() == Status.Code.ABORTED) {
+        journal.update(
+            entry,
+            next -> next.setConflict(true).setLost(String.valueOf(e.getStatus().getDescription())));
+      }
+      askCluster();
+      throw plan.getFilesList().stream().allMatch(this::hasMembers)
+          ? e
+          : ApiErrors.unavailable("a file of its parent has just been deleted");
+    }
+  }
+
+  private Optional<Asset> viaBucket(
+      SetUpload upload, CreateSetRequest request, List<String> names, Metadata headers)
+      throws IOException {
+    Bucket bucket = assets.cluster().bucket();
+    if (names.isEmpty() || !bucket.isUsable()) {
+      return Optional.empty();
+    }
+    Metadata withoutKey = new Metadata();
+    withoutKey.merge(headers);
+    withoutKey.discardAll(CallHeaders.IDEMPOTENCY_KEY);
+    Optional<StoredPacks> stored =
+        new BucketUpload(bucket, channel(withoutKey, SIGN_TIMEOUT), files).send(request, names);
+    try {
+      return stored.isEmpty()
+          ? Optional.empty()
+          : Optional.of(upload.register(channel(headers, TIMEOUT), stored.get()));
+    } catch (StatusRuntimeException e) {
+      if (ErrorReason.of(e) != ErrorReason.CHECKSUM_MISMATCH) {
+        throw e;
+      }
+      return Optional.empty();
+    }
+  }
+
+  private Channel channel(Metadata headers, Duration timeout) {
+    Channel plain =
+        new Channel() {
+          @Override
+          public <Q, S> ClientCall<Q, S> newCall(
+              MethodDescriptor<Q, S> method, CallOptions options) {
+            return assets
+                .cluster()
+                .nodes()
+                .newCall(node, method, options.withDeadline(Deadlines.after(timeout)));
+          }
+
+          @Override
+          public String authority() {
+            return node;
+          }
+        };
+    return ClientInterceptors.intercept(plain, MetadataUtils.newAttachHeadersInterceptor(headers));
+  }
+
+  /**
+   * Leaves the files of the durable set in the cache, and returns it with the checksums that the
+   * node has computed.
+   */
+  public KnownSet keep(Asset set) {
+    ResolveAssetsResponse reply;
+    try {
+      reply = Cluster.await(assets.online(List.of(set.getId()))).message();
+    } catch (StatusRuntimeException e) {
+      if (e.getStatus().getCode() != Status.Code.NOT_FOUND) {
+        throw ApiErrors.unavailable(
+            "the cluster has not described it: " + e.getStatus().getDescription());
+      }
+      return entry.getContent(); // somebody has deleted it already
+    }
+    Found found = ClusterAssets.found(reply.getAssets(0), reply.getMembersList());
+    if (!found.asset().getChecksum().equals(set.getChecksum())) {
+      return entry.getContent();
+    }
+    KnownSet stored = KnownSets.of(found, found.content().manifest().getVariants(0));
+    try {
+      for (SetFile file : stored.getVariant().getFilesList()) {
+        adopt(file);
+      }
+    } catch (IOException e) {
+      log.warn(
+          "snapshot {} is durable, but does not stay in the cache: {}", set.getId(), e.toString());
+    }
+    files.room.saveIndex();
+    assets.offline().save();
+    SnapshotDetails info = entry.getContent().getInfo();
+    return entry.getContent().toBuilder()
+        .clearPublication()
+        .setInfo(
+            info.toBuilder()
+                .setRevision(Math.max(info.getRevision(), stored.getInfo().getRevision())))
+        .setVariant(stored.getVariant())
+        .clearMembers()
+        .addAllMembers(stored.getMembersList())
+        .build();
+  }
+
+  private void adopt(SetFile file) throws IOException {
+    String name = file.getName();
+    String digest = sparseDigests.get(name);
+    if (digest == null) {
+      return;
+    }
+    Sha256 member = new Sha256(file.getChecksum());
+    if (file.hasPack()) {
+      adopt(name, Form.PACK, member, digest);
+    }
+    // An inherited file has no plain copy here. VMs have links to it, so its mode must stay.
+    if (checked.contains(name) || file(name).hasPlain()) {
+      adopt(
+          name,
+          Form.PLAIN,
+          file.hasPack() ? SetFiles.nameOf(file) : member,
+          file.hasPack() ? file.getPack().getSparseDigest() : digest);
+    }
+  }
+
+  private void adopt(String name, Form form, Sha256 cacheName, String sparseDigest)
+      throws IOException {
+    Path file = files.path(name, form);
+    Optional<Checksum> known = files.checksum(name, form);
+    files
+        .room
+        .adopt(
+            file,
+            cacheName,
+            sparseDigest,
+            known.isPresent() ? known.get().getSparseCrc() : SparseCrc.of(file),
+            true)
+        .close();
+  }
+
+  @Override
+  public void close() {
+    held.forEach(LocalBlob::close);
+  }
+}

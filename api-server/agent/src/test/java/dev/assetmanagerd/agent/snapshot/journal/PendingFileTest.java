@@ -1,0 +1,210 @@
+package dev.assetmanagerd.agent.snapshot.journal;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.google.protobuf.ByteString;
+import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
+import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
+import dev.assetmanagerd.agent.v1.KnownSet;
+import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.packing.Packs;
+import dev.assetmanagerd.set.v1.Pack;
+import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.storage.file.SparseCrc;
+import dev.assetmanagerd.storage.file.SparseFiles.Data;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** A resume and a pack get the bytes that were accepted, or DATA_LOSS. */
+class PendingFileTest extends JournalFixture {
+  private void assertLost(int moment) {
+    String message = "DATA_LOSS: file \"memory\" of snapshot \"s" + moment + "\"";
+    assertThatThrownBy(() -> file(moment).hold()).hasMessageStartingWith(message);
+    assertThatThrownBy(() -> new PendingPack(file(moment)).write(Optional.empty()))
+        .hasMessageStartingWith(message);
+  }
+
+  /** Packs on the durable set, and expands with the store's copy of the base. */
+  private void assertPacks(int moment) throws IOException {
+    Pack pack =
+        new PendingPack(file(moment))
+            .write(Optional.of(Manifests.nextBase(durable().getVariant().getFiles(0))));
+    assertThat(pack.getBaseId()).isEqualTo("base");
+    Path expanded = Files.createTempFile(temp, "expanded", "");
+    Packs.expand(
+        SetFile.newBuilder().setSizeBytes(8L * PAGE).setPack(pack).build(),
+        file(moment).path(Form.PACK),
+        Optional.of(temp.resolve("store/base")),
+        expanded);
+    assertThat(expanded).hasBinaryContent(memory(moment));
+  }
+
+  @ParameterizedTest
+  @EnumSource(Harm.class)
+  void damagedCopyOrDiffIsLost(Harm harm) throws IOException {
+    Publication full = acceptFull(1);
+    acceptDiff(2, durable());
+    harm.to(file(1).path(Form.PLAIN));
+    harm.to(file(2).path(Form.DIFF));
+    restart();
+    assertLost(1);
+    assertLost(2);
+    assertThat(journal.asParent(full.getContent(), MEMORY, true)).isEmpty();
+  }
+
+  @ParameterizedTest
+  @EnumSource(Harm.class)
+  void damagedParentIsFetchedAgain(Harm harm) throws IOException {
+    acceptDiff(1, durable());
+    harm.to(file(1).path(Form.LINK));
+    assertPacks(1);
+    assertResumes(1);
+  }
+
+  @ParameterizedTest
+  @EnumSource(Harm.class)
+  void damagedInheritedFileIsFetchedAgain(Harm harm) throws IOException {
+    acceptLinked(draft(0).setContent(durable()), journal.begin("s0", "s0"), durable());
+    harm.to(file(0).path(Form.LINK));
+    assertResumes(0);
+  }
+
+  @ParameterizedTest
+  @EnumSource(Harm.class)
+  void damagedBaseIsFetchedAgain(Harm harm) throws IOException {
+    var unused = journal.accept(draft(1).setParent(durable()), copy(1, Form.PLAIN));
+    try (LocalBlob base = journal.hold(durable(), MEMORY)) {
+      harm.to(base.path());
+    }
+    assertPacks(1);
+  }
+
+  @Test
+  void diffIsLostIfNobodyHasItsParent() throws IOException {
+    acceptDiff(2, acceptFull(1).getContent());
+    acceptDiff(3, durable());
+    Harm.FLIP.to(file(1).path(Form.PLAIN));
+    Harm.FLIP.to(file(3).path(Form.LINK));
+    Harm.DELETE.to(temp.resolve("store/base"));
+    assertLost(2);
+    assertLost(3);
+  }
+
+  @ParameterizedTest
+  @EnumSource(Harm.class)
+  void damagedMergeAndPackAreWrittenAgain(Harm harm) throws IOException {
+    acceptDiff(1, durable());
+    assertPacks(1);
+    assertResumes(1);
+    restart();
+    assertThat(new PendingPack(file(1)).isIntact()).isTrue();
+    harm.to(file(1).path(Form.PLAIN));
+    harm.to(file(1).path(Form.PACK));
+    assertThat(new PendingPack(file(1)).isIntact()).isFalse();
+    assertPacks(1);
+    assertResumes(1);
+  }
+
+  @Test
+  void mergedFileOutlivesItsDiff() throws IOException {
+    acceptDiff(1, durable());
+    assertResumes(1);
+    Harm.CUT.to(file(1).path(Form.DIFF));
+    restart();
+    assertPacks(1);
+  }
+
+  @Test
+  void entriesWithoutChecksumsStillFindCutFilesAndDamagedParents() throws IOException {
+    restartWithOldEntry(acceptFull(1));
+    restartWithOldEntry(acceptDiff(2, durable()));
+    Harm.CUT.to(file(1).path(Form.PLAIN));
+    Harm.FLIP.to(file(2).path(Form.LINK));
+    assertLost(1);
+    assertPacks(2);
+  }
+
+  /** Makes moment 1 durable, with only its pack and the base of that in the cache. */
+  private KnownSet packedParent() throws IOException {
+    acceptDiff(1, durable());
+    assertPacks(1);
+    Path pack = Files.copy(file(1).path(Form.PACK), temp.resolve("store/pack"));
+    String checksum = Manifests.checksum(ByteString.copyFrom(Files.readAllBytes(pack)));
+    KnownSet.Builder set = durable().toBuilder();
+    Asset member =
+        set.addMembersBuilder()
+            .setId("pack")
+            .setChecksum(checksum)
+            .setSizeBytes(Files.size(pack))
+            .build();
+    set.getVariantBuilder()
+        .getFilesBuilder(0)
+        .setAssetId("pack")
+        .setChecksum(checksum)
+        .setPack(Packs.describe(pack).getPack());
+    journal.durableSets().holdBase(member, 0).close();
+    return set.build();
+  }
+
+  @ParameterizedTest
+  @EnumSource(Harm.class)
+  void diffLiesOverAPackThatIsFetchedAgainIfDamaged(Harm harm) throws IOException {
+    KnownSet parent = packedParent();
+    PendingFiles files = copy(2, Form.DIFF);
+    Publication.Builder entry =
+        draft(2)
+            .setParent(parent)
+            .putDiffs(MEMORY, KnownSets.diff(List.of(new Data(0, PAGE))).build());
+    try (ParentFile old = journal.asParent(parent, MEMORY, true).orElseThrow()) {
+      assertThat(old.links()).containsOnlyKeys(Form.LINK_PACK, Form.LINK_BASE);
+      old.linkInto(entry, files, MEMORY);
+    }
+    var unused = journal.accept(entry, files);
+    assertPacks(2);
+
+    harm.to(file(2).path(Form.LINK_BASE));
+    harm.to(file(2).path(Form.LINK_PACK));
+    restart();
+
+    assertResumes(2);
+  }
+
+  @Test
+  void resumeOfADiffWritesOnlyTheFileThatTheVmGets() throws IOException {
+    acceptDiff(1, durable());
+
+    try (LocalBlob merged = file(1).holdForVm()) {
+      assertThat(merged.isMovable()).isTrue();
+      Files.move(merged.path(), temp.resolve("vm"));
+    }
+
+    assertThat(temp.resolve("vm")).hasBinaryContent(memory(1));
+    assertThat(file(1).path(Form.PLAIN)).doesNotExist();
+  }
+
+  @Test
+  void diffOverAnEntryWithoutChecksumsKnowsWhatItsLinkMustContain() throws IOException {
+    Publication full = acceptFull(1);
+    restartWithOldEntry(full);
+    Publication.Builder second =
+        draft(2)
+            .setParent(full.getContent())
+            .putDiffs(MEMORY, KnownSets.diff(List.of(new Data(0, PAGE))).build());
+    restartWithOldEntry(acceptLinked(second, copy(2, Form.DIFF), full.getContent()));
+
+    try (ParentFile parent = file(2).asParent(true).orElseThrow()) {
+      assertThat(parent.links().get(Form.LINK).checksum())
+          .contains(PendingFiles.checksumOf(SparseCrc.of(file(1).path(Form.PLAIN))));
+    }
+  }
+}

@@ -1,0 +1,25 @@
+package dev.assetmanagerd.storage.place;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.UUID;
+
+/** Identifies one run of the kernel. Data that was not flushed can be trusted only within it. */
+public final class BootId {
+  private static final String CURRENT = read();
+
+  private BootId() {}
+
+  public static String current() {
+    return CURRENT;
+  }
+
+  private static String read() {
+    try {
+      return Files.readString(Path.of("/proc/sys/kernel/random/boot_id")).strip();
+    } catch (IOException e) {
+      return UUID.randomUUID().toString(); // every restart then counts as a reboot
+    }
+  }
+}
