@@ -16,7 +16,9 @@ import picocli.CommandLine.Spec;
 public final class HelpCommand implements Callable<Integer> {
   @Spec private CommandSpec spec = CommandSpec.create();
 
-  @Parameters(paramLabel = "COMMAND", description = "The words of the command.")
+  @Parameters(
+      paramLabel = "COMMAND",
+      description = "The command to describe, such as \"vm create\".")
   private List<String> words = new ArrayList<>();
 
   @Override

@@ -22,7 +22,7 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "expand",
     description =
-        "Expands a pack without a cluster, and verifies it. The exit code is 8 if it is damaged.")
+        "Unpacks and verifies a pack (the compressed form of a saved file). Needs no cluster. The exit code is 8 if the pack is damaged.")
 final class ExpandCommand extends PrintingCommand {
   @Parameters(
       paramLabel = "FILE",
@@ -39,7 +39,7 @@ final class ExpandCommand extends PrintingCommand {
       names = "--to",
       required = true,
       paramLabel = "FILE",
-      description = "The file that gets the plain bytes.")
+      description = "Where to write the unpacked file.")
   private Path to = Path.of("");
 
   @Override

@@ -17,20 +17,21 @@ public final class FileOptions {
       names = "--shared",
       paramLabel = "NAME",
       description =
-          "All VMs of a host get this file as one, read-only. May be given several times.")
+          "Marks a file as read-only, so that all VMs on a host share one copy. May be given several times.")
   private List<String> shared = new ArrayList<>();
 
   @Option(
       names = "--diff",
       paramLabel = "NAME",
-      description = "Holes in this file stand for the parent's bytes. May be given several times.")
+      description =
+          "Marks a file as a diff: its holes are filled from the previous save. May be given several times.")
   private List<String> diffs = new ArrayList<>();
 
   @Option(
       names = "--full",
       paramLabel = "NAME",
       description =
-          "This file is whole, although it has holes like a diff, or has shrunk. May be given several times.")
+          "Confirms that a file is complete, even though it has holes like a diff or has become smaller. May be given several times.")
   private List<String> full = new ArrayList<>();
 
   @Option(

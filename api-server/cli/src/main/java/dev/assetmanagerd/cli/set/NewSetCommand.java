@@ -43,7 +43,7 @@ abstract class NewSetCommand extends ChangeCommand {
 
   @Option(
       names = "--print-manifest",
-      description = "Only prints the bytes of the set, which a signature must cover.")
+      description = "Prints the set's manifest so that you can sign it, without creating the set.")
   private boolean printManifest;
 
   /** The variants before the options change them. */

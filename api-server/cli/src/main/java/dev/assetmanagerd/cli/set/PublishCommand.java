@@ -26,7 +26,7 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "publish",
     description =
-        "At an agent: stores files of a paused VM as a snapshot, and waits until it is durable. It requires this host's kind of CPU.")
+        "Stores the files of a paused VM as a snapshot, and waits for the upload. Call the agent of the VM's host. The snapshot can only be resumed on the same kind of CPU.")
 final class PublishCommand extends ChangeCommand {
   private static final Duration TIMEOUT = Duration.ofHours(1);
   private static final Duration PAUSE = Duration.ofMillis(500);
@@ -39,7 +39,8 @@ final class PublishCommand extends ChangeCommand {
       index = "1..*",
       arity = "1..*",
       paramLabel = "NAME[=SOURCE]",
-      description = "A file's name in the set and, if that differs, in the directory.")
+      description =
+          "A file to store as NAME. Add =SOURCE if it has a different name in the directory.")
   private List<String> files = new ArrayList<>();
 
   @Mixin private SetCommands.Details set = new SetCommands.Details();
@@ -48,7 +49,7 @@ final class PublishCommand extends ChangeCommand {
       names = "--parent",
       paramLabel = "ASSET-ID",
       description =
-          "The VM's last snapshot, or else its set. Only a directory that this agent has not prepared needs it.")
+          "The VM's previous snapshot, or the set that it booted from. Needed only if this agent did not prepare the directory.")
   private String parent = "";
 
   @Mixin private FileOptions marks = new FileOptions();
@@ -66,7 +67,7 @@ final class PublishCommand extends ChangeCommand {
   @Option(
       names = "--keep",
       paramLabel = "N",
-      description = "How many snapshots of the VM stay. Default: 1.")
+      description = "How many snapshots of the VM to keep. Default: 1.")
   private @Nullable Integer keep;
 
   @Option(
@@ -78,7 +79,7 @@ final class PublishCommand extends ChangeCommand {
   @Option(
       names = "--monitor",
       paramLabel = "TEXT",
-      description = "The monitor and its version. Whoever resumes must say the same.")
+      description = "The VMM and its version. The same value must be given to resume the snapshot.")
   private String monitor = "";
 
   @Option(
@@ -93,7 +94,10 @@ final class PublishCommand extends ChangeCommand {
       description = "How long the lease lasts. Default: what the nodes configure.")
   private @Nullable Duration leaseTtl;
 
-  @Option(names = "--no-wait", description = "Ends as soon as the VM may go on. See \"set wait\".")
+  @Option(
+      names = "--no-wait",
+      description =
+          "Returns as soon as the agent has copied the files, without waiting for the upload. See \"set wait\".")
   private boolean noWait;
 
   @Override
@@ -183,7 +187,7 @@ final class PublishCommand extends ChangeCommand {
   @Command(
       name = "wait",
       description =
-          "At the agent that has published a snapshot: waits until it is durable. The exit code is 4 if it was discarded, and 7 if that is not known yet.")
+          "Waits until a snapshot is uploaded. Call the agent that published it. The exit code is 4 if it was discarded, and 7 if the result is not known yet.")
   static final class WaitCommand extends RemoteCommand {
     @Parameters(paramLabel = "ID", description = "The snapshot.")
     private String id = "";

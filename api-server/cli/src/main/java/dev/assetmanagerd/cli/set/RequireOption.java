@@ -13,7 +13,7 @@ public final class RequireOption {
       names = "--require",
       paramLabel = "KEY=VALUE",
       description =
-          "What a host must have: arch, cpu_vendor, cpu_model, monitor or label.KEY. An empty value removes a requirement. May be given several times.")
+          "A requirement that a host must meet. KEY is arch, cpu_vendor, cpu_model, monitor or label.NAME. An empty value removes the requirement. May be given several times.")
   private List<String> requires = new ArrayList<>();
 
   public Map<String, String> all() {

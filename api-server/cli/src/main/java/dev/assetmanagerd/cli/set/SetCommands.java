@@ -28,7 +28,7 @@ import picocli.CommandLine.Parameters;
     name = "set",
     mixinStandardHelpOptions = true,
     description =
-        "Files that only work together, and snapshots of VMs. \"asset\" prepares and deletes them.",
+        "Manages sets: files that belong together, such as a kernel and a root disk. Use \"asset\" to prepare or delete a set.",
     subcommands = {
       SetCommands.CreateCommand.class,
       SetUploadCommand.class,
@@ -70,7 +70,8 @@ public final class SetCommands {
 
   @Command(
       name = "create",
-      description = "Makes a set of assets that exist, or of the variants of other sets.")
+      description =
+          "Creates a set from existing assets, or by combining the variants of other sets.")
   static final class CreateCommand extends NewSetCommand {
     @Parameters(paramLabel = "NAME=ID|CHANNEL", description = "The name of a file, and its asset.")
     private List<String> members = new ArrayList<>();
@@ -79,7 +80,8 @@ public final class SetCommands {
         names = "--variant",
         arity = "1..*",
         paramLabel = "ID|CHANNEL",
-        description = "Sets whose variants are joined. A VM gets the first that fits.")
+        description =
+            "Sets whose variants are combined. A VM gets the first variant whose requirements its host meets.")
     private List<String> sets = new ArrayList<>();
 
     @Override

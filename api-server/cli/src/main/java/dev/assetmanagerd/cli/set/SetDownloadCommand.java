@@ -35,8 +35,8 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "download",
     description = {
-      "Writes the files of a set to a directory, and last its set.json. The exit code is 8 if they differ from the manifest.",
-      "It makes no empty disks and extends no files; \"asset prepare\" does."
+      "Downloads the files of a set to a directory, and writes set.json last. The exit code is 8 if a file does not match the manifest.",
+      "Empty disks are not created, and files are not extended. Use \"asset prepare\" for that."
     })
 final class SetDownloadCommand extends RemoteCommand {
   @Parameters(paramLabel = "ID|CHANNEL", description = "The set.")
@@ -46,7 +46,8 @@ final class SetDownloadCommand extends RemoteCommand {
       names = "--to",
       required = true,
       paramLabel = "DIR",
-      description = "Files of the same names are replaced, unless it holds another set.")
+      description =
+          "The target directory. Files with the same names are replaced. A directory that holds a different set is rejected.")
   private Path directory = Path.of("");
 
   @Option(

@@ -44,8 +44,8 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "upload",
     description = {
-      "Stores the files of a directory as a set, all or nothing.",
-      "A set.json there gives sharing, disks and requirements; options override it. An empty disk that exists as a file is uploaded, because a VM may have written to it."
+      "Uploads the files of a directory as a set. If any file fails, nothing is stored.",
+      "If the directory has a set.json, it defines shared files, disks and requirements; options override it. A disk declared as empty is uploaded if its file exists, because a VM may have written to it."
     })
 final class SetUploadCommand extends NewSetCommand {
   private static final int MAX_MANIFEST_BYTES = 1 << 20;
@@ -56,25 +56,27 @@ final class SetUploadCommand extends NewSetCommand {
   @Option(
       names = "--base",
       paramLabel = "ID|CHANNEL",
-      description = "A similar set. Blocks that its files of the same names have are not sent.")
+      description =
+          "A similar set. Files are compared by name, and blocks that this set already has are not uploaded.")
   private String base = "";
 
   @Option(
       names = "--snapshot",
       description =
-          "The files are secret. Not for a diff snapshot, whose holes would become zeros: use \"set publish --diff\".")
+          "Stores the files as a snapshot, with restricted access. For a diff snapshot, use \"set publish --diff\" instead; this command would turn its holes into zeros.")
   private boolean snapshot;
 
   @Option(
       names = "--packed",
-      description = "Stores the files compressed, without zeros and the pages that --base has.")
+      description =
+          "Compresses the files, and leaves out pages that are zero or unchanged from --base.")
   private boolean packed;
 
   @Option(
       names = "--temp-dir",
       paramLabel = "DIR",
       defaultValue = "${env:TMPDIR:-/var/tmp}",
-      description = "Holds the packs and their bases. Default: TMPDIR, else /var/tmp.")
+      description = "The directory for temporary files. Default: TMPDIR, else /var/tmp.")
   private Path temporary = Path.of("");
 
   private final PackDirectory packs = new PackDirectory(() -> temporary);

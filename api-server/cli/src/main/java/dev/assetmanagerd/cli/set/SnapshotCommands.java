@@ -20,14 +20,14 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** The commands that list snapshots, and clean them up. */
-final class SnapshotCommands {
+/** The commands that list snapshots, and clean them up. {@code vm} offers two of them too. */
+public final class SnapshotCommands {
   private SnapshotCommands() {}
 
   @Command(
       name = "list",
       description =
-          "Lists sets and snapshots, the newest first. Stored bytes that several share count for one of them. It prints all pages, unless a page option is given.")
+          "Lists sets and snapshots, newest first. Data that several sets share is counted in only one of them. All pages are printed unless you give a paging option.")
   static final class ListCommand extends PagedCommand {
     @Option(names = "--vm", paramLabel = "NAME", description = "Only the snapshots of this VM.")
     private String vm = "";
@@ -75,8 +75,9 @@ final class SnapshotCommands {
 
   @Command(
       name = "pending",
-      description = "At an agent: lists the snapshots that only its host has.")
-  static final class PendingCommand extends RemoteCommand {
+      description =
+          "Lists the saves that an agent has accepted but not yet uploaded. Call that agent.")
+  public static final class PendingCommand extends RemoteCommand {
     @Override
     protected int run(NodeClient client) {
       var response =
@@ -102,9 +103,12 @@ final class SnapshotCommands {
 
   @Command(
       name = "discard",
-      description = "At an agent: deletes a pending snapshot. That cannot be undone.")
-  static final class DiscardCommand extends ChangeCommand {
-    @Parameters(paramLabel = "SNAPSHOT", description = "The id of the snapshot in \"set pending\".")
+      description =
+          "Permanently deletes a save that has not been uploaded. Call the agent that has it.")
+  public static final class DiscardCommand extends ChangeCommand {
+    @Parameters(
+        paramLabel = "SAVE",
+        description = "The id of the save, as shown by \"vm pending\".")
     private String id = "";
 
     @Override

@@ -6,6 +6,7 @@ import dev.assetmanagerd.cli.base.PagedCommand;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.cli.set.RequireOption;
+import dev.assetmanagerd.cli.set.SnapshotCommands;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.vm.v1.CreateVmRequest;
 import dev.assetmanagerd.vm.v1.GetVmRequest;
@@ -37,6 +38,8 @@ import picocli.CommandLine.Parameters;
       OwnerCommands.SaveCommand.class,
       OwnerCommands.WaitCommand.class,
       OwnerCommands.ReleaseCommand.class,
+      SnapshotCommands.PendingCommand.class,
+      SnapshotCommands.DiscardCommand.class,
       VmCommands.RestoreCommand.class,
       VmCommands.UpdateCommand.class,
       VmCommands.ListCommand.class,
@@ -64,30 +67,36 @@ public final class VmCommands {
     @Option(
         names = "--keep",
         paramLabel = "N",
-        description = "How many saves stay beside the checkpoints. A new VM keeps 2.")
+        description =
+            "How many recent saves to keep, in addition to checkpoints. Default for a new VM: 2.")
     private @Nullable Integer keep;
 
     @Option(
         names = "--ttl",
         paramLabel = "DURATION",
         description =
-            "Deletes the VM after this long without an owner. 0s: never, as for a new VM.")
+            "Deletes the VM once it has had no owner for this long. 0s means never, which is the default for a new VM.")
     private @Nullable Duration ttl;
 
-    @Option(names = "--monitor", paramLabel = "TEXT", description = "The monitor and its version.")
+    @Option(
+        names = "--monitor",
+        paramLabel = "TEXT",
+        description =
+            "The VMM and its version, such as firecracker-1.16. Saved memory can only be resumed with the same value.")
     private @Nullable String monitor;
 
     @Option(
         names = "--host",
         paramLabel = "HOST",
         description =
-            "With CONFINE_VMS: the one host that may use it, by the name in its certificate.")
+            "The only host that may use the VM when CONFINE_VMS is enabled. Give the name in the host's certificate.")
     private @Nullable String host;
   }
 
   @Command(
       name = "create",
-      description = "Makes a VM of a set, of another VM, or of a directory. It copies no bytes.")
+      description =
+          "Creates a VM from an image, a set, another VM or a prepared directory. No data is copied.")
   static final class CreateCommand extends VmCommand {
     @Parameters(index = "0", paramLabel = "NAME", description = "The name of the VM.")
     private String name = "";
@@ -95,20 +104,22 @@ public final class VmCommands {
     @Option(
         names = "--from",
         paramLabel = "SET|CHANNEL",
-        description = "A set or a snapshot, or vm:OTHER for a fork.")
+        description =
+            "The id or channel of a set, or of an image if you also give --kernel. Use vm:NAME to fork another VM.")
     private String from = "";
 
     @Option(
         names = "--checkpoint",
         paramLabel = "TEXT",
-        description = "With vm:OTHER, one of its checkpoints. Default: its last save.")
+        description =
+            "The checkpoint to fork from, with --from vm:NAME. Default: that VM's latest save.")
     private String checkpoint = "";
 
     @Option(
         names = "--directory",
         paramLabel = "DIR",
         description =
-            "In place of --from, at an agent: a directory in which it has prepared a set. That becomes the owner.")
+            "Instead of --from: adopts a directory in which an agent has prepared a set. Call that agent. The directory becomes the VM's owner.")
     private @Nullable Path directory;
 
     @Mixin private RecordOptions options = new RecordOptions();
@@ -136,7 +147,8 @@ public final class VmCommands {
 
   @Command(
       name = "restore",
-      description = "Takes a free VM back to an earlier save. Its last save stays as a checkpoint.")
+      description =
+          "Restores a VM to an earlier save. The VM must have no owner. Its latest save is kept as a checkpoint.")
   static final class RestoreCommand extends VmCommand {
     @Parameters(index = "0", paramLabel = "VM", description = "The name of the VM.")
     private String name = "";
@@ -144,7 +156,7 @@ public final class VmCommands {
     @Parameters(
         index = "1",
         paramLabel = "CHECKPOINT",
-        description = "The text of a checkpoint, or the id of a save in \"vm get\".")
+        description = "The name of a checkpoint, or the id of a save as shown by \"vm get\".")
     private String checkpoint = "";
 
     @Override
@@ -157,8 +169,8 @@ public final class VmCommands {
   @Command(
       name = "update",
       description = {
-        "Changes what the options name, and nothing else.",
-        "--image and --grow need a free VM. It boots next, and its last save stays as a checkpoint."
+        "Changes a VM's options, image or disk sizes. Anything you leave out stays as it is.",
+        "With --image or --grow, the VM must have no owner, and will boot instead of resuming. Its latest save is kept as a checkpoint."
       })
   static final class UpdateCommand extends VmCommand {
     @Parameters(index = "0", paramLabel = "VM", description = "The name of the VM.")
@@ -175,13 +187,14 @@ public final class VmCommands {
     @Option(
         names = "--remove-checkpoint",
         paramLabel = "TEXT",
-        description = "Deletes the checkpoint with this text or id. May be given several times.")
+        description = "Deletes the checkpoint with this name or id. May be given several times.")
     private List<String> removedCheckpoints = new ArrayList<>();
 
     @Option(
         names = "--image",
         paramLabel = "SET|CHANNEL",
-        description = "The VM gets the files of this set, and keeps its volumes and settings.")
+        description =
+            "Switches the VM to this set, or to this image if you also give --kernel. Volumes and settings are kept.")
     private @Nullable String image;
 
     @Option(
@@ -219,9 +232,12 @@ public final class VmCommands {
   @Command(
       name = "list",
       description =
-          "Lists VMs by name. Stored bytes that several sets share count for one of them.")
+          "Lists VMs, sorted by name. Data that several VMs share is counted in only one of them.")
   static final class ListCommand extends PagedCommand {
-    @Parameters(arity = "0..1", paramLabel = "TEXT", description = "A part of the name.")
+    @Parameters(
+        arity = "0..1",
+        paramLabel = "TEXT",
+        description = "Only VMs whose name contains this text.")
     private String search = "";
 
     @Option(
@@ -233,7 +249,9 @@ public final class VmCommands {
     @Option(names = "--deleted", description = "Lists the deleted and expired VMs instead.")
     private boolean deleted;
 
-    @Option(names = "--pending", description = "Only VMs with saves that are not durable.")
+    @Option(
+        names = "--pending",
+        description = "Only VMs with saves that have not been uploaded yet.")
     private boolean pending;
 
     @Option(
@@ -261,7 +279,7 @@ public final class VmCommands {
     }
   }
 
-  @Command(name = "get", description = "Shows a VM and its saves, the last one first.")
+  @Command(name = "get", description = "Shows a VM and its saves, newest first.")
   static final class GetCommand extends RemoteCommand {
     @Parameters(index = "0", paramLabel = "VM", description = "The name of the VM.")
     private String name = "";
@@ -281,7 +299,7 @@ public final class VmCommands {
 
   @Command(
       name = "undelete",
-      description = "Brings back a deleted or expired VM, unless its name was used again.")
+      description = "Restores a deleted or expired VM, unless its name has been reused.")
   static final class UndeleteCommand extends VmCommand {
     @Parameters(index = "0", paramLabel = "DELETED-VM", description = "The name of the VM.")
     private String name = "";

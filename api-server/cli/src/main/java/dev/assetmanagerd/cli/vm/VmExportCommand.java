@@ -39,7 +39,7 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "export",
     description =
-        "Writes a free VM with its record, its saves and its image to a directory. The VM stays.")
+        "Copies a VM's options, saves and image to a directory. The VM must have no owner, and remains in the cluster.")
 final class VmExportCommand extends RemoteCommand {
   @Parameters(paramLabel = "VM", description = "The name of the VM.")
   private String name = "";
@@ -53,7 +53,7 @@ final class VmExportCommand extends RemoteCommand {
 
   @Option(
       names = "--force",
-      description = "Also exports a VM that is in use, up to its last durable save.")
+      description = "Exports the VM even if it is in use. Only uploaded saves are included.")
   private boolean force;
 
   @Mixin private Progress.Options progress = new Progress.Options();

@@ -54,8 +54,8 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "import",
     description = {
-      "At a node: makes a VM of a directory from \"vm export\", all or nothing.",
-      "Files of its image that the cluster has are not sent. The exit code is 8 if the export is damaged."
+      "Creates a VM from a directory written by \"vm export\". Call a node. To import a disk or container image, use \"asset import\".",
+      "Image files that the cluster already has are not uploaded again. A failed import is undone. The exit code is 8 if the export is damaged."
     })
 final class VmImportCommand extends RemoteCommand {
   private static final Duration CLEANUP_TIMEOUT = Duration.ofMinutes(1);
