@@ -13,6 +13,7 @@ import dev.assetmanagerd.agent.cluster.Nodes;
 import dev.assetmanagerd.agent.cluster.StreamForwarding;
 import dev.assetmanagerd.agent.cluster.UnaryForwarding;
 import dev.assetmanagerd.agent.lease.HostLeases;
+import dev.assetmanagerd.agent.settings.AgentSettings;
 import dev.assetmanagerd.agent.snapshot.Snapshots;
 import dev.assetmanagerd.agent.vm.HostVms;
 import dev.assetmanagerd.api.v1.AcquireAssetRequest;
@@ -28,9 +29,11 @@ import dev.assetmanagerd.api.v1.QueryAssetsResponse;
 import dev.assetmanagerd.api.v1.ReleaseAssetRequest;
 import dev.assetmanagerd.api.v1.ReleaseAssetResponse;
 import dev.assetmanagerd.asset.AssetRequests;
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.ApiServices;
+import dev.assetmanagerd.call.CallInterceptor;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.call.Fields;
@@ -67,6 +70,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Supplier;
 
@@ -75,6 +79,9 @@ import java.util.function.Supplier;
  * fetches on its own host, and passes everything else on.
  */
 final class AgentApi {
+  private static final int WAITING_THREADS = 2048;
+  private static final int PAUSING_THREADS = 32;
+  private static final int QUEUED_PAUSES = 4096;
   private static final Set<Role> NOT_CLIENTS = Set.of(Role.NODE, Role.HOST);
 
   private static final Set<String> OF_EVERY_VM =
@@ -98,38 +105,35 @@ final class AgentApi {
   private final Snapshots snapshots;
   private final HostVms vms;
   private final Duration fetchTimeout;
+
+  /** Runs the calls that wait for bytes; may refuse them. */
   private final Executor waiting;
+
+  /** Runs the calls that copy the files of a paused VM; may refuse them. */
   private final Executor pausing;
 
-  /**
-   * @param waiting runs the calls that wait for bytes; may refuse them
-   * @param pausing runs the calls that copy the files of a paused VM; may refuse them
-   */
-  AgentApi(
-      ClusterAssets assets,
-      NewestAssets newest,
-      HostSecrets secrets,
-      HostLeases leases,
-      Preparation preparation,
-      Snapshots snapshots,
-      HostVms vms,
-      AssetFiles files,
-      Duration fetchTimeout,
-      Executor waiting,
-      Executor pausing) {
-    this.pausing = pausing;
-    this.assets = assets;
-    this.cluster = assets.cluster();
-    this.offline = assets.offline();
-    this.preparation = preparation;
-    this.files = files;
-    this.snapshots = snapshots;
-    this.vms = vms;
-    this.newest = newest;
-    this.secrets = secrets;
-    this.leases = leases;
-    this.fetchTimeout = fetchTimeout;
-    this.waiting = waiting;
+  AgentApi(AgentSettings settings, HostAgent.Resources with, AssetParts assets, VmParts vms) {
+    this.assets = assets.lookup;
+    this.cluster = assets.cluster;
+    this.offline = assets.offline;
+    this.files = assets.files;
+    this.newest = assets.newest;
+    this.secrets = assets.secrets;
+    this.preparation = vms.preparation;
+    this.snapshots = vms.snapshots;
+    this.vms = vms.service;
+    this.leases =
+        new HostLeases(
+            assets.lookup,
+            assets.leaseQueue,
+            settings.offlineLeases(),
+            with.threads(Threads.pool("agent-lease-files", 1)));
+    this.fetchTimeout = settings.prepare().fetchTimeout();
+    this.waiting = with.threads(Threads.unqueued("asset-prepare-%d", WAITING_THREADS));
+    this.pausing =
+        with.threads(
+            Threads.pool(
+                "agent-pause-%d", PAUSING_THREADS, new LinkedBlockingQueue<>(QUEUED_PAUSES)));
   }
 
   /** Each call must pass a {@link CallInterceptor} first. */

@@ -36,6 +36,7 @@ import dev.assetmanagerd.setup.StartException;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.file.LockFile;
+import dev.assetmanagerd.storage.place.BootId;
 import dev.assetmanagerd.storage.place.Placement;
 import dev.assetmanagerd.storage.place.ReadyCopies;
 import dev.assetmanagerd.storage.scrub.CacheScrub;
@@ -240,6 +241,8 @@ final class AgentServer implements DaemonCommand.Running {
               new HostAgent.Resources(
                   security.toNodes(),
                   security.toAgents(),
+                  Clock.systemUTC(),
+                  BootId.current(),
                   placement,
                   signatures,
                   metrics.meters(),

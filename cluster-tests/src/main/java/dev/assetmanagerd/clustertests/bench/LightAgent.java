@@ -9,6 +9,7 @@ import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.node.v1.ReadCachedBlobChunk;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.setup.Closing;
+import dev.assetmanagerd.storage.place.BootId;
 import dev.assetmanagerd.storage.place.Placement;
 import dev.assetmanagerd.storage.place.ReadyCopies;
 import dev.assetmanagerd.telemetry.Meters;
@@ -54,6 +55,8 @@ final class LightAgent implements AutoCloseable {
             new HostAgent.Resources(
                 this::connect,
                 this::connect,
+                Clock.systemUTC(),
+                BootId.current(),
                 new Placement(config.common().prepareRoots(), Clock.systemUTC(), copies),
                 SignatureCheck.none(),
                 new Meters(new CompositeMeterRegistry()),

@@ -1,0 +1,92 @@
+package dev.assetmanagerd.agent;
+
+import com.google.common.base.Ascii;
+import dev.assetmanagerd.agent.catalog.ChangeFollower;
+import dev.assetmanagerd.agent.settings.AgentSettings;
+import dev.assetmanagerd.agent.v1.ReportRequest;
+import dev.assetmanagerd.agent.v1.ReportResponse;
+import dev.assetmanagerd.process.ProgramVersion;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Builds the agent's periodic report, and applies the answer. Only the reporting thread uses it.
+ */
+final class AgentStatus {
+  private static final Logger log = LoggerFactory.getLogger(AgentStatus.class);
+
+  private final AgentSettings settings;
+  private final AssetParts assets;
+  private final VmParts vms;
+  private final ChangeFollower follower;
+  private final ClusterOrders orders;
+  private int policyVersion;
+  private List<String> loggedWarnings = List.of();
+
+  AgentStatus(
+      AgentSettings settings,
+      AssetParts assets,
+      VmParts vms,
+      ChangeFollower follower,
+      ClusterOrders orders) {
+    this.settings = settings;
+    this.assets = assets;
+    this.vms = vms;
+    this.follower = follower;
+    this.orders = orders;
+  }
+
+  ReportRequest.Builder report() {
+    ReportRequest.Builder report = ReportRequest.newBuilder();
+    report
+        .getAgentBuilder()
+        .setId(settings.hostId())
+        .putAllLabels(settings.prefetch().hostLabels())
+        .setVersion(ProgramVersion.text())
+        .setPeerAddress(settings.peerAddress())
+        .setCacheBytes(assets.cache.bytesHeld())
+        .setCacheMaxBytes(assets.cache.maxBytes())
+        .setCacheFiles(assets.cache.filesHeld())
+        .setOfflineAnswers(assets.offline.count())
+        .setPendingSnapshots(vms.snapshots.countPending())
+        .addAllWarnings(warnings());
+    orders.addTo(report);
+    return report;
+  }
+
+  void take(ReportResponse response) throws IOException {
+    assets.secrets.clusterConfines(response.getConfinesVms());
+    Set<String> leased = new HashSet<>(response.getLeasedAssetIdsList());
+    assets.leaseQueue.granted().forEach(lease -> leased.add(lease.getAcquire().getAssetId()));
+    assets.catalog.setLeased(leased);
+    assets.cluster.bucket().setOffered(response.getSignsRequests());
+    if (policyVersion != response.getPolicyVersion()) {
+      policyVersion = response.getPolicyVersion();
+      follower.describeAll();
+    }
+    orders.take(response);
+  }
+
+  /** Returns what `host list` warns of, and logs what is new. */
+  private List<String> warnings() {
+    List<String> warnings = new ArrayList<>(vms.snapshots.warnings());
+    assets.cluster.bucket().warning().ifPresent(warnings::add);
+    if (assets.catalog.countOfOtherLineage() > 0) {
+      warnings.add(
+          "the cluster has another lineage, and lacks assets that this host has: it was restored, or a lone node has started on an empty disk");
+    }
+    if (!vms.images.withoutRoom().isEmpty()) {
+      warnings.add(
+          "MAX_CACHE_SIZE leaves no room for "
+              + Ascii.truncate(String.join(", ", vms.images.withoutRoom()), 256, "…"));
+    }
+    warnings.stream().filter(text -> !loggedWarnings.contains(text)).forEach(log::warn);
+    loggedWarnings = warnings;
+    return warnings;
+  }
+}

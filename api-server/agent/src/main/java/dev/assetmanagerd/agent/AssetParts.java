@@ -1,0 +1,128 @@
+package dev.assetmanagerd.agent;
+
+import dev.assetmanagerd.agent.catalog.ClusterAssets;
+import dev.assetmanagerd.agent.catalog.HostSecrets;
+import dev.assetmanagerd.agent.catalog.NewestAssets;
+import dev.assetmanagerd.agent.catalog.OfflineAnswers;
+import dev.assetmanagerd.agent.catalog.OfflineCatalog;
+import dev.assetmanagerd.agent.catalog.RecentAnswers;
+import dev.assetmanagerd.agent.catalog.StateFile;
+import dev.assetmanagerd.agent.catalog.StoreHealer;
+import dev.assetmanagerd.agent.cluster.Bucket;
+import dev.assetmanagerd.agent.cluster.Cluster;
+import dev.assetmanagerd.agent.cluster.Nodes;
+import dev.assetmanagerd.agent.image.BlobSources;
+import dev.assetmanagerd.agent.lease.LeaseQueue;
+import dev.assetmanagerd.agent.settings.AgentSettings;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.host.files.AssetFiles;
+import dev.assetmanagerd.storage.cache.BlobCache;
+import dev.assetmanagerd.storage.cache.PinnedBlobs;
+import dev.assetmanagerd.telemetry.CacheMetrics;
+import dev.assetmanagerd.telemetry.Meters;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.ScheduledExecutorService;
+
+/** Assembles the parts of an agent that find assets and fetch them, with or without the cluster. */
+final class AssetParts {
+  private static final Duration HEAL_INTERVAL = Duration.ofSeconds(3);
+
+  final NewestAssets newest = new NewestAssets();
+  final StateFile stateFile;
+  final OfflineCatalog catalog;
+  final BlobCache cache;
+  final Cluster cluster;
+  final AssetFiles files;
+  final OfflineAnswers offline;
+  final ClusterAssets lookup;
+  final HostSecrets secrets;
+  final LeaseQueue leaseQueue;
+
+  AssetParts(AgentSettings settings, HostAgent.Resources with) throws IOException {
+    stateFile = new StateFile(settings.directory(), settings.clusterId(), with.clock());
+    catalog = stateFile.load();
+    cache = with.closed(BlobCache.open(settings.cache(), PinnedBlobs.NONE, with.clock()));
+    cluster = cluster(settings, with, catalog);
+    BlobSources sources =
+        with.closed(
+            new BlobSources(
+                cluster,
+                settings.hostId(),
+                settings.prefetch().fromPeers(),
+                with.toPeers(),
+                cache.counters(),
+                with.meters()));
+    files =
+        new AssetFiles(
+            cache,
+            asset -> sources.of(asset, () -> isAwaited(asset)),
+            asset -> sources.versionsOf(asset, catalog.channels()),
+            catalog::sparseDigest,
+            with.signatures());
+    offline = new OfflineAnswers(cluster, catalog, stateFile, files, settings.offlineStarts());
+
+    StoreHealer healer = new StoreHealer(cluster, catalog, cache);
+    files.onSuspect(healer::suspect);
+    with.repeat("agent-heal", HEAL_INTERVAL, healer::healKnown);
+
+    RecentAnswers recent = new RecentAnswers(settings.readMaxAge(), cluster.timer());
+    lookup = new ClusterAssets(cluster, catalog, offline, recent, healer);
+    secrets = new HostSecrets(catalog, settings.confinesVms());
+    leaseQueue =
+        with.closed(new LeaseQueue(settings.directory().resolve("leases"), cluster, with.meters()));
+  }
+
+  private static Cluster cluster(
+      AgentSettings settings, HostAgent.Resources with, OfflineCatalog catalog) {
+    Nodes nodes =
+        with.closed(
+            new Nodes(
+                settings.clusterId(),
+                settings.hostId(),
+                settings.nodes(),
+                with.toNodes(),
+                catalog.age().orElse(Duration.ZERO)));
+    nodes.members(catalog.members());
+    ScheduledExecutorService timer = with.threads(Threads.timer("agent-timer"));
+    return new Cluster(nodes, timer, with.closed(new Bucket(timer)));
+  }
+
+  private boolean isAwaited(Asset asset) {
+    return files.isAwaited(asset.getChecksum());
+  }
+
+  void registerMetrics(Meters meters, AgentSettings settings) {
+    CacheMetrics.bind(cache, List.of("bucket", "swarm", "node"), meters);
+    meters.counter(
+        "assetmanager_agent_recent_answers",
+        "Reads that this agent has answered by itself within READ_MAX_AGE",
+        lookup.recent()::count);
+    meters.gauge(
+        "assetmanager_agent_assets_unknown",
+        "Cached assets that the cluster lacks since it was restored or founded anew",
+        catalog::countOfOtherLineage);
+    meters.counter(
+        "assetmanager_agent_offline_answers",
+        "Calls that this agent has answered without the cluster",
+        offline::count);
+    meters.gauge(
+        "assetmanager_agent_offline_remaining_seconds",
+        "How much longer this agent would answer without the cluster",
+        () ->
+            catalog
+                .age()
+                .map(age -> Math.max(0, settings.offlineStarts().minus(age).toSeconds()))
+                .orElse(0L));
+    meters.gauge(
+        "assetmanager_agent_offline_limit_seconds",
+        "OFFLINE_STARTS",
+        () -> settings.offlineStarts().toSeconds());
+    meters.gauge(
+        "assetmanager_agent_state_file_failed",
+        "1 if the state file could not be read or written",
+        () -> stateFile.problem().isPresent() ? 1 : 0);
+  }
+}

@@ -1,0 +1,112 @@
+package dev.assetmanagerd.agent;
+
+import dev.assetmanagerd.agent.image.HostImages;
+import dev.assetmanagerd.agent.settings.AgentSettings;
+import dev.assetmanagerd.agent.snapshot.HostAssets;
+import dev.assetmanagerd.agent.snapshot.SnapshotPublisher;
+import dev.assetmanagerd.agent.snapshot.Snapshots;
+import dev.assetmanagerd.agent.snapshot.inventory.DirectoryRecords;
+import dev.assetmanagerd.agent.snapshot.journal.SnapshotJournal;
+import dev.assetmanagerd.agent.snapshot.upload.UploadQueue;
+import dev.assetmanagerd.agent.vm.HostVms;
+import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.host.files.SetFiles;
+import dev.assetmanagerd.host.prepare.Preparation;
+import dev.assetmanagerd.manifest.HostFacts;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ThreadPoolExecutor;
+
+/** Assembles the parts of an agent that prepare VM directories, save them, and upload the saves. */
+final class VmParts {
+  private static final Duration SWEEP_INTERVAL = Duration.ofSeconds(3);
+  private static final int FETCH_THREADS = 64;
+  private static final int REPORT_THREADS = 4;
+
+  final HostImages images;
+  final Preparation preparation;
+  final Snapshots snapshots;
+  final HostVms service;
+
+  VmParts(AgentSettings settings, HostAgent.Resources with, AssetParts assets) throws IOException {
+    DirectoryRecords directories =
+        new DirectoryRecords(
+            settings.directory().resolve("directories"), with.placement(), with.bootId());
+    SnapshotJournal journal =
+        new SnapshotJournal(
+            settings, assets.cache, new SetFiles(assets.files), directories, with.failPoints());
+    with.repeat(
+        "agent-directories",
+        SWEEP_INTERVAL,
+        () -> {
+          directories.sweep();
+          journal.trim();
+        });
+
+    images =
+        with.closed(
+            new HostImages(
+                settings,
+                assets.lookup,
+                assets.newest,
+                assets.cache,
+                assets.files,
+                with.placement().copies().orElseThrow(),
+                journal::parentsInUse,
+                with.meters()));
+    UploadQueue uploads =
+        with.closed(
+            new UploadQueue(
+                assets.lookup,
+                journal,
+                assets.leaseQueue,
+                settings.snapshotUploads(),
+                with.failPoints(),
+                with.meters()));
+
+    HostAssets hostAssets =
+        new HostAssets(assets.lookup, journal, uploads, directories, assets.secrets, true);
+    preparation =
+        new Preparation(
+            hostAssets,
+            assets.files,
+            fetchers(with),
+            with.placement(),
+            images.copies(),
+            with.signatures(),
+            settings.prepare(),
+            HostFacts.ofThisHost(settings.prefetch().hostLabels()),
+            with.failPoints());
+
+    SnapshotPublisher publisher =
+        new SnapshotPublisher(
+            assets.lookup,
+            preparation,
+            journal,
+            directories,
+            uploads,
+            with.signatures(),
+            with.clock());
+    snapshots = new Snapshots(assets.cluster, publisher, journal, uploads);
+
+    ScheduledExecutorService reporters =
+        with.threads(
+            Executors.newScheduledThreadPool(REPORT_THREADS, Threads.named("agent-vm-%d")));
+    service =
+        new HostVms(settings, preparation, hostAssets, snapshots, with.placement(), reporters);
+  }
+
+  private static ThreadPoolExecutor fetchers(HostAgent.Resources with) {
+    ThreadPoolExecutor fetchers = with.threads(Threads.unqueued("asset-fetch-%d", FETCH_THREADS));
+    fetchers.setRejectedExecutionHandler(new ThreadPoolExecutor.CallerRunsPolicy());
+    return fetchers;
+  }
+
+  void start() {
+    images.start();
+    snapshots.uploads().start();
+    service.start();
+  }
+}
