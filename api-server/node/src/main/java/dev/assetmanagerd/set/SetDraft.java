@@ -1,20 +1,14 @@
 package dev.assetmanagerd.set;
 
-import com.google.common.math.LongMath;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.StringValue;
-import dev.assetmanagerd.access.Caller;
-import dev.assetmanagerd.access.Role;
 import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
-import dev.assetmanagerd.asset.AssetReads;
 import dev.assetmanagerd.asset.AssetSettings;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.files.AssetFiles;
@@ -30,19 +24,14 @@ import dev.assetmanagerd.log.v1.RegisterAsset;
 import dev.assetmanagerd.log.v1.RegisterSet;
 import dev.assetmanagerd.log.v1.ReserveQuota;
 import dev.assetmanagerd.manifest.Manifests;
-import dev.assetmanagerd.manifest.SetContent;
-import dev.assetmanagerd.manifest.SnapshotRequests;
 import dev.assetmanagerd.recovery.VmNotes;
-import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.CreateSetResponse;
 import dev.assetmanagerd.set.v1.Manifest;
-import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.SignSnapshotResponse;
-import dev.assetmanagerd.set.v1.SnapshotLease;
 import dev.assetmanagerd.set.v1.StoredPacks;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.blob.Spool;
@@ -54,14 +43,12 @@ import dev.assetmanagerd.transfer.Uploads;
 import io.grpc.Deadline;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Supplier;
-import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 
 /**
@@ -85,58 +72,25 @@ final class SetDraft implements AutoCloseable {
   private final Shared node;
   private final CallScope scope;
   private final CreateSetRequest request;
-  private final boolean snapshot;
-  private final Asset wanted;
-  private final Manifest resolved;
-  private QuotaReservation room = QuotaReservation.UNLIMITED;
-  private final RegisterSet.Builder command = RegisterSet.newBuilder();
-
-  /** All members, with their signatures. */
-  private final Map<Asset, List<ByteString>> members = new LinkedHashMap<>();
+  private final SetPlan plan;
+  private QuotaReservation quota = QuotaReservation.UNLIMITED;
 
   private final Map<Asset, BlobPublisher.Content> uploaded = new LinkedHashMap<>();
 
-  /** Those of packs that a host has put into the bucket, and of the manifest. */
+  /** The reservations of the packs that a host has put into the bucket, and of the manifest. */
   private List<String> reservationIds = List.of();
 
-  /** Checks all that depends neither on the new bytes nor on quotas. */
-  SetDraft(Shared node, CallScope scope, CreateSetRequest request, boolean snapshot) {
-    this.node = node;
+  private SetDraft(CallScope scope, SetPlan plan) {
+    this.node = plan.node();
     this.scope = scope;
-    this.request = request;
-    this.snapshot = snapshot;
-    String id = request.getId().isEmpty() ? node.ids().get() : Fields.id("id", request.getId());
-    this.wanted =
-        Asset.newBuilder()
-            .setId(id)
-            .setName(
-                Fields.requiredText(
-                    "name",
-                    request.getName().isEmpty() ? id : request.getName(),
-                    Fields.MAX_NAME_CHARS))
-            .setType(AssetType.ASSET_TYPE_SET)
-            .setBackend(node.settings().backend())
-            .putAllLabels(SnapshotFields.labels(node.registry(), request))
-            .setCreatedBy(Fields.text("created_by", request.getCreatedBy(), Fields.MAX_NAME_CHARS))
-            .build();
-    Manifests.check(request.getManifest());
-    checkChannelAndLease();
-    checkHistory();
-    node.signatures().announced(wanted, request.getSignaturesList());
-    this.resolved =
-        node.registry()
-            .readLinearizableAndWait(node.registry().deadlineAfterTransfer(), this::resolve);
-    Manifests.check(resolved);
-    if (!snapshot
-        || !request.getNote().hasUses()
-        || request.getNote().getUses().getMonitorCount() > 0) {
-      Manifests.files(resolved).forEach(file -> Manifests.checkNotResized("files", file));
-    }
-    // One limit for all files, or a few bytes of request could buy hours of hashing.
-    Fields.size(
-        "size_bytes of all new files",
-        newBytes(),
-        LongMath.saturatedMultiply(node.settings().maxBytes(), 4));
+    this.request = plan.request();
+    this.plan = plan;
+  }
+
+  /** Validates a request. If a snapshot comes with a lease, this announces the lease in the log. */
+  static SetDraft begin(Shared node, CallScope scope, CreateSetRequest request, boolean snapshot) {
+    SetPlan plan = SetPlan.of(node, request, snapshot);
+    RegisterSet command = plan.command();
     if (command.hasSnapshot() && command.hasLease()) {
       PromiseLease.Builder promise =
           PromiseLease.newBuilder()
@@ -149,23 +103,25 @@ final class SetDraft implements AutoCloseable {
                   Command.newBuilder().setPromiseLease(promise),
                   node.registry().deadlineAfterTransfer());
     }
+    return new SetDraft(scope, plan);
   }
 
-  private long newBytes() {
-    return newFiles().stream().mapToLong(Manifests::storedBytes).sum();
+  CheckSnapshotResponse check() {
+    return plan.check(scope);
   }
 
   /**
-   * Reserves room for the new bytes. An earlier attempt at a node that has died may hold it
+   * Reserves quota for the new bytes. An earlier attempt at a node that has died may hold it
    * already.
    */
   @CanIgnoreReturnValue
   SetDraft reserve() throws IOException {
     // The registry learns of a lost blob only with the next sweep, and the host is about to drop
     // its copy.
-    if (snapshot
-        && node.registry().<Boolean>readLocal(view -> view.asset(wanted.getId()).isEmpty())) {
-      Asset member = node.blobs().findLost(members.keySet()).orElse(null);
+    if (plan.snapshot()
+        && node.registry()
+            .<Boolean>readLocal(view -> view.asset(plan.wanted().getId()).isEmpty())) {
+      Asset member = node.blobs().findLost(plan.members().keySet()).orElse(null);
       if (member != null) {
         node.files().suspect(member);
         throw ErrorReason.BASE_UNREADABLE.addTo(
@@ -181,219 +137,29 @@ final class SetDraft implements AutoCloseable {
                 ByteString.copyFromUtf8(scope.callerName() + " " + request.getPublication()));
     ReserveQuota.Builder draft = ReserveQuota.newBuilder().setReservationId(id);
     if (request.hasVm() && node.registry().<Boolean>readLocal(view -> view.has(Feature.VMS))) {
-      draft.setSave(command.clone().clearAncestors());
+      draft.setSave(plan.command().toBuilder().clearAncestors());
     }
-    room =
+    quota =
         node.uploads()
-            .openRoom(scope, wanted.toBuilder().setSizeBytes(newBytes()).build(), draft.build());
+            .openRoom(
+                scope,
+                plan.wanted().toBuilder().setSizeBytes(plan.newBytes()).build(),
+                draft.build());
     return this;
-  }
-
-  /** Makes the checks that an upload makes at its end, as far as they need no bytes. */
-  CheckSnapshotResponse check() {
-    String unknown = "0".repeat(64);
-    Manifest manifest = stored(file -> file.toBuilder().setChecksum(unknown).build());
-    Asset set = wanted.toBuilder().setSizeBytes(Manifests.write(manifest).size()).build();
-    requireSigned(set, manifest);
-    Map<Asset, String> owners = new HashMap<>(Map.of(set, scope.callerName()));
-    newFiles()
-        .forEach(
-            file ->
-                owners.put(
-                    wanted.toBuilder()
-                        .setId(node.ids().get())
-                        .setSizeBytes(Manifests.storedBytes(file))
-                        .build(),
-                    scope.callerName()));
-    return node.registry()
-        .readLocal(
-            view -> {
-              Optional<Asset> existing = view.asset(set.getId());
-              if (existing.isEmpty()) {
-                view.quotaRefusal(
-                        owners, SnapshotFields.withLikelyBases(view, command.build(), newFiles()))
-                    .ifPresent(
-                        refusal -> {
-                          var unused = RegistryAccess.accepted(refusal);
-                        });
-              } else if (!SetContent.isSet(existing.get())
-                  || existing.get().getStatus() != AssetStatus.ASSET_STATUS_ERROR) {
-                throw ApiErrors.alreadyExists(
-                    "id: asset " + ApiErrors.quoted(set.getId()) + " exists");
-              }
-              return SnapshotFields.verdict(view, command);
-            });
-  }
-
-  private void checkHistory() {
-    if (!snapshot && (request.hasVm() || request.getManifest().getProofsCount() > 0)) {
-      throw ApiErrors.invalid(request.hasVm() ? "vm" : "proofs", "is only for snapshots");
-    }
-    SnapshotRequests.check(request);
-  }
-
-  private void checkChannelAndLease() {
-    if (!request.getChannel().isEmpty()) {
-      Fields.channel("channel", request.getChannel());
-      Caller caller = Caller.current();
-      if (snapshot || !caller.roles().contains(Role.OPERATOR) || caller.agentName().isPresent()) {
-        throw ApiErrors.permissionDenied(
-            "channel: only an operator who calls a node may move it, and not while uploading a snapshot");
-      }
-    }
-    if (request.hasLease()) {
-      if (!snapshot) {
-        throw ApiErrors.invalid("lease", "is only for snapshots; use AcquireAsset");
-      }
-      SnapshotLease lease = request.getLease();
-      command
-          .getLeaseBuilder()
-          .setLeaseId(Fields.id("lease.lease_id", lease.getLeaseId()))
-          .setAcquiredBy(
-              Fields.requiredText(
-                  "lease.acquired_by", lease.getAcquiredBy(), Fields.MAX_NAME_CHARS))
-          .setTtlSeconds(node.leases().ttlSeconds("lease.ttl_seconds", lease.getTtlSeconds()));
-    }
-  }
-
-  private Manifest resolve(RegistryView view) {
-    boolean packed =
-        request.hasVm()
-            || Manifests.files(request.getManifest()).stream().anyMatch(SetFile::hasPack);
-    Feature needed = packed ? Feature.SNAPSHOTS : Feature.SETS;
-    if (!view.has(needed)) {
-      throw ApiErrors.failedPrecondition(
-          "%s need format level %d, and the cluster is at level %d; run `cluster upgrade`"
-              .formatted(packed ? "packs and VMs" : "sets", needed.level(), view.formatLevel()));
-    }
-    if (snapshot && view.has(Feature.SNAPSHOTS)) {
-      command.mergeFrom(SnapshotFields.of(view, request));
-    }
-    return Manifests.map(request.getManifest(), file -> resolveBase(view, resolve(view, file)));
-  }
-
-  private SetFile resolveBase(RegistryView view, SetFile file) {
-    Pack pack = file.getPack();
-    if (pack.getBaseChecksum().isEmpty()) {
-      return file;
-    }
-    Asset base = member(view, field(file) + ".pack.base_id", pack.getBaseId());
-    requireChecksum(field(file) + ".pack.base_checksum", pack.getBaseChecksum(), base);
-    return file.toBuilder().setSecret(file.getSecret() || isSecret(base)).build();
-  }
-
-  private static boolean isSecret(Asset member) {
-    return member.getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE;
-  }
-
-  private SetFile resolve(RegistryView view, SetFile file) {
-    String field = field(file);
-    if (file.getAssetId().isEmpty()) {
-      Fields.size(
-          field + ".size_bytes",
-          Manifests.storedBytes(file),
-          file.getEmpty() ? Long.MAX_VALUE : node.settings().maxBytes());
-      if (file.getSecret() && !snapshot) {
-        throw ApiErrors.invalid(field, "is secret, so it must be uploaded as a snapshot");
-      }
-      return file.toBuilder().setSecret(snapshot && !file.getEmpty()).build();
-    }
-    return filled(file.toBuilder().clearSecret().build(), member(view, field, file.getAssetId()));
-  }
-
-  private Asset member(RegistryView view, String field, String reference) {
-    Asset member =
-        AssetReads.found(
-            view, field, AssetReads.resolved(view, field, Fields.idOrChannel(field, reference)));
-    if (SetContent.isSet(member) || member.getChecksum().isEmpty()) {
-      throw ApiErrors.invalid(
-          field,
-          member.getId(),
-          SetContent.isSet(member)
-              ? "is a set, and sets do not nest"
-              : "has no checksum; upload it again");
-    }
-    members.put(member, view.signatures(member.getId()));
-    command.addMembersBuilder().setAssetId(member.getId()).setChecksum(member.getChecksum());
-    return member;
-  }
-
-  static String field(SetFile file) {
-    return "files[" + ApiErrors.quoted(file.getName()) + "]";
-  }
-
-  private static void requireChecksum(String field, String given, Asset member) {
-    String expected = Fields.optionalChecksum(field, given);
-    if (!expected.isEmpty() && !expected.equals(member.getChecksum())) {
-      throw ApiErrors.invalid(
-          field, "its checksum is " + member.getChecksum() + ", not " + expected);
-    }
-  }
-
-  private static SetFile filled(SetFile file, Asset member) {
-    requireChecksum(field(file), file.getChecksum(), member);
-    return file.toBuilder()
-        .setAssetId(member.getId())
-        .setChecksum(member.getChecksum())
-        .setSizeBytes(file.hasPack() ? file.getSizeBytes() : member.getSizeBytes())
-        .setSecret(file.getSecret() || isSecret(member))
-        .build();
-  }
-
-  /**
-   * Older programs refuse a manifest with fields that they do not know, so it gets only those that
-   * it needs.
-   */
-  private Manifest stored(UnaryOperator<SetFile> ofNew) {
-    Manifest manifest =
-        Manifests.map(
-            resolved,
-            file ->
-                (Manifests.isNew(file) ? ofNew.apply(file) : file)
-                    .toBuilder()
-                        .setInherited(
-                            file.getInherited() && file.getSecret() && command.hasSnapshot())
-                        .build());
-    boolean needsProofs =
-        request.getKeepProofs()
-            || members.keySet().stream()
-                .anyMatch(member -> node.signatures().policy().covers(wanted, member));
-    return command.hasSnapshot() && needsProofs
-        ? manifest
-        : manifest.toBuilder().clearProofs().build();
-  }
-
-  private void requireSigned(Asset set, Manifest manifest) {
-    node.signatures()
-        .requireNoRefusal(
-            "signatures",
-            set,
-            node.signatures()
-                .policy()
-                .refusal(
-                    set,
-                    request.getSignaturesList(),
-                    members,
-                    member -> Manifests.proofsOf(manifest, member))
-                .orElse(""));
-  }
-
-  private List<SetFile> newFiles() {
-    return Manifests.files(resolved).stream().filter(Manifests::isNew).toList();
   }
 
   /** The file whose bytes come next. */
   Optional<SetFile> nextFile() {
-    return newFiles().stream().skip(uploaded.size()).findFirst();
+    return plan.newFiles().stream().skip(uploaded.size()).findFirst();
   }
 
   /**
-   * Takes its bytes. It gets the set's labels, so that their quotas count it.
+   * Adds the bytes of the next file. The file gets the set's labels, so that their quotas count it.
    *
    * @param baseChecksum tells hosts where they may find most of its blocks; may be empty
    */
   void add(SpooledFile bytes, String baseChecksum) {
-    add(node.publisher().once(node.publisher().spooled(bytes, snapshot)), baseChecksum);
+    add(node.publisher().once(node.publisher().spooled(bytes, plan.snapshot())), baseChecksum);
   }
 
   private void add(BlobPublisher.Content bytes, String baseChecksum) {
@@ -401,16 +167,21 @@ final class SetDraft implements AutoCloseable {
         withBytes(bytes.sizeBytes(), bytes.digest().hex())
             .setId(node.ids().get())
             .setName(nextFile().orElseThrow().getName())
-            .setType(snapshot ? AssetType.ASSET_TYPE_SNAPSHOT_FILE : AssetType.ASSET_TYPE_SET_FILE)
+            .setType(
+                plan.snapshot()
+                    ? AssetType.ASSET_TYPE_SNAPSHOT_FILE
+                    : AssetType.ASSET_TYPE_SET_FILE)
             .setSourceImage(baseChecksum)
             .build();
-    members.put(file, List.of());
+
     uploaded.put(file, bytes);
   }
 
   /** Takes all new files as packs that are in the bucket. */
   void addStored(StoredPacks stored) {
-    if (!hasOnlyPacks() || !uploaded.isEmpty() || stored.getChecksumsCount() != newFiles().size()) {
+    if (!hasOnlyPacks()
+        || !uploaded.isEmpty()
+        || stored.getChecksumsCount() != plan.newFiles().size()) {
       throw ApiErrors.invalid(
           "checksums", "need a snapshot whose new files are all packs, and one entry for each");
     }
@@ -427,8 +198,8 @@ final class SetDraft implements AutoCloseable {
   }
 
   private boolean hasOnlyPacks() {
-    return snapshot
-        && newFiles().stream().allMatch(SetFile::hasPack)
+    return plan.snapshot()
+        && plan.newFiles().stream().allMatch(SetFile::hasPack)
         && node.registry().<Boolean>readLocal(view -> view.has(Feature.UNIQUE_LOCATIONS));
   }
 
@@ -449,17 +220,18 @@ final class SetDraft implements AutoCloseable {
   }
 
   private Asset.Builder withBytes(long sizeBytes, String checksum) {
-    return wanted.toBuilder().setSizeBytes(sizeBytes).setChecksum(checksum);
+    return plan.wanted().toBuilder().setSizeBytes(sizeBytes).setChecksum(checksum);
   }
 
   /** Returns the manifest with the checksums of all new files. */
   private Manifest complete() {
     Optional<SetFile> missing = nextFile();
     if (missing.isPresent()) {
-      throw ApiErrors.invalid(field(missing.get()), "has neither an asset_id nor all its bytes");
+      throw ApiErrors.invalid(
+          SetMembers.field(missing.get()), "has neither an asset_id nor all its bytes");
     }
     Iterator<Asset> files = uploaded.keySet().iterator();
-    return stored(file -> filled(file, files.next()));
+    return plan.stored(uploaded.keySet(), file -> SetMembers.filled(file, files.next()));
   }
 
   CreateSetResponse publish() throws IOException {
@@ -471,7 +243,9 @@ final class SetDraft implements AutoCloseable {
     Deadline deadline = node.registry().deadlineAfterTransfer();
     Optional<Outcome> before = node.registry().replayed(scope, deadline);
     Asset set =
-        (before.isPresent() ? before.get().getAssetRegistered() : register(manifest, deadline))
+        (before.isPresent()
+                ? before.get().getAssetRegistered()
+                : register(plan.command(), manifest, deadline))
             .getAsset();
     node.notes().await(request.getVm().getName());
     return CreateSetResponse.newBuilder().setAsset(set).build();
@@ -479,11 +253,15 @@ final class SetDraft implements AutoCloseable {
 
   /** Registers a set without new files. The caller has looked for its idempotency key. */
   void publishAs(NewHead head) throws IOException {
-    command.setHead(head);
-    var unused = register(stored(file -> file), node.registry().deadlineAfterTransfer());
+    var unused =
+        register(
+            plan.command().toBuilder().setHead(head).build(),
+            plan.stored(uploaded.keySet(), file -> file),
+            node.registry().deadlineAfterTransfer());
   }
 
-  private AssetRegistered register(Manifest manifest, Deadline deadline) throws IOException {
+  private AssetRegistered register(RegisterSet planned, Manifest manifest, Deadline deadline)
+      throws IOException {
     ByteString json = Manifests.write(manifest);
     BlobPublisher publisher = node.publisher();
     try (Spool spool = node.uploads().openSpool()) {
@@ -491,7 +269,7 @@ final class SetDraft implements AutoCloseable {
       SpooledFile bytes = spool.finish();
       Asset set = withBytes(bytes.sizeBytes(), bytes.digest().hex()).build();
       List<ByteString> signatures = request.getSignaturesList();
-      requireSigned(set, manifest);
+      plan.requireSigned(set, manifest, uploaded.keySet());
       publisher.checkId(set, deadline);
       List<SetBlobs.Part> parts = new ArrayList<>();
       uploaded.forEach((file, content) -> parts.add(new SetBlobs.Part(file, List.of(), content)));
@@ -500,15 +278,15 @@ final class SetDraft implements AutoCloseable {
           deadline,
           () -> {
             List<RegisterAsset.Builder> put = put(parts);
-            command.clearFiles();
+            RegisterSet.Builder command = planned.toBuilder();
             put.subList(0, uploaded.size()).forEach(command::addFiles);
             command.setSet(
                 put.get(uploaded.size())
-                    .setQuotaReservationId(room.id())
+                    .setQuotaReservationId(quota.id())
                     .setBuilt(
                         Built.newBuilder().setMetadata(json).setChannel(request.getChannel())));
             Answers.checkAwaited();
-            return publisher.register(scope, Command.newBuilder().setRegisterSet(command), room);
+            return publisher.register(scope, Command.newBuilder().setRegisterSet(command), quota);
           });
     }
   }
@@ -528,6 +306,6 @@ final class SetDraft implements AutoCloseable {
 
   @Override
   public void close() {
-    room.close();
+    quota.close();
   }
 }

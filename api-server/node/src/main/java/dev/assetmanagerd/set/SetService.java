@@ -87,7 +87,7 @@ public record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Execu
 
   /** Makes a VM's head of members that exist. Blocks. */
   public void addHead(CallScope scope, CreateSetRequest set, NewHead head) throws IOException {
-    try (SetDraft draft = new SetDraft(node, scope, set, true).reserve()) {
+    try (SetDraft draft = SetDraft.begin(node, scope, set, true).reserve()) {
       draft.publishAs(head);
     }
   }
@@ -99,7 +99,8 @@ public record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Execu
         "manifest",
         response,
         () -> {
-          try (SetDraft draft = new SetDraft(node, CallScope.current(), request, false).reserve()) {
+          try (SetDraft draft =
+              SetDraft.begin(node, CallScope.current(), request, false).reserve()) {
             return draft.publish();
           }
         });
@@ -194,7 +195,7 @@ public record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Execu
                       node.registry().deadline(),
                       view -> Manifests.map(request.getManifest(), file -> newIfLost(view, file)));
           try (SetDraft draft =
-              new SetDraft(
+              SetDraft.begin(
                   node,
                   CallScope.current(),
                   request.toBuilder().setManifest(manifest).build(),
@@ -210,7 +211,7 @@ public record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Execu
     Answers.answerBlocking(
         response,
         () -> {
-          try (SetDraft draft = new SetDraft(node, CallScope.current(), request.getSet(), true)) {
+          try (SetDraft draft = SetDraft.begin(node, CallScope.current(), request.getSet(), true)) {
             return draft.sign(request.getChecksumsList());
           }
         });

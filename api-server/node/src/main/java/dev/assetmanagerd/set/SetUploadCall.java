@@ -44,7 +44,7 @@ final class SetUploadCall implements InboundStream.Handler<UploadSetRequest, Cre
   @Override
   public void take(UploadSetRequest message) throws IOException {
     if (draft == null && message.hasSet()) {
-      draft = new SetDraft(node, scope, message.getSet(), snapshot).reserve();
+      draft = SetDraft.begin(node, scope, message.getSet(), snapshot).reserve();
       beginFile();
       return;
     }
@@ -98,7 +98,8 @@ final class SetUploadCall implements InboundStream.Handler<UploadSetRequest, Cre
     }
     if (digest.isEmpty() || !List.of(bytes.digest().hex(), bytes.sparseDigest()).contains(digest)) {
       throw ErrorReason.CHECKSUM_MISMATCH.addTo(
-          ApiErrors.invalid("end_digest", digest, "is no digest of " + SetDraft.field(announced)));
+          ApiErrors.invalid(
+              "end_digest", digest, "is no digest of " + SetMembers.field(announced)));
     }
     draft().add(bytes, chunks.baseChecksum());
     filesEnded++;
@@ -108,7 +109,7 @@ final class SetUploadCall implements InboundStream.Handler<UploadSetRequest, Cre
 
   private static RuntimeException wrongSize(SetFile announced, long bytes) {
     return ApiErrors.invalid(
-        SetDraft.field(announced) + ".size_bytes",
+        SetMembers.field(announced) + ".size_bytes",
         "is %d, but %d bytes have arrived".formatted(Manifests.storedBytes(announced), bytes));
   }
 

@@ -2,6 +2,7 @@ package dev.assetmanagerd.agent.catalog;
 
 import com.google.common.collect.Collections2;
 import com.google.common.collect.Maps;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.assetmanagerd.agent.v1.AgentState;
 import dev.assetmanagerd.agent.v1.DescribeAssetsRequest;
 import dev.assetmanagerd.agent.v1.DescribeAssetsResponse;
@@ -20,7 +21,6 @@ import io.grpc.StatusRuntimeException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -29,10 +29,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
-import java.util.SortedMap;
-import java.util.TreeMap;
 import java.util.function.Predicate;
-import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -45,36 +42,45 @@ import org.jspecify.annotations.Nullable;
  * it back. Thread-safe.
  */
 public final class OfflineCatalog {
-  /** The answer to a report may be from before the last lease. */
-  private static final Duration LEASE_LAG = Duration.ofSeconds(3);
 
-  /** Keeps the agent's memory bounded. A snapshot is about four assets. */
-  private static final int MAX_SNAPSHOT_ASSETS = 40_000;
-
+  @GuardedBy("this")
   private final KnownAssets assets = new KnownAssets();
 
   /** The ids of the snapshots whose last change is not saved yet. */
+  @GuardedBy("this")
   private final Set<String> unsaved = new HashSet<>();
 
   /** The snapshots that have come, gone or been used since the last report, by checksum. */
+  @GuardedBy("this")
   private final Map<String, Asset> unreported = new HashMap<>();
 
-  private final Map<String, Long> usedNanos = new HashMap<>();
+  @GuardedBy("this")
+  private final AssetUses uses = new AssetUses(assets);
+
+  @GuardedBy("this")
   private final Set<String> stale = new HashSet<>();
-  private final Map<String, Channel> channels = new TreeMap<>();
 
-  /** By id and checksum; see {@link AgentState}. */
-  private final SortedMap<String, KnownAsset> missing = new TreeMap<>();
+  @GuardedBy("this")
+  private final KnownChannels channels = new KnownChannels();
 
-  /** The ids of the assets that this host's VMs lease, with the time of the last new lease. */
-  private final Map<String, Long> leasedNanos = new TreeMap<>();
+  @GuardedBy("this")
+  private final MissingAssets missing = new MissingAssets();
 
-  private String lineage = "";
+  @GuardedBy("this")
+  private final LeasedAssets leased = new LeasedAssets();
+
+  @GuardedBy("this")
   private List<String> members;
-  private boolean channelsStale;
+
+  @GuardedBy("this")
   private final RecentChanges changes = new RecentChanges();
+
+  @GuardedBy("this")
   private long version;
+
+  @GuardedBy("this")
   private OptionalLong contactNanos;
+
   private volatile Runnable learnedImage = () -> {};
   private volatile Runnable learnedSnapshot = () -> {};
 
@@ -83,9 +89,9 @@ public final class OfflineCatalog {
    */
   OfflineCatalog(AgentState state, Optional<Duration> age) {
     state.getAssetsList().forEach(this::put);
-    state.getChannelsList().forEach(channel -> channels.put(channel.getName(), channel));
-    state.getMissingList().forEach(known -> missing.put(key(known), known));
-    state.getLeasedAssetIdsList().forEach(id -> leasedNanos.put(id, System.nanoTime()));
+    channels.replace(state.getChannelsList());
+    state.getMissingList().forEach(missing::add);
+    leased.add(state.getLeasedAssetIdsList());
     this.members = state.getMembersList();
     unreported.clear();
     this.contactNanos =
@@ -93,24 +99,24 @@ public final class OfflineCatalog {
             .orElse(OptionalLong.empty());
   }
 
-  private static String key(KnownAsset known) {
-    return known.getAsset().getId() + " " + known.getAsset().getChecksum();
+  private static boolean hasSameBytes(KnownAsset one, KnownAsset other) {
+    return one.getAsset().getChecksum().equals(other.getAsset().getChecksum());
   }
 
-  private void put(KnownAsset known) {
+  private synchronized void put(KnownAsset known) {
     KnownAsset replaced = assets.put(known);
-    if (replaced != null && !key(replaced).equals(key(known))) {
+    if (replaced != null && !hasSameBytes(replaced, known)) {
       changed(replaced);
-      missing.put(key(replaced), replaced);
+      missing.add(replaced);
       version++;
     }
-    version += missing.remove(key(known)) == null ? 0 : 1;
+    version += missing.remove(known) ? 1 : 0;
     changed(known);
-    usedNanos.putIfAbsent(known.getAsset().getId(), System.nanoTime());
+    uses.add(known.getAsset().getId());
   }
 
   /** Notes that an asset has come, gone, or become stale. */
-  private void changed(KnownAsset known) {
+  private synchronized void changed(KnownAsset known) {
     Asset asset = known.getAsset();
     if (KnownAssets.isSnapshot(known)) {
       unsaved.add(asset.getId());
@@ -120,18 +126,22 @@ public final class OfflineCatalog {
   }
 
   /** Whether the host's plan may name an asset. */
-  private boolean isWanted(Asset asset) {
+  private synchronized boolean isWanted(Asset asset) {
     String id = asset.getId();
-    return leasedNanos.containsKey(id)
+    return leased.contains(id)
         || asset.getLabelsMap().entrySet().containsAll(CopiesAhead.LABEL.entrySet())
-        || channels.values().stream()
-            .anyMatch(
-                channel ->
-                    channel.getCurrent().getAssetId().equals(id)
-                        || channel.getWarming().getAssetId().equals(id));
+        || channels.refersTo(id);
   }
 
-  private void markStale(String id) {
+  private synchronized boolean knowsContent(String checksum) {
+    return assets.hasContent(checksum) || missing.hasContent(checksum);
+  }
+
+  private synchronized boolean isStale(Asset asset) {
+    return stale.contains(asset.getId());
+  }
+
+  private synchronized void markStale(String id) {
     if (stale.add(id)) {
       Optional.ofNullable(assets.get(id)).ifPresent(this::changed);
     }
@@ -164,9 +174,9 @@ public final class OfflineCatalog {
     }
   }
 
-  private boolean learn(String reference, KnownAsset known, long changesBefore) {
+  private synchronized boolean learn(String reference, KnownAsset known, long changesBefore) {
     String id = known.getAsset().getId();
-    usedNanos.put(id, System.nanoTime());
+    uses.use(id);
     if (KnownAssets.isSnapshot(known)) {
       unreported.put(
           known.getAsset().getChecksum(), known.getAsset()); // its files may be fetched now
@@ -179,10 +189,9 @@ public final class OfflineCatalog {
         stale.add(id);
       }
     }
-    if (ChannelRules.isName(reference) && !target(reference).equals(id)) {
-      channels.remove(reference);
+    if (ChannelRules.isName(reference) && !channels.target(reference).equals(id)) {
+      channels.forget(reference);
       version++;
-      channelsStale = true;
       return true;
     }
     return news;
@@ -194,7 +203,7 @@ public final class OfflineCatalog {
   }
 
   /** The host that has uploaded an asset may know it before the watch stream announces it. */
-  private boolean isKnown(Change change) {
+  private synchronized boolean isKnown(Change change) {
     KnownAsset known = assets.get(change.getId());
     return change.getAction() == Change.Action.ACTION_ADDED
         && known != null
@@ -211,15 +220,12 @@ public final class OfflineCatalog {
   /** Takes over a change from the watch stream. */
   synchronized void apply(Change change) {
     if (change.getKind() == Change.Kind.KIND_CHANNEL) {
-      channels.compute(
-          change.getId(),
-          (name, old) ->
-              change.getAction() == Change.Action.ACTION_REMOVED ? null : change.getChannel());
+      channels.apply(change);
       version++;
     } else {
       changes.add(change);
       String id = change.getId();
-      if ((assets.get(id) != null || !missingWith(id).isEmpty())
+      if ((assets.get(id) != null || !missing.withId(id).isEmpty())
           && !isKnown(change)
           && !stale.contains(id)) {
         markStale(id);
@@ -232,8 +238,8 @@ public final class OfflineCatalog {
   /** Call this when a watch begins: what was learned before may have missed changes. */
   synchronized List<String> beginWatch() {
     changes.addUnknown();
-    channelsStale = true;
-    return Stream.concat(assets.all(), missing.values().stream())
+    channels.markStale();
+    return Stream.concat(assets.all(), missing.all().stream())
         .map(known -> known.getAsset().getId())
         .distinct()
         .toList();
@@ -244,57 +250,33 @@ public final class OfflineCatalog {
    * anyway.
    */
   synchronized List<String> resumeWatch() {
-    channelsStale = true;
+    channels.markStale();
     return Stream.concat(
             assets.images().stream().map(known -> known.getAsset().getId()), stale.stream())
         .distinct()
         .toList();
   }
 
-  private List<KnownAsset> missingWith(String id) {
-    return List.copyOf(missing.subMap(id + " ", id + "!").values());
-  }
-
-  /** The ids of the assets that this cluster has deleted. No change tells when they are purged. */
   synchronized List<String> deletedIds() {
-    return missing.values().stream()
-        .filter(this::isOfThisCluster)
-        .map(known -> known.getAsset().getId())
-        .distinct()
-        .toList();
+    return missing.deletedIds();
   }
 
-  private boolean isOfThisCluster(KnownAsset known) {
-    return !lineage.isEmpty() && lineage.equals(known.getLineage());
-  }
-
-  /** How many assets are from a cluster that the present one has replaced, and unknown to this. */
   public synchronized long countOfOtherLineage() {
-    return missing.values().stream()
-        .filter(
-            known -> !lineage.isEmpty() && !known.getLineage().isEmpty() && !isOfThisCluster(known))
-        .count();
+    return missing.countOfOtherLineage();
   }
 
-  /** Notes leases that a caller has just got. */
+  /** Records leases that a caller has just got. */
   public synchronized void addLeased(Collection<String> ids) {
-    ids.forEach(id -> version += leasedNanos.put(id, System.nanoTime()) == null ? 1 : 0);
+    version += leased.add(ids) ? 1 : 0;
   }
 
   /** Takes over what a node knows of this host's leases. */
   public synchronized void setLeased(Set<String> ids) {
-    long before = System.nanoTime() - LEASE_LAG.toNanos();
-    version +=
-        leasedNanos
-                .entrySet()
-                .removeIf(lease -> !ids.contains(lease.getKey()) && lease.getValue() - before < 0)
-            ? 1
-            : 0;
-    ids.forEach(id -> version += leasedNanos.putIfAbsent(id, before) == null ? 1 : 0);
+    version += leased.replace(ids) ? 1 : 0;
   }
 
   public synchronized List<String> leasedIds() {
-    return List.copyOf(leasedNanos.keySet());
+    return leased.ids();
   }
 
   synchronized List<String> staleIds() {
@@ -302,7 +284,7 @@ public final class OfflineCatalog {
   }
 
   synchronized boolean hasStaleChannels() {
-    return channelsStale;
+    return channels.isStale();
   }
 
   /** Takes over a description of assets. Returns the checksums of the bytes that were purged. */
@@ -312,44 +294,39 @@ public final class OfflineCatalog {
     Map<String, KnownAsset> found =
         Maps.uniqueIndex(response.getAssetsList(), known -> known.getAsset().getId());
     List<String> purged = new ArrayList<>();
-    lineage = response.getLineage();
+    missing.setLineage(response.getLineage());
     for (String id : request.getAssetIdsList()) {
       purged.addAll(described(id, found.get(id), response.getDeletedChecksumsList()));
     }
     if (request.getWithChannels()) {
-      version += List.copyOf(channels.values()).equals(response.getChannelsList()) ? 0 : 1;
-      channels.clear();
-      response.getChannelsList().forEach(channel -> channels.put(channel.getName(), channel));
-      channelsStale = false;
+      version += channels.replace(response.getChannelsList()) ? 1 : 0;
     }
-    purged.removeIf(
-        checksum ->
-            hasContent(checksum)
-                || missing.keySet().stream().anyMatch(key -> key.endsWith(checksum)));
+    purged.removeIf(this::knowsContent);
     return purged;
   }
 
-  private List<String> described(String id, @Nullable KnownAsset now, List<String> deleted) {
+  private synchronized List<String> described(
+      String id, @Nullable KnownAsset now, List<String> deleted) {
     boolean wasStale = stale.remove(id);
-    List<KnownAsset> missingBefore = missingWith(id);
+    List<KnownAsset> missingBefore = missing.withId(id);
     KnownAsset before = assets.remove(id);
     if (before != null) {
-      missing.put(key(before), before);
+      missing.add(before);
     }
     List<String> purged = new ArrayList<>();
-    for (KnownAsset old : missingWith(id)) {
+    for (KnownAsset old : missing.withId(id)) {
       String checksum = old.getAsset().getChecksum();
       if (now != null && isSameBlob(old.getAsset(), now.getAsset())) {
-        missing.remove(key(old));
+        missing.remove(old);
         assets.put(
             withoutCounters(
                 old.hasMetadata() ? now.toBuilder().setMetadata(old.getMetadata()).build() : now));
-      } else if (now != null && key(now).equals(key(old))) {
-        missing.remove(key(old)); // the next prepare finds the bytes, and gets their metadata
-      } else if (isOfThisCluster(old)
+      } else if (now != null && hasSameBytes(now, old)) {
+        missing.remove(old); // the next prepare finds the bytes, and gets their metadata
+      } else if (missing.isOfThisCluster(old)
           && (KnownAssets.isSnapshot(old) || !deleted.contains(checksum))) {
-        // Each pause replaces a snapshot, and hardly any comes back.
-        missing.remove(key(old));
+        // Each save replaces a snapshot, and hardly any comes back.
+        missing.remove(old);
         purged.add(checksum);
       }
     }
@@ -357,11 +334,12 @@ public final class OfflineCatalog {
     if (wasStale || !Objects.equals(before, after)) {
       Stream.of(before, after).filter(Objects::nonNull).forEach(this::changed);
     }
-    usedNanos.compute(
-        id,
-        (same, used) ->
-            after == null ? null : Objects.requireNonNullElseGet(used, System::nanoTime));
-    version += missingBefore.equals(missingWith(id)) ? 0 : 1;
+    if (after == null) {
+      uses.remove(id);
+    } else {
+      uses.add(id);
+    }
+    version += missingBefore.equals(missing.withId(id)) ? 0 : 1;
     return purged;
   }
 
@@ -382,47 +360,15 @@ public final class OfflineCatalog {
             .map(Asset::getId)
             .collect(Collectors.toSet());
     synchronized (this) {
-      version += missing.values().removeIf(known -> !isHere.test(known.getAsset())) ? 1 : 0;
-      ToLongFunction<KnownAsset> age =
-          known -> begin - usedNanos.getOrDefault(known.getAsset().getId(), begin);
-      assets
-          .all()
-          .filter(
-              known ->
-                  !here.contains(known.getAsset().getId())
-                      && age.applyAsLong(known) > unused.toNanos()
-                      && !hasMembers(known, here))
-          .toList()
-          .forEach(this::forget);
-      int extra = assets.snapshots().size() - MAX_SNAPSHOT_ASSETS;
-      if (extra > 0) {
-        assets.snapshots().stream()
-            .filter(known -> !isWanted(known.getAsset()))
-            .sorted(Comparator.comparingLong(age).reversed())
-            .limit(extra)
-            .toList()
-            .forEach(this::forget);
-      }
+      version += missing.all().removeIf(known -> !isHere.test(known.getAsset())) ? 1 : 0;
+      uses.unusedSince(begin - unused.toNanos(), here).forEach(this::forget);
+      uses.excess(this::isWanted).forEach(this::forget);
     }
   }
 
-  /** A kernel or a template must not keep the snapshots of all VMs that were ever here. */
-  private boolean hasMembers(KnownAsset set, Set<String> here) {
-    Collection<String> members = set.getMembersMap().values();
-    return !set.getSnapshot().hasVm()
-        ? members.stream().anyMatch(here::contains)
-        : here.containsAll(members)
-            || members.stream()
-                .anyMatch(id -> here.contains(id) && !assets.isShared(id) && isSnapshot(id));
-  }
-
-  private boolean isSnapshot(String id) {
-    return Optional.ofNullable(assets.get(id)).filter(KnownAssets::isSnapshot).isPresent();
-  }
-
-  private void forget(KnownAsset known) {
+  private synchronized void forget(KnownAsset known) {
     assets.remove(known.getAsset().getId());
-    usedNanos.remove(known.getAsset().getId());
+    uses.remove(known.getAsset().getId());
     changed(known);
   }
 
@@ -438,7 +384,7 @@ public final class OfflineCatalog {
                     && known.getSnapshot().getRevision()
                         < revisions.getOrDefault(known.getSnapshot().getVm().getName(), 0L));
     assets.snapshots().stream().filter(erased).toList().forEach(this::forget);
-    version += missing.values().removeIf(erased) ? 1 : 0;
+    version += missing.all().removeIf(erased) ? 1 : 0;
   }
 
   /** Records that all changes up to now have arrived. */
@@ -455,7 +401,7 @@ public final class OfflineCatalog {
 
   /** The asset of an id or a channel, unless it is stale. */
   public synchronized Optional<KnownAsset> find(String reference) {
-    String id = ChannelRules.isName(reference) ? target(reference) : reference;
+    String id = ChannelRules.isName(reference) ? channels.target(reference) : reference;
     return stale.contains(id) ? Optional.empty() : Optional.ofNullable(assets.get(id));
   }
 
@@ -484,19 +430,12 @@ public final class OfflineCatalog {
         : "";
   }
 
-  private String target(String channel) {
-    return channels.getOrDefault(channel, Channel.getDefaultInstance()).getCurrent().getAssetId();
-  }
-
   /** The available assets that match and are not stale, the newest first, as the cluster sorts. */
   synchronized List<Asset> list(AssetQuery query) {
     return assets
         .all()
         .map(KnownAsset::getAsset)
-        .filter(
-            asset ->
-                !stale.contains(asset.getId())
-                    && asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE)
+        .filter(asset -> !isStale(asset) && asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE)
         .filter(query::matches)
         .sorted(NewestAssets.ORDER)
         .toList();
@@ -541,7 +480,7 @@ public final class OfflineCatalog {
   }
 
   public synchronized List<Channel> channels() {
-    return List.copyOf(channels.values());
+    return channels.all();
   }
 
   public synchronized void members(List<String> addresses) {
@@ -559,7 +498,7 @@ public final class OfflineCatalog {
     SnapshotRecords.Builder records =
         SnapshotRecords.newBuilder().addAllIds(all ? List.of() : unsaved);
     (all ? assets.snapshots().stream() : unsaved.stream().flatMap(id -> lastKnown(id).stream()))
-        .filter(known -> KnownAssets.isSnapshot(known) && !stale.contains(known.getAsset().getId()))
+        .filter(known -> KnownAssets.isSnapshot(known) && !isStale(known.getAsset()))
         .forEach(records::addAssets);
     unsaved.clear();
     return records;
@@ -569,12 +508,10 @@ public final class OfflineCatalog {
   synchronized AgentState state() {
     return AgentState.newBuilder()
         .addAllMembers(members)
-        .addAllAssets(
-            Collections2.filter(
-                assets.images(), known -> !stale.contains(known.getAsset().getId())))
-        .addAllChannels(channels.values())
-        .addAllMissing(missing.values())
-        .addAllLeasedAssetIds(leasedNanos.keySet())
+        .addAllAssets(Collections2.filter(assets.images(), known -> !isStale(known.getAsset())))
+        .addAllChannels(channels.all())
+        .addAllMissing(missing.all())
+        .addAllLeasedAssetIds(leased.ids())
         .build();
   }
 }
