@@ -29,6 +29,8 @@ import org.slf4j.LoggerFactory;
  * lease has ended, whose length the leader states in each message. It begins with a pre-vote, which
  * members refuse while they hear the leader. Leaders that state no lease get the whole timeout.
  *
+ * <p>Delete this class when Ratis starts an election on losing its connection to the leader.
+ *
  * <p>Ratis's method is not public. If it is missing, the node does not start. Thread-safe.
  */
 public final class EarlyElection {

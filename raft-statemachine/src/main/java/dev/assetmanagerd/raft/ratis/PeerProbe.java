@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The question of {@link UnresponsivePeers}: asks a member for a read index. Of all of Ratis's
  * requests only this one uses the connection of entries and snapshots, is answered while they are
- * being processed, and changes nothing.
+ * being processed, and changes nothing. Delete it together with that class.
  */
 final class PeerProbe {
   private final RaftServer server;

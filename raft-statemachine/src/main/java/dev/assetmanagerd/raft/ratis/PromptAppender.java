@@ -14,6 +14,8 @@ import org.apache.ratis.util.AwaitForSignal;
  *
  * <p>Ratis wakes it several times for each entry. It also loses a signal that comes just before the
  * appender waits, and the entry then waits for the next heartbeat.
+ *
+ * <p>Delete this class when Ratis keeps such a signal, which {@code RatisFaultsTest} will show.
  */
 class PromptAppender extends GrpcLogAppender {
   private final AwaitForSignal work = new KeptSignal();

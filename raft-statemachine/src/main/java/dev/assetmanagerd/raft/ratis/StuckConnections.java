@@ -25,6 +25,8 @@ import java.util.stream.Stream;
  * need another ten after the network is back, while a new one works at once. {@code /proc/net/tcp}
  * tells the number of retransmissions (field {@code retrnsmt}, see proc(5)). Where that file is
  * missing, as outside Linux, no connection counts as stuck. Thread-safe.
+ *
+ * <p>Delete this class with {@link ConnectionWatchdog}, when Ratis supports gRPC's keepalive.
  */
 final class StuckConnections {
   private static final List<Path> TABLES =
