@@ -7,6 +7,7 @@ import dev.assetmanagerd.agent.v1.ReportRequest;
 import dev.assetmanagerd.agent.v1.ReportResponse;
 import dev.assetmanagerd.process.ProgramVersion;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -48,6 +49,8 @@ final class AgentStatus {
         .setId(settings.hostId())
         .putAllLabels(settings.prefetch().hostLabels())
         .setVersion(ProgramVersion.text())
+        .setApiPort(settings.apiPort())
+        .addAllPrepareRoots(settings.prepareRoots().stream().map(Path::toString).toList())
         .setPeerAddress(settings.peerAddress())
         .setCacheBytes(assets.cache.bytesHeld())
         .setCacheMaxBytes(assets.cache.maxBytes())

@@ -72,6 +72,8 @@ public record AgentConfig(
             values.get(AgentOptions.HOST_ID),
             values.get(ClusterOptions.CLUSTER_ID),
             values.get(AgentOptions.AGENT_NODES).stream().map(HostPort::toString).toList(),
+            values.get(AgentOptions.AGENT_PORT),
+            values.get(PrepareOptions.PREPARE_ROOTS),
             peerAddress.map(HostPort::toString).orElse(""),
             directory,
             values.get(AgentOptions.OFFLINE_STARTS),

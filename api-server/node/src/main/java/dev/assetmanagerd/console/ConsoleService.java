@@ -12,8 +12,10 @@ import dev.assetmanagerd.console.v1.GetUsageRequest;
 import dev.assetmanagerd.console.v1.GetUsageResponse;
 import dev.assetmanagerd.console.v1.SearchAssetsRequest;
 import dev.assetmanagerd.console.v1.SearchAssetsResponse;
+import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.table.Survey;
+import dev.assetmanagerd.registry.table.VmRows;
 import io.grpc.stub.StreamObserver;
 import java.util.Locale;
 import java.util.concurrent.ExecutorService;
@@ -49,19 +51,25 @@ public final class ConsoleService implements ConsoleServiceGrpc.AsyncService, Au
     Answers.answerBlocking(
         response,
         () ->
-            settings.toBuilder()
-                .setCaller(caller.name())
-                .addAllRoles(
-                    caller.roles().stream()
-                        .sorted()
-                        .map(role -> role.name().toLowerCase(Locale.ROOT))
-                        .toList())
-                .addAllSamples(lastHour.samples())
-                .setUndeleteSeconds(
-                    registry.readLocal(view -> view.has(Feature.UNDELETE))
-                        ? settings.getUndeleteSeconds()
-                        : 0)
-                .build());
+            (request.getCountVms() ? registry.readLocal(this::withCounts) : settings)
+                .toBuilder()
+                    .setCaller(caller.name())
+                    .addAllRoles(
+                        caller.roles().stream()
+                            .sorted()
+                            .map(role -> role.name().toLowerCase(Locale.ROOT))
+                            .toList())
+                    .addAllSamples(lastHour.samples())
+                    .setUndeleteSeconds(
+                        registry.readLocal(view -> view.has(Feature.UNDELETE))
+                            ? settings.getUndeleteSeconds()
+                            : 0)
+                    .build());
+  }
+
+  private GetOverviewResponse withCounts(RegistryView view) {
+    VmRows vms = view.snapshots().vms();
+    return settings.toBuilder().setVms(vms.count()).setSaves(vms.countSaves()).build();
   }
 
   @Override

@@ -158,6 +158,9 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
     }
     Fields.labels("agent.labels", agent.getLabelsMap());
     Fields.text("agent.version", agent.getVersion(), Fields.MAX_NAME_CHARS);
+    agent
+        .getPrepareRootsList()
+        .forEach(root -> Fields.text("agent.prepare_roots", root, Fields.MAX_LOCATION_CHARS));
     Fields.optionalId("agent.instance", agent.getInstance());
     Fields.text(
         "agent.warnings", String.join(" ", agent.getWarningsList()), Fields.MAX_LOCATION_CHARS);

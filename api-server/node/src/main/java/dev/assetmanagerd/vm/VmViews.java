@@ -69,6 +69,7 @@ public record VmViews(RegistryView view, long nowSeconds) {
                     .toString())
             .setState(left <= 0 ? "deleted" : state(record))
             .setOptions(options(name))
+            .setOrigin(record.getOrigin())
             .setHost(record.getHost())
             .setCreatedAt(record.getCreatedAt())
             .setExpiresAt(record.getEndsAt() == Long.MAX_VALUE ? 0 : nowSeconds + left / 1000)
@@ -76,9 +77,20 @@ public record VmViews(RegistryView view, long nowSeconds) {
     if (record.hasOwner()) {
       vm.setOwner(record.getOwner());
     }
-    view.snapshots().kept(name).forEach(id -> vm.addSaves(save(id)));
+    view.snapshots()
+        .kept(name)
+        .forEach(id -> vm.addSaves(save(id).toBuilder().setInitial(isInitial(record, id))));
     vm.getSavesList().stream().findFirst().ifPresent(vm::setHead);
     return vm.setStoredBytes(vm.getSavesList().stream().mapToLong(Save::getStoredBytes).sum());
+  }
+
+  /** The first save of an imported VM has no parent, and one from a host has a publication. */
+  private boolean isInitial(VmRecord vm, String id) {
+    var save = view.snapshots().find(id).orElseThrow();
+    return vm.getManaged()
+        && save.getNumber() == vm.getFirstNumber()
+        && !save.getParent().isEmpty()
+        && save.getPublication().isEmpty();
   }
 
   private static String state(VmRecord record) {

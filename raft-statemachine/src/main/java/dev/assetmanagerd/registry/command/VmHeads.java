@@ -81,10 +81,19 @@ record VmHeads(Sql sql, EntryTime time) {
         .addAllLast(vms.snapshots().names(id));
   }
 
+  /** A fork remembers the other VM's name, because the save that it starts from will expire. */
+  private static String origin(VmRows vms, String source) {
+    String other = vms.snapshots().find(source).map(SnapshotRecord::getVm).orElse("");
+    return other.isEmpty() ? source : "vm:" + other;
+  }
+
   private VmRecord.Builder changed(VmRows vms, String name, RegisterSet command) {
     NewHead head = command.getHead();
     if (head.hasCreate()) {
-      return VmHandler.create(vms, name, head.getCreate(), time).setHost(head.getEdit().getHost());
+      return VmHandler.create(vms, name, head.getCreate(), time)
+          .setHost(head.getEdit().getHost())
+          .setOrigin(
+              time.has(Feature.VM_ORIGINS) ? origin(vms, command.getSnapshot().getParent()) : "");
     }
     if (command.hasHead()) {
       VmRecord.Builder vm = VmHandler.edited(vms, name, head.getEdit());

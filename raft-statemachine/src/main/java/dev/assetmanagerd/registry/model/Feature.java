@@ -68,6 +68,8 @@ public enum Feature {
 
   /** A call can name the run of a VM that it applies to. */
   VM_RUNS(9),
+  /** A VM remembers what it was created from. */
+  VM_ORIGINS(9),
   /** Recovery compares the registry with the store, and keeps both sides if they diverge. */
   RECONCILIATION(9),
   /** An erasure still applies after a recovery. */

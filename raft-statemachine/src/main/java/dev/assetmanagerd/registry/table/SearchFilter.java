@@ -63,6 +63,12 @@ public final class SearchFilter {
       conditions.add("unicode(substr(a.text, -1)) - 8" + SetRows.NO_FILE); // see trigramOfType
     }
     int byType = conditions.size();
+    // Without any saves, the condition would only make the search and its count slower.
+    if (request.getWithoutSaves()
+        && Feature.SNAPSHOTS.isIn(context.formatLevel())
+        && sql.integer("SELECT EXISTS (SELECT 1 FROM snapshots WHERE vm > '')") > 0) {
+      conditions.add("NOT EXISTS (SELECT 1 FROM snapshots AS s WHERE s.id = a.id AND s.vm <> '')");
+    }
     if (request.getIdsCount() > 0) {
       String ids = "[\"" + String.join("\",\"", request.getIdsList()) + "\"]"; // no id has a quote
       narrow.add("a.id IN (SELECT value FROM json_each(" + bind(ids) + "))");

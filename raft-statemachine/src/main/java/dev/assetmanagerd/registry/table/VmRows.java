@@ -170,11 +170,29 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
       query.append(" AND owner <> '' AND owner = ?");
       arguments.add(filter.getOwner());
     }
+    if (filter.hasOwned()) {
+      query.append(filter.getOwned() ? " AND owner <> ''" : " AND owner = ''");
+    }
     arguments.add(limit);
     return sql.list(
         query + (filter.getPending() ? " AND pending > 0" : "") + " ORDER BY name LIMIT ?",
         row -> row.text(1),
         arguments.toArray());
+  }
+
+  /** The number of VMs that are neither deleted nor expired. */
+  public long count() {
+    return Feature.VMS.isIn(formatLevel)
+        ? sql.integer("SELECT count(*) FROM vms WHERE ends_at > ?", clockMillis)
+        : 0;
+  }
+
+  /** The number of assets that are saves of VMs. */
+  public long countSaves() {
+    return Feature.SNAPSHOTS.isIn(formatLevel)
+        ? sql.integer(
+            "SELECT count(*) FROM snapshots CROSS JOIN assets USING (id) WHERE vm > '' AND status <> 3")
+        : 0;
   }
 
   /** How many VMs each host owns. */

@@ -19,6 +19,8 @@ public record AgentSettings(
     String hostId,
     String clusterId,
     List<String> nodes,
+    int apiPort,
+    List<Path> prepareRoots,
     String peerAddress,
     Path directory,
     Duration offlineStarts,

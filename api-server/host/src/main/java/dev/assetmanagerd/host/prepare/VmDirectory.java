@@ -85,7 +85,7 @@ public final class VmDirectory {
         throw ApiErrors.permissionDenied(
             "target_path: "
                 + e.getMessage()
-                + "; those are the PREPARE_ROOTS of the node or agent that got the call. On a host with an agent, call the agent: --endpoint 127.0.0.1:8093");
+                + "; those are the PREPARE_ROOTS of the node or agent that got the call. Choose a directory below one of them, or call the agent that manages this directory (usually on port 8093)");
       }
       throw refused(e);
     }
