@@ -141,7 +141,7 @@ final class CacheFiles implements AutoCloseable {
   private void clearPartial() throws IOException {
     Files.deleteIfExists(DurableFiles.temporaryOf(root.resolve("index")));
     for (Path file : DurableFiles.list(partial, "*")) {
-      Files.delete(file);
+      Files.deleteIfExists(file); // after a reload, the previous process may still be cleaning up
     }
   }
 
@@ -172,19 +172,23 @@ final class CacheFiles implements AutoCloseable {
     }
     try (DirectoryStream<Path> files = Files.newDirectoryStream(shard)) {
       for (Path file : files) {
-        String name = String.valueOf(file.getFileName());
-        BasicFileAttributes attributes = lstat(file);
-        if (name.matches("[0-9a-f]{64}")
-            && path(new Sha256(name)).equals(file)
-            && attributes.isRegularFile()) {
-          found.add(
-              new Found(
-                  new Sha256(name),
-                  attributes.size(),
-                  SparseFiles.dataBytes(file),
-                  modifiedNanos(attributes)));
-        } else {
-          log.warn("{} is not a file of the cache; it is left alone and not counted", file);
+        try {
+          String name = String.valueOf(file.getFileName());
+          BasicFileAttributes attributes = lstat(file);
+          if (name.matches("[0-9a-f]{64}")
+              && path(new Sha256(name)).equals(file)
+              && attributes.isRegularFile()) {
+            found.add(
+                new Found(
+                    new Sha256(name),
+                    attributes.size(),
+                    SparseFiles.dataBytes(file),
+                    modifiedNanos(attributes)));
+          } else {
+            log.warn("{} is not a file of the cache; it is left alone and not counted", file);
+          }
+        } catch (NoSuchFileException e) {
+          log.debug("{} was deleted during the scan", file);
         }
       }
     }
