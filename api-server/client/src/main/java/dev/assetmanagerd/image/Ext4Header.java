@@ -2,6 +2,7 @@ package dev.assetmanagerd.image;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.google.common.base.Ascii;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
@@ -64,6 +65,11 @@ public record Ext4Header(UUID uuid, String label, int minorRevision, boolean gro
             new String(label, UTF_8).replace("\0", ""),
             Short.reverseBytes(head.getShort(MINOR_REVISION_AT)),
             (Integer.reverseBytes(head.getInt(FEATURES_AT)) & SPARSE_SUPER2) == 0));
+  }
+
+  /** Whether a mount of "UUID=TEXT" or "LABEL=TEXT" finds this file system. */
+  public boolean isNamedBy(String disk) {
+    return Ascii.equalsIgnoreCase(disk, "UUID=" + uuid) || disk.equals("LABEL=" + label);
   }
 
   public boolean hasGrowingInit() {

@@ -2,16 +2,21 @@ package dev.assetmanagerd.manifest;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.google.common.collect.Lists;
 import com.google.common.io.Files;
 import dev.assetmanagerd.api.v1.Mount;
 import dev.assetmanagerd.api.v1.VmSettings;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.text.ShellText;
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -20,6 +25,9 @@ import java.util.stream.Stream;
  */
 public final class SettingsFile {
   public static final String NAME = "vm-settings.img";
+
+  /** The init looks at no larger disk. */
+  public static final int MAX_FILE_BYTES = 4 << 20;
 
   /** The init finds the disk by this line. */
   private static final String HEADER = "# assetmanagerd VM settings, v1\n";
@@ -138,5 +146,65 @@ public final class SettingsFile {
                 ShellText.quoted(settings.getEnvOrDefault("PATH", "")), settings.getProcessOne()));
     int rest = Math.floorMod(-code.toString().getBytes(UTF_8).length, BLOCK_BYTES);
     return code.append("\n".repeat(rest)).toString().getBytes(UTF_8);
+  }
+
+  /**
+   * The inverse of {@link #write}, with disks as the guest names them. Empty for any other bytes.
+   */
+  public static Optional<VmSettings> read(byte[] bytes) {
+    VmSettings.Builder settings = VmSettings.newBuilder();
+    for (List<String> line : ShellText.lines(new String(bytes, UTF_8))) {
+      if (line.size() < 4) {
+        return Optional.empty();
+      }
+      List<String> words = line.subList(3, line.size() - 1);
+      switch (line.get(0)) {
+        case "with_entrypoint()" ->
+            settings.addAllEntrypoint(words.isEmpty() ? List.of("") : words);
+        case "with_command()" -> settings.addAllCommand(words);
+        case "own_variables()" -> settings.putAllEnv(assignments(words));
+        case "with_mounts()" -> {
+          for (int i = 0; i + 2 < words.size(); i += 3) {
+            settings
+                .addMountsBuilder()
+                .setDisk(words.get(i))
+                .setPath(words.get(i + 1))
+                .setReadOnly(words.get(i + 2).equals("ro"));
+          }
+        }
+        default -> {
+          Map<String, String> values = assignments(line);
+          settings
+              .setUser(values.getOrDefault("own_user", ""))
+              .setWorkingDir(values.getOrDefault("own_directory", ""))
+              .setProcessOne(Boolean.parseBoolean(values.get("process_one")));
+        }
+      }
+    }
+    return Optional.of(settings.build())
+        .filter(read -> Arrays.equals(bytes, write(read, read.getMountsList())));
+  }
+
+  private static Map<String, String> assignments(List<String> words) {
+    return words.stream()
+        .map(word -> word.split("=", 2))
+        .filter(parts -> parts.length == 2)
+        .collect(Collectors.toMap(parts -> parts[0], parts -> parts[1], (first, last) -> last));
+  }
+
+  /** Applies changes to settings. Variables are matched by name, and mounts by path. */
+  public static VmSettings merge(VmSettings old, VmSettings changes) {
+    VmSettings.Builder kept = old.toBuilder().clearMounts();
+    if (changes.getCommandCount() > 0) {
+      kept.clearCommand();
+    }
+    if (changes.getEntrypointCount() > 0) {
+      kept.clearEntrypoint();
+    }
+    List<String> paths = Lists.transform(changes.getMountsList(), SettingsFile::pathOf);
+    old.getMountsList().stream()
+        .filter(mount -> !paths.contains(pathOf(mount)))
+        .forEach(kept::addMounts);
+    return kept.mergeFrom(changes).build();
   }
 }

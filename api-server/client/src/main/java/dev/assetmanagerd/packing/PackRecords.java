@@ -3,6 +3,7 @@ package dev.assetmanagerd.packing;
 import com.github.luben.zstd.Zstd;
 import com.github.luben.zstd.ZstdException;
 import dev.assetmanagerd.storage.file.SparseFiles;
+import java.io.DataInputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -91,6 +92,12 @@ final class PackRecords {
       throw new BadPackException("a record has %d bytes for pages of %d".formatted(size, length));
     }
     return HEAD_BYTES + size;
+  }
+
+  /** Reads a record whose segment number has been read. */
+  void readAfterNumber(DataInputStream in) throws IOException {
+    in.readFully(record.array(), Long.BYTES, HEAD_BYTES - Long.BYTES);
+    in.readFully(record.array(), HEAD_BYTES, length(record.clear()) - HEAD_BYTES);
   }
 
   /** Changes a segment by the record. */

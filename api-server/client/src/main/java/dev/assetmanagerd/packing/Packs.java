@@ -8,6 +8,7 @@ import dev.assetmanagerd.storage.file.EarlyFlush;
 import dev.assetmanagerd.storage.file.SparseCrc;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.file.SparseReader;
+import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
@@ -228,5 +229,24 @@ public final class Packs {
       throw new BadPackException("the expanded file does not have its digest");
     }
     return sums.crc();
+  }
+
+  /**
+   * Applies a pack to the first bytes of its base, and reads no further. The digest covers the
+   * whole file, so the result is not verified.
+   */
+  public static void applyToStart(InputStream pack, byte[] start) throws IOException {
+    PackRecords records = new PackRecords();
+    DataInputStream in = new DataInputStream(pack);
+    in.skipNBytes(HEADER_BYTES);
+    for (long number = in.readLong();
+        number >= 0 && number < Segments.count(start.length);
+        number = in.readLong()) {
+      records.readAfterNumber(in);
+      int offset = Math.toIntExact(number * Segments.BYTES);
+      byte[] segment = Arrays.copyOfRange(start, offset, offset + Segments.BYTES);
+      records.applyTo(segment);
+      System.arraycopy(segment, 0, start, offset, Math.min(Segments.BYTES, start.length - offset));
+    }
   }
 }

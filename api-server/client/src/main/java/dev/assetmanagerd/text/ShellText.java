@@ -1,5 +1,6 @@
 package dev.assetmanagerd.text;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -32,5 +33,38 @@ public final class ShellText {
         .entrySet().stream()
             .map(variable -> quoted(variable.getKey() + "=" + variable.getValue()))
             .collect(Collectors.joining(" ", function + "() { " + next + " ", " \"$@\"; }\n"));
+  }
+
+  /**
+   * Splits code that this class has written into lines, and each line into its words without
+   * quotes.
+   */
+  public static List<List<String>> lines(String code) {
+    List<List<String>> lines = new ArrayList<>();
+    List<String> words = new ArrayList<>();
+    StringBuilder word = new StringBuilder();
+    boolean quoted = false;
+    int start = 0;
+    for (int at = 0; at < code.length(); at++) {
+      char next = code.charAt(at);
+      if (next == '\'') {
+        quoted = !quoted;
+      } else if (!quoted && code.startsWith("\\'", at)) {
+        word.append(code.charAt(++at));
+      } else if (quoted || " ;\n".indexOf(next) < 0) {
+        word.append(next);
+      } else {
+        if (at > start) {
+          words.add(word.toString());
+        }
+        word.setLength(0);
+        start = at + 1;
+        if (next == '\n' && !words.isEmpty()) {
+          lines.add(List.copyOf(words));
+          words.clear();
+        }
+      }
+    }
+    return lines;
   }
 }

@@ -11,6 +11,7 @@ import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.lease.LeaseLimits;
 import dev.assetmanagerd.log.v1.Command;
@@ -83,6 +84,10 @@ public record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Execu
             notes,
             () -> ids.next(clock.millis()));
     return new SetService(node, intake.chunks(), intake.threads());
+  }
+
+  public AssetFiles files() {
+    return node.files();
   }
 
   /** Makes a VM's head of members that exist. Blocks. */

@@ -93,11 +93,19 @@ public record HeadPlans(VmViews vms, SignaturePolicy policy) {
         List.of());
   }
 
-  /** The new head has no memory, because that fits only the disks that it was saved with. */
-  public Plan update(UpdateVmRequest request, EditVm edit) {
+  /**
+   * The new head has no memory, because that fits only the disks that it was saved with.
+   *
+   * @param disks says which disks of that head a new image keeps
+   */
+  public Plan update(UpdateVmRequest request, EditVm edit, String headId, FileUses disks) {
     String name = request.getName();
     var unused = vms.live("name", name);
     Source head = source("name", "vm:" + name);
+    if (!head.id().equals(headId)) {
+      throw ApiErrors.unavailable(
+          "name: the VM " + ApiErrors.quoted(name) + " has just been saved; try again");
+    }
     List<String> memory = FileRole.monitorFiles(head.manifest().getVariants(0), head.note());
     List<String> warnings =
         new ArrayList<>(
@@ -117,7 +125,7 @@ public record HeadPlans(VmViews vms, SignaturePolicy policy) {
     Manifest next =
         request.getImage().isEmpty()
             ? manifest.build()
-            : withImage(request.getImage(), manifest.getVariants(0), uses, warnings);
+            : withImage(request.getImage(), manifest.getVariants(0), disks, warnings);
     for (String disk : request.getDiskBytesMap().keySet()) {
       if (Manifests.files(next).stream().noneMatch(file -> file.getName().equals(disk))) {
         throw ApiErrors.invalid("disk_bytes", disk, "is no file that the VM has saved");

@@ -28,6 +28,8 @@ import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.table.Listing;
 import dev.assetmanagerd.registry.table.VmRows;
 import dev.assetmanagerd.set.SetService;
+import dev.assetmanagerd.set.v1.FileUses;
+import dev.assetmanagerd.set.v1.GetSetResponse;
 import dev.assetmanagerd.vm.v1.AwaitVmRequest;
 import dev.assetmanagerd.vm.v1.CreateVmRequest;
 import dev.assetmanagerd.vm.v1.DeleteVmRequest;
@@ -125,7 +127,13 @@ public record VmService(
             return propose(scope, Command.newBuilder().setEditVm(edit));
           }
           awaitRelease(name);
-          return addHead(scope, plans -> plans.update(request, edit));
+          GetSetResponse head = read(vms -> SetService.describe(vms.view(), "name", "vm:" + name));
+          FileUses disks =
+              request.getImage().isEmpty()
+                  ? FileUses.getDefaultInstance()
+                  : new SavedDisks(sets.files(), head).uses();
+          return addHead(
+              scope, plans -> plans.update(request, edit, head.getAsset().getId(), disks));
         });
   }
 
