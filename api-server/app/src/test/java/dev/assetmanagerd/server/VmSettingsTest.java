@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
+import dev.assetmanagerd.api.v1.VmSettings;
 import dev.assetmanagerd.manifest.SettingsFile;
 import dev.assetmanagerd.pull.Busybox;
 import dev.assetmanagerd.rootfs.Ext4Writer;
@@ -229,6 +230,87 @@ class VmSettingsTest extends SnapshotFixture {
         .contains(advice)
         .matches(said -> said.contains("is longer now") != advice.isEmpty());
     assertThat(vm(agent, "large/data")).hasSize(32 << 20);
+  }
+
+  @Test
+  void settingThatAPrepareLeavesOutKeepsItsValue() throws Exception {
+    TestAgent agent = agent("merging", ROOMY);
+    ok(VmFixture.call(agent, "Create", "merged", ", 'from': 'set'"));
+    ok(
+        VmFixture.prepareVm(
+            agent,
+            "merged",
+            "1",
+            ", 'disks': [{'name': 'data', 'emptyBytes': 16777216}], 'settings': {'env': {'A': '1', 'N': '1'}, 'user': '7', 'command': ['run'], 'mounts': [{'disk': 'data', 'path': '/data'}]}"));
+    VmSettings.Builder expected = settingsIn(vm(agent, "1")).toBuilder();
+    VmFixture.save(agent, "merged", VmFixture.RELEASE);
+
+    ok(VmFixture.prepareVm(agent, "merged", "2", ", 'settings': {'env': {'N': '2'}}"));
+    ok(VmFixture.prepareVm(agent, "merged", "2", ", 'settings': {'user': '8'}"));
+    ok(VmFixture.prepareVm(agent, "merged", "2", ""));
+    assertThat(settingsIn(vm(agent, "2")))
+        .isEqualTo(expected.putEnv("N", "2").setUser("8").build());
+
+    cutOff(agent);
+    ok(VmFixture.call(agent, "Save", "merged", VmFixture.RELEASE));
+    ok(VmFixture.prepareVm(agent, "merged", "3", ", 'settings': {'env': {'N': '3'}}"));
+    assertThat(settingsIn(vm(agent, "3"))).isEqualTo(expected.putEnv("N", "3").build());
+
+    ok(
+        VmFixture.prepareVm(
+            agent, "merged", "3", ", 'settings': {'user': '9'}, 'replaceSettings': true"));
+    assertThat(settingsIn(vm(agent, "3"))).isEqualTo(VmSettings.newBuilder().setUser("9").build());
+  }
+
+  private static VmSettings settingsIn(Path vm) throws IOException {
+    return SettingsFile.read(Files.readAllBytes(vm.resolve(SettingsFile.NAME))).orElseThrow();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "by-name, data, false",
+    "by-label, LABEL=seed, false",
+    "by-device, /dev/vdc, false",
+    "published, data, true"
+  })
+  void newImageKeepsAMountedDiskOfTheSetAndResetsTheOverlay(
+      String name, String mount, boolean published) throws Exception {
+    TestAgent agent = agent(name, ROOMY);
+    var unused = TestShell.run(directory, "/sbin/mke2fs -q -F -t ext4 -L seed seed.img 16M");
+    upload(name + ".seed", Files.readAllBytes(directory.resolve("seed.img")));
+    run(
+        "set",
+        "create",
+        "root=app",
+        "data=" + name + ".seed",
+        "--shared=root",
+        "--empty=disk=16MiB",
+        "--id=" + name);
+    String settings = ", 'settings': {'mounts': [{'disk': '" + mount + "', 'path': '/data'}]}";
+    if (published) {
+      ok(prepare(agent, name, "vm", settings));
+    } else {
+      ok(VmFixture.call(agent, "Create", name, ", 'from': '" + name + "'"));
+      ok(VmFixture.prepareVm(agent, name, "vm", settings));
+    }
+    write(vm(agent, "vm/data"), 15 * MIB, new byte[] {7});
+    write(vm(agent, "vm/disk"), 15 * MIB, new byte[] {7});
+    if (published) {
+      store(
+          agent,
+          name + ".1",
+          "'files': [{'name': 'data'}, {'name': 'disk'}], 'vm': {'name': '" + name + "'}");
+      ok(VmFixture.prepareVm(agent, name, "owner", ""));
+      ok(VmFixture.call(agent, "Release", name, ""));
+    } else {
+      VmFixture.save(agent, name, VmFixture.RELEASE);
+    }
+
+    ok(VmFixture.call(agent, "Update", name, ", 'image': '" + name + "'"));
+    ok(VmFixture.prepareVm(agent, name, "new", ""));
+
+    assertThat(Files.readAllBytes(vm(agent, "new/data"))[15 * MIB]).isEqualTo((byte) 7);
+    assertThat(Files.readAllBytes(vm(agent, "new/disk"))[15 * MIB]).isZero();
   }
 
   @Test

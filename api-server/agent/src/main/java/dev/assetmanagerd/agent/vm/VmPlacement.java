@@ -64,6 +64,8 @@ final class VmPlacement {
     }
     newClaim = claim.getState() == Claim.State.STATE_ASKED;
     checkDirectory(claim);
+    boolean repeated =
+        Ownership.isHeld(claim) && host.directories().current(claim.getDirectory()).isPresent();
     // The id of an owner's save is its token. A pending loser may have the id of any other head.
     AssetSource source =
         host.assets().journal().find(id).isPresent() ? host.assets() : host.assets().cluster();
@@ -78,6 +80,9 @@ final class VmPlacement {
     if (request.getDisksCount() > 0) {
       chooseDisks(source.resolve(scope, List.of(id)).get(0));
     }
+    new SettingsMerge(host.preparation(), source, request, prepare.getMonitor())
+        .settings(id, repeated)
+        .ifPresentOrElse(prepare::setSettings, prepare::clearSettings);
     PrepareAssetsResponse placed =
         host.preparation()
             .prepare(scope, prepare.build(), vm -> new AssetSource.Newest(id, source));

@@ -57,6 +57,12 @@ final class OwnerCommands {
         description = "This host's monitor and its version. Default: the VM's.")
     private String monitor = "";
 
+    @Option(
+        names = "--replace-settings",
+        description =
+            "Discards the VM's variables, mounts, user and command. By default, the given ones are merged with them.")
+    private boolean replaceSettings;
+
     @Mixin private OwnerOption owner = new OwnerOption();
     @Mixin private DiskOptions disks = new DiskOptions();
     @Mixin private SettingsOptions settings = new SettingsOptions();
@@ -74,6 +80,7 @@ final class OwnerCommands {
               .setName(name)
               .setTargetPath(absolute(target))
               .setMonitor(monitor)
+              .setReplaceSettings(replaceSettings)
               .addAllDisks(disks.all());
       settings.settings().ifPresent(request::setSettings);
       Function<Channel, PrepareVmResponse> call =

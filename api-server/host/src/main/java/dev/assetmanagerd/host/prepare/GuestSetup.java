@@ -115,9 +115,17 @@ final class GuestSetup {
     return headers.containsKey(file) && headers.get(file).label().equals(Ext4Header.INIT_LABEL);
   }
 
+  /** Saved settings name a disk by its UUID. */
   boolean isMounted(String file) {
+    Ext4Header header = headers.get(file);
     return request.getSettings().getMountsList().stream()
-        .anyMatch(mount -> mount.getDisk().equals(file));
+        .map(Mount::getDisk)
+        .anyMatch(
+            disk ->
+                disk.equals(file)
+                    || (header == null
+                        ? disk.equals("UUID=" + EmptyDisks.uuidOfVolume(file))
+                        : header.isNamedBy(disk)));
   }
 
   /** Returns the file with the settings. */

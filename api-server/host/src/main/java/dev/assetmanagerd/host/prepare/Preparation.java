@@ -8,6 +8,7 @@ import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.host.files.AssetFiles;
+import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.host.prepare.AssetPlacer.Call;
 import dev.assetmanagerd.host.prepare.AssetSource.Found;
@@ -15,6 +16,8 @@ import dev.assetmanagerd.host.prepare.AssetSource.Newest;
 import dev.assetmanagerd.manifest.HostFacts;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
+import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.place.Placement;
 import dev.assetmanagerd.storage.place.VmFiles;
 import dev.assetmanagerd.telemetry.Meters;
@@ -24,6 +27,8 @@ import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -299,6 +304,20 @@ public final class Preparation {
           "directory: is on this agent's host, and the caller is on another");
     }
     return placement.open(Path.of(directory));
+  }
+
+  /** Returns the first bytes of a file of a set. */
+  public byte[] read(Found set, SetFile file, int maxBytes) throws IOException {
+    SetFiles stored = new SetFiles(files);
+    stored.checkBeforeResume(file);
+    try (LocalBlob blob =
+            set.pending().isPresent()
+                ? set.pending().get().hold(file.getName())
+                : stored.hold(
+                    file, checksum -> set.member(file, checksum), options.fetchTimeout());
+        InputStream in = Files.newInputStream(blob.path())) {
+      return in.readNBytes(maxBytes);
+    }
   }
 
   public HostFacts host() {

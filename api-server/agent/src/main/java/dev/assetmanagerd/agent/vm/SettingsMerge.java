@@ -1,0 +1,73 @@
+package dev.assetmanagerd.agent.vm;
+
+import dev.assetmanagerd.api.v1.VmSettings;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.host.prepare.AssetSource;
+import dev.assetmanagerd.host.prepare.Preparation;
+import dev.assetmanagerd.manifest.SettingsFile;
+import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.storage.place.VmFile;
+import dev.assetmanagerd.storage.place.VmFiles;
+import dev.assetmanagerd.vm.v1.PrepareVmRequest;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Chooses the settings of a PrepareVm: a setting that the call leaves out keeps its value.
+ *
+ * @param monitor chooses the variant of the save
+ */
+record SettingsMerge(
+    Preparation preparation, AssetSource source, PrepareVmRequest request, String monitor) {
+  /**
+   * Returns the settings to write; empty if the save's own file applies.
+   *
+   * @param repeated whether the target is the owner already. Its settings may be newer than the
+   *     save's
+   */
+  Optional<VmSettings> settings(String saveId, boolean repeated) throws IOException {
+    if (request.getReplaceSettings()) {
+      return Optional.of(request.getSettings());
+    }
+    Optional<VmSettings> placed = repeated ? placed() : Optional.empty();
+    if (placed.isEmpty() && !request.hasSettings()) {
+      return Optional.empty();
+    }
+    Optional<byte[]> file = saved(saveId);
+    Optional<VmSettings> saved = file.flatMap(SettingsFile::read);
+    if (placed.isEmpty() && file.isPresent() && saved.isEmpty()) {
+      throw ApiErrors.failedPrecondition(
+          "settings: the VM's saved "
+              + SettingsFile.NAME
+              + " is damaged or was edited, so nothing can be merged with it; give all settings again, with --replace-settings");
+    }
+    VmSettings merged =
+        SettingsFile.merge(
+            placed.or(() -> saved).orElse(VmSettings.getDefaultInstance()), request.getSettings());
+    return Optional.of(merged).equals(saved) ? Optional.empty() : Optional.of(merged);
+  }
+
+  private Optional<VmSettings> placed() throws IOException {
+    try (VmFiles directory = preparation.open(CallScope.current(), request.getTargetPath())) {
+      Optional<VmFile> file = directory.find(SettingsFile.NAME);
+      return file.isEmpty()
+          ? Optional.empty()
+          : SettingsFile.read(file.get().head(SettingsFile.MAX_FILE_BYTES));
+    }
+  }
+
+  private Optional<byte[]> saved(String saveId) throws IOException {
+    try (AssetSource.Leases held =
+        source.lease(CallScope.current(), List.of(saveId), "", request.getTargetPath())) {
+      AssetSource.Found set = held.assets().get(0);
+      for (SetFile file : set.content().variant(preparation.host(), monitor).getFilesList()) {
+        if (file.getName().equals(SettingsFile.NAME)) {
+          return Optional.of(preparation.read(set, file, SettingsFile.MAX_FILE_BYTES));
+        }
+      }
+      return Optional.empty();
+    }
+  }
+}
