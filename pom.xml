@@ -135,6 +135,7 @@
     <histories.count>40</histories.count>
     <test.forks>3</test.forks>
     <test.jvm.args/>
+    <test.agent/>
     <!-- Tests print to target/surefire-reports. OutputOfFailures shows that for those that fail. -->
     <maven.test.redirectTestOutputToFile>true</maven.test.redirectTestOutputToFile>
   </properties>
@@ -625,7 +626,7 @@
             <excludedGroups>${excludedGroups}</excludedGroups>
             <trimStackTrace>false</trimStackTrace>
             <forkCount>${test.forks}</forkCount>
-            <argLine>-Xmx1g "@${maven.multiModuleProjectDirectory}/storage/s3-server/src/main/resources/test-jvm.options" ${test.jvm.args}</argLine>
+            <argLine>-Xmx1g "@${maven.multiModuleProjectDirectory}/storage/s3-server/src/main/resources/test-jvm.options" ${test.jvm.args} ${test.agent}</argLine>
             <!-- By default a test JVM ends itself when Maven is silent for 30 s, which also happens on machines that stand still. -->
             <enableProcessChecker>native</enableProcessChecker>
             <properties>
@@ -770,6 +771,17 @@
           </plugin>
         </plugins>
       </build>
+    </profile>
+    <profile>
+      <id>coverage</id>
+      <activation>
+        <property>
+          <name>env.ASSETMANAGERD_TEST_JACOCO</name>
+        </property>
+      </activation>
+      <properties>
+        <test.agent>"-javaagent:${env.ASSETMANAGERD_TEST_JACOCO},includes=dev.assetmanagerd.*,excludes=*.v1.*:*Test:*.clustertests.*"</test.agent>
+      </properties>
     </profile>
     <profile>
       <id>jdk-with-native-access-warnings</id>

@@ -1,8 +1,8 @@
 # shellcheck shell=bash disable=SC2154 # run sets seed, short, chosen and work, and tools.sh sets tools
 # The stages of .ci/run. Each can run alone.
 
-last_release=49fb3257
-older_releases=(7c82a1b0 867e25fe e8447b49 e804278)
+last_release=0b9fb74f
+older_releases=(49fb3257 7c82a1b0 867e25fe e8447b49 e804278)
 
 # Builds everything with the packages, once in a run. New jars would need new class archives.
 build() {
@@ -20,7 +20,26 @@ copy_sources() { # DIRECTORY
   git ls-files -z --cached --others --exclude-standard | tar -c --null --ignore-failed-read -T - | tar -x -C "$1"
 }
 
-stage_quick() { mvn -B -ntp verify; }
+stage_quick() {
+  use_jacoco
+  mvn -B -ntp verify
+}
+
+# Reports what the tests of the stages before it have run inside their own JVMs.
+stage_coverage() {
+  local module options=()
+  [[ -e $work/jacoco.exec ]] || stage_quick
+  for module in raft-statemachine storage{,/base} api-server/{rpc,client,cli,common,host,agent,node,app}; do
+    options+=(--classfiles "$module/target/classes" --sourcefiles "$module/src/main/java")
+  done
+  java -jar "$tools/jacoco/org.jacoco.cli-nodeps.jar" report "$work/jacoco.exec" "${options[@]}" --quiet \
+    --html target/coverage --csv "$work/coverage.csv"
+  echo ' lines  branches  package'
+  awk -F, 'function add(to) { hit[to] += $9; lines[to] += $8 + $9; taken[to] += $7; branches[to] += $6 + $7 }
+    NR > 1 { add($2); add("total") }
+    END { for (p in lines) if (branches[p]) printf "%5.0f%% %8.0f%%  %s\n", 100 * hit[p] / lines[p], 100 * taken[p] / branches[p], p }' \
+    "$work/coverage.csv" | sort -b -k3
+}
 
 stage_lint() {
   renice -n 19 -p $BASHPID >/dev/null
@@ -47,6 +66,8 @@ stage_slow() {
   [[ $chosen != *' images '* ]] || others+=' | vm' # that stage begins with the same VMs
   use_s3 minio
   use_guests
+  use_release $last_release
+  use_jacoco
   use_newer_jdk
   mvn -B -ntp verify -Pfull -Dgroups=slow -DexcludedGroups="$others"
   touch "$work/built"

@@ -48,6 +48,20 @@ use_guests() {
   export ASSETMANAGERD_TEST_KERNEL ASSETMANAGERD_TEST_DEBIAN=$tools/debian
 }
 
+fetch_jacoco() {
+  local artifact version=0.8.16
+  for artifact in agent:$version:jar:runtime cli:$version:jar:nodeps; do
+    mvn -B -ntp -q -N dependency:copy -Dartifact="org.jacoco:org.jacoco.$artifact" -Dmdep.stripVersion -DoutputDirectory="$tools/jacoco"
+  done
+}
+
+# The profile "coverage" passes this to the JVMs of tests.
+use_jacoco() {
+  once jacoco fetch_jacoco
+  # shellcheck disable=SC2154 # run sets work
+  export ASSETMANAGERD_TEST_JACOCO="$tools/jacoco/org.jacoco.agent-runtime.jar=destfile=$work/jacoco.exec"
+}
+
 use_release() { # COMMIT
   once "$1" cluster-tests/fixtures/build-release "$1" "$tools/$1"
   export ASSETMANAGERD_TEST_OLD_TREE=$tools/$1

@@ -28,7 +28,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** A cluster of an earlier release is upgraded node by node while clients call. */
 @Tag("slow")
-@Tag("operations")
 @Timeout(600)
 final class RollingUpgradeTest {
   private static final String OLD_TREE = "ASSETMANAGERD_TEST_OLD_TREE";

@@ -17,7 +17,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the guides that need no VM, one after the other, as a new user would. */
 @Tag("slow")
-@Tag("clients")
 @Timeout(900)
 final class TourTest {
   private static final String OWN_PROGRAM = "docs/api/own-program.md";
