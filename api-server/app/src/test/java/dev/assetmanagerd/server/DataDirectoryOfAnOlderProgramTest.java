@@ -1,5 +1,6 @@
 package dev.assetmanagerd.server;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.collect.MoreCollectors;
@@ -9,6 +10,7 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.cli.CliCommands;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.log.v1.LogEntry;
@@ -16,6 +18,7 @@ import dev.assetmanagerd.registry.FormatLevels;
 import dev.assetmanagerd.registry.RegistryDatabase;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.LogPosition;
+import dev.assetmanagerd.rootfs.TestShell;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintWriter;
@@ -100,7 +103,7 @@ class DataDirectoryOfAnOlderProgramTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {2, 3, 4, 5, 6, 7})
+  @ValueSource(ints = {2, 3, 4, 5, 6, 7, 8})
   void oldRegistryHasTheSameHashAsInTheOldProgram(int level) throws IOException {
     unpack(level);
     try (RegistryDatabase registry =
@@ -113,7 +116,7 @@ class DataDirectoryOfAnOlderProgramTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {2, 3, 4, 5, 6, 7})
+  @ValueSource(ints = {2, 3, 4, 5, 6, 7, 8})
   void oldLogIsReplayedToTheSameHash(int level) throws IOException {
     unpack(level);
     Path segment;
@@ -258,6 +261,91 @@ class DataDirectoryOfAnOlderProgramTest {
                     .endsWith("9999\n");
               });
       assertThat(server.terminated()).isNotDone();
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void vmsAndPendingSavesOfLevelEightResume(boolean upgraded) throws Exception {
+    unpack(8);
+    unpackHost();
+    try (NodeServer server = NodeServer.start(config());
+        TestAgent agent = agentOfFixture()) {
+      awaitReady();
+      assertThat(levels()).startsWith(8);
+      if (upgraded) {
+        ok(node.call(CLUSTER + "UpgradeCluster", "{}"));
+      }
+      assertHoldsAllThatItHeld();
+      assertThat(command("vm undelete erased")).contains("was erased");
+      assertThat(command("vm undelete deleted")).doesNotContain("error");
+
+      agent.start();
+      ok(VmFixture.call(agent, "Await", "pending", ""));
+
+      assertResumes(
+          agent,
+          Map.of(
+              "free", "free 2", "fork", "free 1", "pending", "pending 2", "deleted", "deleted 1"));
+      VmFixture.pause(agent, "free", "free 3");
+      VmFixture.save(agent, "free", VmFixture.PAUSED + VmFixture.RELEASE);
+      assertThat(VmFixture.begin(agent, "free", "next")).isEqualTo("resume free 3");
+      assertThat(server.terminated()).isNotDone();
+    }
+  }
+
+  @Test
+  void backupAndRecoveryRecordsOfLevelEightAreReadable() throws Exception {
+    unpack(8);
+    unpackHost();
+    assertThat(
+            Main.commandLine()
+                .execute("backup", "verify", directory.resolve("backup.tar.gz").toString()))
+        .isZero();
+    DurableFiles.deleteRecursively(directory.resolve("data"));
+    DurableFiles.deleteRecursively(directory.resolve("agent"));
+    try (NodeServer server = NodeServer.start(config());
+        TestAgent agent = agentOfFixture()) {
+      awaitReady();
+      Awaitility.await()
+          .atMost(Duration.ofSeconds(60))
+          .until(() -> levels()[0] == FormatLevels.HIGHEST);
+
+      assertThat(command("vm recover")).doesNotContain("error");
+
+      assertThat(command("vm list -o name").lines())
+          .contains("forced", "pending")
+          .doesNotContain("deleted", "erased");
+      assertResumes(agent.start(), Map.of("free", "free 2", "fork", "free 1"));
+      assertThat(server.terminated()).isNotDone();
+    }
+  }
+
+  private void unpackHost() throws Exception {
+    try (InputStream tar = fixture("level-8-host.tar.gz")) {
+      Files.copy(tar, directory.resolve("host.tar.gz"));
+    }
+    var unused = TestShell.run(directory, "tar -xzf host.tar.gz");
+  }
+
+  private TestAgent agentOfFixture() {
+    return new TestAgent(directory, "agent", node)
+        .set("HOST_ID", "h1")
+        .set("CLUSTER_ID", "fixture")
+        .set("CACHE_DIR", directory.resolve("agent-cache").toString());
+  }
+
+  private static void assertResumes(TestAgent agent, Map<String, String> textByVm)
+      throws Exception {
+    for (var vm : textByVm.entrySet()) {
+      ok(
+          VmFixture.prepareVm(
+              agent, vm.getKey(), vm.getKey(), ", 'settings': {'env': {'B': 'new'}}"));
+      Path files = agent.directory.resolve("jails").resolve(vm.getKey());
+      assertThat(files.resolve("memory")).hasContent("%-8192s".formatted(vm.getValue()));
+      assertThat(new String(Files.readAllBytes(files.resolve("disk")), 15 << 20, 100, UTF_8).trim())
+          .isEqualTo(vm.getValue());
+      assertThat(files.resolve("vm-settings.img")).content().contains("A=kept", "B=new");
     }
   }
 
