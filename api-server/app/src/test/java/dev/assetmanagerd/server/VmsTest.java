@@ -151,7 +151,7 @@ class VmsTest extends VmFixture {
     createVm(agent, "strict", "");
     begin(agent, "strict", "one");
     pause(agent, "one", "1");
-    assertThat(call(agent, "Save", "strict", "").body()).contains("the monitor has written");
+    assertThat(call(agent, "Save", "strict", "").body()).contains("the VMM has written");
     assertThat(
             call(agent, "Save", "strict", ", 'files': [{'name': 'memory', 'source': 'saved'}]")
                 .body())

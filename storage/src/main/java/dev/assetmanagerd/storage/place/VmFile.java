@@ -43,6 +43,7 @@ public final class VmFile {
   private final Inode inode;
 
   private @Nullable List<Data> data;
+  private boolean exactHoles;
 
   VmFile(HeldPath held, Inode inode) {
     this.held = held;
@@ -122,6 +123,9 @@ public final class VmFile {
 
   /** Finds exactly the pages that nobody has written, or throws. */
   public void findExactHoles() throws IOException {
+    if (exactHoles) {
+      return;
+    }
     FileStore disk = Files.getFileStore(held.path());
     if (!EXACT_HOLES.contains(disk.type()) || disk.getBlockSize() > SparseFiles.BLOCK_BYTES) {
       throw refused(
@@ -134,6 +138,7 @@ public final class VmFile {
     }
     PageCache.drop(held.path());
     data = SparseFiles.findExactData(held.path());
+    exactHoles = true;
   }
 
   /**
@@ -151,13 +156,6 @@ public final class VmFile {
                 target.toString(),
                 LibC.AT_SYMLINK_FOLLOW)
             == 0;
-  }
-
-  public void requireNoOtherLinks() throws PlacementException {
-    if (hasOtherLinks()) {
-      throw refused(
-          "has other hard links, so it may belong to somebody else; if it is a shared file of a set, name that set as the parent");
-    }
   }
 
   /** Creates a reflink. Returns false if the file system cannot. */

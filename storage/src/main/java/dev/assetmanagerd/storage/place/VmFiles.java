@@ -11,6 +11,7 @@ import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
@@ -28,6 +29,7 @@ public final class VmFiles implements AutoCloseable {
   private final HeldPaths held = new HeldPaths();
   private final HeldPath directory;
   private final Map<String, Path> staged;
+  private final Map<String, VmFile> opened = new HashMap<>();
 
   /** A directory as it will be when these files have their names. The caller keeps holding it. */
   VmFiles(HeldPath directory, Map<String, Path> staged) {
@@ -100,6 +102,7 @@ public final class VmFiles implements AutoCloseable {
   /** Removes a name, and follows no link. */
   public void delete(String name) throws IOException {
     TargetNames.checkName(name);
+    opened.remove(name);
     Files.deleteIfExists(directory.path().resolve(name));
   }
 
@@ -117,8 +120,20 @@ public final class VmFiles implements AutoCloseable {
     }
   }
 
-  /** Returns a regular file, which is valid until this is closed. */
+  /**
+   * Returns a regular file, which is valid until this is closed. A name always gives the same file,
+   * so what is copied is what was checked.
+   */
   public VmFile file(String name) throws IOException {
+    VmFile file = opened.get(name);
+    if (file == null) {
+      file = open(name);
+      opened.put(name, file);
+    }
+    return file;
+  }
+
+  private VmFile open(String name) throws IOException {
     TargetNames.checkName(name);
     Path path = staged.getOrDefault(name, directory.path().resolve(name));
     HeldPath file = held.add(HeldPath.of(path, directory.name().resolve(name)));

@@ -4,13 +4,16 @@ import dev.assetmanagerd.agent.catalog.ClusterAssets;
 import dev.assetmanagerd.agent.catalog.OfflineAnswers;
 import dev.assetmanagerd.agent.cluster.Cluster;
 import dev.assetmanagerd.agent.lease.LeaseQueue;
+import dev.assetmanagerd.agent.snapshot.journal.PendingFiles;
 import dev.assetmanagerd.agent.snapshot.journal.SnapshotJournal;
 import dev.assetmanagerd.agent.snapshot.upload.UploadAttempt;
 import dev.assetmanagerd.agent.snapshot.upload.UploadQueue;
+import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.agent.v1.PublicationOrBuilder;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.packing.Packs;
 import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.SetFile;
@@ -18,13 +21,40 @@ import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.set.v1.Variant;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.util.Map;
 import java.util.UUID;
 import java.util.function.ToLongFunction;
 
-/** Asks the cluster about a snapshot while its VM is paused. */
-record ClusterCheck(ClusterAssets assets, SnapshotJournal journal) {
+/** Asks the cluster whether it would accept a save, while the caller can still be told. */
+record ClusterCheck(ClusterAssets assets, SnapshotJournal journal)
+    implements SavePipeline.Admission {
+  @Override
+  public SavePipeline.Verdict checkEstimate(Publication entry, Map<String, Long> dataBytes) {
+    try {
+      return new SavePipeline.Verdict(
+          check(entry, announced(entry, name -> Packs.maxBytes(dataBytes.getOrDefault(name, 0L)))),
+          false);
+    } catch (StatusRuntimeException e) {
+      if (!UploadAttempt.isPacked(entry)) {
+        throw e;
+      }
+      return new SavePipeline.Verdict(check(entry, announced(entry, name -> 0)), true);
+    }
+  }
+
+  @Override
+  public Variant checkPacks(Publication entry, PendingFiles files) throws IOException {
+    try (UploadAttempt upload = new UploadAttempt(assets, journal, entry, files)) {
+      upload.askCluster();
+      Variant packs = upload.newPlan();
+      var unused = check(entry, packs);
+      return packs;
+    }
+  }
+
   /** The files as they will be uploaded, with estimates for the sizes of their packs. */
-  static Variant announced(PublicationOrBuilder entry, ToLongFunction<String> packBytes) {
+  private static Variant announced(PublicationOrBuilder entry, ToLongFunction<String> packBytes) {
     Variant.Builder variant = entry.getContent().getVariant().toBuilder();
     for (SetFile.Builder file : variant.getFilesBuilderList()) {
       if (UploadAttempt.isPacked(entry) && file.getAssetId().isEmpty()) {
@@ -37,10 +67,10 @@ record ClusterCheck(ClusterAssets assets, SnapshotJournal journal) {
   }
 
   /**
-   * Throws what the cluster would refuse, and returns its answer, or an empty one. A paused VM does
-   * not wait long for that.
+   * Throws if the cluster rejects the save. A paused VM waits only briefly; without an answer, the
+   * result is empty.
    */
-  CheckSnapshotResponse check(PublicationOrBuilder entry, Variant variant) {
+  private CheckSnapshotResponse check(PublicationOrBuilder entry, Variant variant) {
     CreateSetRequest request = UploadAttempt.request(journal, entry, variant);
     Manifests.check(request.getManifest());
     if (assets.cluster().nodes().outage().isEmpty()) {

@@ -1,4 +1,7 @@
-/** Paused VMs: the history of their directories, and the copy, journal and upload of snapshots. */
+/**
+ * Saves paused VMs. SaveVm and PublishSnapshot share one pipeline, whose steps are the subpackages:
+ * inventory, validate, capture, journal and upload. See docs/architecture/saves.md.
+ */
 @NullMarked
 package dev.assetmanagerd.agent.snapshot;
 

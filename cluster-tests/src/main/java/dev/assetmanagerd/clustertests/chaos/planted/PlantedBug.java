@@ -43,9 +43,9 @@ public enum PlantedBug {
       PauseRun.ID,
       ImmutableSet.of(PauseRun.EXACT),
       new Edit(
-          "api-server/agent/src/main/java/dev/assetmanagerd/agent/snapshot/capture/SnapshotCopy.java",
-          "asParent(history.parent, name, true)",
-          "asParent(KnownSets.file(history.origin, name).isPresent() ? history.origin : history.parent, name, true)")),
+          "api-server/agent/src/main/java/dev/assetmanagerd/agent/snapshot/capture/Capture.java",
+          "linkBase(plan.parent(), file)",
+          "linkBase(KnownSets.file(plan.origin(), file.name()).isPresent() ? plan.origin() : plan.parent(), file)")),
 
   /** Assets are deleted although they were leased after the last look at them. */
   DELETE_WITHOUT_RECHECK(

@@ -1,7 +1,10 @@
 package dev.assetmanagerd.agent.snapshot.inventory;
 
+import static dev.assetmanagerd.agent.snapshot.inventory.SaveMessages.quoting;
+
 import com.google.common.collect.ArrayListMultimap;
 import com.google.common.collect.ListMultimap;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.assetmanagerd.agent.catalog.CheckedFiles;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.KnownSet;
@@ -10,12 +13,12 @@ import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.host.prepare.AssetSource;
 import dev.assetmanagerd.manifest.FileRole;
 import dev.assetmanagerd.manifest.SettingsFile;
+import dev.assetmanagerd.set.v1.SnapshotFile;
 import dev.assetmanagerd.storage.place.Placement;
 import dev.assetmanagerd.storage.place.PlacementItem;
 import dev.assetmanagerd.storage.place.PlacementMode;
 import dev.assetmanagerd.storage.place.PlacementSource;
 import dev.assetmanagerd.storage.place.SecretBlobs;
-import dev.assetmanagerd.storage.place.VmFile;
 import dev.assetmanagerd.storage.place.VmFiles;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -33,9 +36,9 @@ import java.util.OptionalInt;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -67,6 +70,7 @@ public final class DirectoryRecords {
    * How each directory looked when it was last found to be there, by its identity. Opening it costs
    * far more.
    */
+  @GuardedBy("this")
   private Map<String, Object> lastSeen = Map.of();
 
   public DirectoryRecords(Path root, Placement placement, String bootId) throws IOException {
@@ -106,15 +110,27 @@ public final class DirectoryRecords {
     }
   }
 
-  /** Records an offer, and returns the directory's record. */
-  public DirectoryRecord note(Offer offer) throws IOException {
+  /**
+   * Takes the inventory for a save, and records the attempt.
+   *
+   * @param named the files that the caller has named
+   * @param adapter turns the call into a request
+   */
+  public SaveInput recordAttempt(
+      VmFiles directory,
+      String path,
+      List<SnapshotFile> named,
+      Function<Inventory, SaveRequest> adapter)
+      throws IOException {
     while (true) {
-      Optional<DirectoryRecord> before = find(offer.directory());
-      DirectoryRecord record =
-          offer.notedIn(
-              before.orElse(begin(offer.directory(), offer.request().getDirectory()).build()));
+      Optional<DirectoryRecord> before = find(directory);
+      Inventory inventory =
+          Inventory.read(
+              directory, before.isPresent() ? before.get() : begin(directory, path).build(), named);
+      SaveInput input = SaveInput.read(directory, adapter.apply(inventory), inventory);
+      DirectoryRecord record = SaveAttempts.recorded(directory, input);
       if (before.equals(Optional.of(record)) || putIf(record, before::equals)) {
-        return record;
+        return input.withRecord(record);
       }
     }
   }
@@ -123,25 +139,11 @@ public final class DirectoryRecords {
     return records.values();
   }
 
-  public static DirectoryRecord.Builder begin(VmFiles directory, String path) throws IOException {
+  private DirectoryRecord.Builder begin(VmFiles directory, String path) throws IOException {
     return DirectoryRecord.newBuilder()
         .setPath(path)
         .setIdentity(directory.identity())
         .setInstance(UUID.randomUUID().toString());
-  }
-
-  public static DirectoryRecord.Placed.Builder describe(VmFile file) throws IOException {
-    return DirectoryRecord.Placed.newBuilder()
-        .setIdentity(file.identity())
-        .setModifiedNanos(file.modifiedNanos());
-  }
-
-  /** Whether two descriptions show one file that nobody has written to in between. */
-  public static boolean isSame(
-      DirectoryRecord.PlacedOrBuilder now, DirectoryRecord.@Nullable Placed before) {
-    return before != null
-        && before.getIdentity().equals(now.getIdentity())
-        && before.getModifiedNanos() == now.getModifiedNanos();
   }
 
   /**
@@ -161,7 +163,7 @@ public final class DirectoryRecords {
       placed.owner().ifPresent(owner -> record.setUid(owner.uid()));
       for (PlacementItem item : placed.items()) {
         var file =
-            describe(directory.file(item.fileName()))
+            FileFacts.stampOf(directory.file(item.fileName())).toBuilder()
                 .setWritable(item.mode() == PlacementMode.COPY);
         if (item.secret()
             && !file.getWritable()
@@ -215,7 +217,7 @@ public final class DirectoryRecords {
         fresh.getPrepared().getVariant().getFilesList().stream().anyMatch(FileRole::isSaved);
     if (before.getSequence() > 0) {
       record.setDiffDoubt(
-          Findings.quoting(
+          quoting(
               "%s was prepared here again after the snapshot %s",
               fresh.getPrepared().getId(), before.getLast().getId()));
     }

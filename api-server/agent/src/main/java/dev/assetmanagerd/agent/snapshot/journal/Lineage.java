@@ -1,19 +1,14 @@
 package dev.assetmanagerd.agent.snapshot.journal;
 
-import com.google.common.collect.Sets;
-import dev.assetmanagerd.agent.snapshot.inventory.Findings;
+import static dev.assetmanagerd.agent.snapshot.inventory.SaveMessages.quoting;
+
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.agent.v1.PublicationOrBuilder;
-import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.manifest.HostFacts;
 import dev.assetmanagerd.manifest.SnapshotRequests;
 import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.GetSetResponse;
-import dev.assetmanagerd.set.v1.PublishSnapshotRequest;
-import dev.assetmanagerd.set.v1.SnapshotDetails;
-import dev.assetmanagerd.set.v1.Vm;
 import dev.assetmanagerd.storage.blob.Sha256;
 import java.util.ArrayList;
 import java.util.List;
@@ -47,57 +42,9 @@ public record Lineage(SnapshotJournal journal) {
         && one.getClaim() == other.getClaim();
   }
 
-  /** Warns of what a publish takes from its VM by leaving it out. */
-  public static Optional<String> dropped(PublishSnapshotRequest request, KnownSet parent) {
-    Vm before = parent.getInfo().getVm();
-    if (!request.hasVm()) {
-      return Optional.of(before.getName())
-          .filter(name -> !name.isEmpty())
-          .map(
-              name ->
-                  Findings.quoting(
-                      "this snapshot names no VM, so the VM %s stays at an older one", name));
-    }
-    List<String> dropped = new ArrayList<>();
-    if (before.getKeep() > 1 && request.getVm().getKeep() == 0) {
-      dropped.add("its keep of " + before.getKeep() + " with the older snapshots");
-    }
-    if (before.getTtlSeconds() > 0 && request.getVm().getTtlSeconds() == 0) {
-      dropped.add("its ttl");
-    }
-    Sets.difference(parent.getInfo().getLabelsMap().keySet(), request.getLabelsMap().keySet())
-        .forEach(key -> dropped.add("the label " + ApiErrors.quoted(key)));
-    Sets.difference(
-            parent.getVariant().getRequiresMap().keySet(), request.getRequiresMap().keySet())
-        .stream()
-        .filter(
-            key ->
-                key.startsWith(HostFacts.LABEL)
-                    || (key.equals(HostFacts.MONITOR) && request.getMonitor().isEmpty()))
-        .forEach(key -> dropped.add("the requirement " + ApiErrors.quoted(key)));
-    return dropped.isEmpty() || !before.getName().equals(request.getVm().getName())
-        ? Optional.empty()
-        : Optional.of(
-            "the VM loses "
-                + String.join(", ", dropped)
-                + ", because this publish does not repeat that; \"vm save\" needs no repetition");
-  }
-
   /** The revision of a VM that the descendants of a set have seen; 0 for none. */
   public static long seen(KnownSet set, String vm) {
     return set.getInfo().getVm().getName().equals(vm) ? set.getInfo().getRevision() : 0;
-  }
-
-  /** Describes a new snapshot. One without a VM passes on what its parent knows of its VM. */
-  static SnapshotDetails info(CreateSetRequest set, KnownSet parent) {
-    return (set.hasVm()
-            ? SnapshotDetails.newBuilder()
-                .setVm(set.getVm())
-                .putAllLabels(set.getLabelsMap())
-                .setRevision(set.getSeenRevision())
-            : parent.getInfo().toBuilder().clearWarnings())
-        .setNote(set.getNote())
-        .build();
   }
 
   /** Why a snapshot can never become its VM's newest: it has lost, or comes from one that has. */
@@ -111,21 +58,6 @@ public record Lineage(SnapshotJournal journal) {
         .map(Publication::getLost)
         .filter(why -> !why.isEmpty())
         .findFirst();
-  }
-
-  /** Notes in a new entry what the cluster has said of its VM, and returns its conflict. */
-  public Optional<String> place(
-      Publication.Builder entry, KnownSet parent, CheckSnapshotResponse verdict) {
-    Optional<String> conflict = conflict(entry, verdict);
-    if (entry.getSet().getSeenRevision() == 0 && verdict.getRevision() != 0) {
-      // A loser has seen nothing of the winner.
-      entry.getSetBuilder().setSeenRevision(conflict.isPresent() ? 1 : verdict.getRevision());
-    }
-    entry
-        .setConflict(conflict.isPresent())
-        .getContentBuilder()
-        .setInfo(info(entry.getSet(), parent));
-    return conflict;
   }
 
   /** Why a new snapshot is not expected to become its VM's newest. */
@@ -146,7 +78,7 @@ public record Lineage(SnapshotJournal journal) {
                     .findFirst()
                     .map(
                         other ->
-                            Findings.quoting(
+                            quoting(
                                 "the VM has the pending snapshot %s, and this one does not come from it",
                                 other.getSet().getId())));
   }

@@ -2,7 +2,6 @@ package dev.assetmanagerd.agent.snapshot.journal;
 
 import com.google.common.collect.ImmutableList;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
-import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.agent.v1.Publication.Checksum;
 import dev.assetmanagerd.packing.Layers;
 import dev.assetmanagerd.storage.cache.LocalBlob;
@@ -52,14 +51,10 @@ public record ParentFile(Map<Form, Link> links, Optional<DiffCopy> diff) impleme
   }
 
   /** Makes the links for a file of a new snapshot, and notes what they must contain. */
-  public void linkInto(Publication.Builder entry, PendingFiles files, String name)
-      throws IOException {
+  public void linkInto(PendingFiles files, String name) throws IOException {
     for (var link : links.entrySet()) {
-      Path made = Files.createLink(files.path(name, link.getKey()), link.getValue().blob().path());
+      Files.createLink(files.path(name, link.getKey()), link.getValue().blob().path());
       link.getValue().checksum().ifPresent(checksum -> files.expect(name, link.getKey(), checksum));
-      if (link.getKey() == Form.LINK) {
-        entry.putLinkedNanos(name, PendingFiles.modifiedNanos(made));
-      }
     }
   }
 

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.agent.snapshot.journal;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.assetmanagerd.agent.settings.AgentSettings;
 import dev.assetmanagerd.agent.snapshot.inventory.DirectoryRecords;
 import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
@@ -54,6 +55,7 @@ public final class SnapshotJournal {
   private static final int MAX_ENDED = 2048;
 
   private final JournalFiles disk;
+
   private final UnknownFiles unknown;
   private final BlobCache cache;
   private final DurableSets durableSets;
@@ -68,6 +70,8 @@ public final class SnapshotJournal {
   private final NavigableMap<Long, String> order = new ConcurrentSkipListMap<>();
 
   private final AtomicLong ends = new AtomicLong();
+
+  @GuardedBy("this")
   private long lastNumber;
 
   public SnapshotJournal(
@@ -281,7 +285,8 @@ public final class SnapshotJournal {
     return new PendingFiles(disk.begin(token), cache.room(), Map.of());
   }
 
-  private void requireRoomFor(String id) {
+  /** Throws if the id is taken, or too many saves are pending. */
+  public void requireRoomFor(String id) {
     if (pending(id).isPresent()) {
       throw ApiErrors.alreadyExists("id: snapshot " + ApiErrors.quoted(id) + " is being uploaded");
     }
@@ -304,14 +309,14 @@ public final class SnapshotJournal {
   }
 
   /** When this returns, the snapshot survives a power cut. */
-  public Publication accept(Publication.Builder draft, PendingFiles own) throws IOException {
+  public Publication accept(Publication draft, PendingFiles own) throws IOException {
     own.flush();
     failPoints.hit(FailPoint.PUBLISH_AFTER_COPY);
     Answers.checkAwaited();
     Publication entry;
     synchronized (this) {
       requireRoomFor(draft.getSet().getId());
-      entry = draft.setNumber(++lastNumber).putAllChecksums(own.checksums()).build();
+      entry = draft.toBuilder().setNumber(++lastNumber).putAllChecksums(own.checksums()).build();
       disk.add(entry);
       entries.put(entry.getToken(), entry);
       files.put(entry.getToken(), own);

@@ -41,7 +41,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A journal with a real cache, and a directory in place of the cluster's store. */
-abstract class JournalFixture {
+public abstract class JournalFixture {
   static final int PAGE = 4096;
   static final String MEMORY = "memory";
 
@@ -70,35 +70,46 @@ abstract class JournalFixture {
 
   @BeforeEach
   void openCacheAndJournal() throws IOException {
-    cache =
-        BlobCache.open(
-            BlobCacheOptions.of(temp.resolve("cache"), 1 << 30, 1, Duration.ofMinutes(1)),
-            PinnedBlobs.NONE,
-            Clock.systemUTC());
+    cache = openCache(temp);
     Files.createDirectories(temp.resolve("store"));
     restart();
   }
 
+  public static BlobCache openCache(Path temp) throws IOException {
+    return BlobCache.open(
+        BlobCacheOptions.of(temp.resolve("cache"), 1 << 30, 1, Duration.ofMinutes(1)),
+        PinnedBlobs.NONE,
+        Clock.systemUTC());
+  }
+
   void restart() throws IOException {
-    AssetFiles files =
-        new AssetFiles(
-            cache,
-            asset -> List.of(sourceOf(asset)),
-            asset -> List.of(),
-            asset -> "",
-            SignatureCheck.none());
     journal =
-        new SnapshotJournal(
-            new JournalFiles(temp.resolve("agent"), temp.resolve("cache")),
-            new DurableSets(cache, new SetFiles(files), Duration.ofMinutes(1)),
+        openJournal(
+            temp,
+            cache,
             new DirectoryRecords(
                 temp.resolve("agent/directories"),
                 new Placement(List.of(temp), Clock.systemUTC()),
-                "boot"),
-            FailPoints.off());
+                "boot"));
   }
 
-  private BlobSource sourceOf(Asset asset) {
+  public static SnapshotJournal openJournal(
+      Path temp, BlobCache cache, DirectoryRecords directories) throws IOException {
+    AssetFiles files =
+        new AssetFiles(
+            cache,
+            asset -> List.of(sourceOf(temp, asset)),
+            asset -> List.of(),
+            asset -> "",
+            SignatureCheck.none());
+    return new SnapshotJournal(
+        new JournalFiles(temp.resolve("agent"), temp.resolve("cache")),
+        new DurableSets(cache, new SetFiles(files), Duration.ofMinutes(1)),
+        directories,
+        FailPoints.off());
+  }
+
+  private static BlobSource sourceOf(Path temp, Asset asset) {
     return new BlobSource() {
       @Override
       public String name() {
@@ -162,7 +173,7 @@ abstract class JournalFixture {
 
   @CanIgnoreReturnValue
   Publication acceptFull(int moment) throws IOException {
-    return journal.accept(draft(moment), copy(moment, Form.PLAIN));
+    return journal.accept(draft(moment).build(), copy(moment, Form.PLAIN));
   }
 
   @CanIgnoreReturnValue
@@ -178,9 +189,17 @@ abstract class JournalFixture {
       throws IOException {
     journal.hold(parent, MEMORY).close();
     try (ParentFile old = journal.asParent(parent, MEMORY, true).orElseThrow()) {
-      old.linkInto(entry, files, MEMORY);
+      link(old, entry, files);
     }
-    return journal.accept(entry.setParent(parent), files);
+    return journal.accept(entry.setParent(parent).build(), files);
+  }
+
+  static void link(ParentFile old, Publication.Builder entry, PendingFiles files)
+      throws IOException {
+    old.linkInto(files, MEMORY);
+    if (old.links().containsKey(Form.LINK)) {
+      entry.putLinkedNanos(MEMORY, PendingFiles.modifiedNanos(files.path(MEMORY, Form.LINK)));
+    }
   }
 
   PendingFile file(int moment) {

@@ -82,7 +82,7 @@ class PendingFileTest extends JournalFixture {
   @ParameterizedTest
   @EnumSource(Harm.class)
   void damagedBaseIsFetchedAgain(Harm harm) throws IOException {
-    var unused = journal.accept(draft(1).setParent(durable()), copy(1, Form.PLAIN));
+    var unused = journal.accept(draft(1).setParent(durable()).build(), copy(1, Form.PLAIN));
     try (LocalBlob base = journal.hold(durable(), MEMORY)) {
       harm.to(base.path());
     }
@@ -167,9 +167,9 @@ class PendingFileTest extends JournalFixture {
             .putDiffs(MEMORY, KnownSets.diff(List.of(new Data(0, PAGE))).build());
     try (ParentFile old = journal.asParent(parent, MEMORY, true).orElseThrow()) {
       assertThat(old.links()).containsOnlyKeys(Form.LINK_PACK, Form.LINK_BASE);
-      old.linkInto(entry, files, MEMORY);
+      link(old, entry, files);
     }
-    var unused = journal.accept(entry, files);
+    var unused = journal.accept(entry.build(), files);
     assertPacks(2);
 
     harm.to(file(2).path(Form.LINK_BASE));

@@ -1,0 +1,285 @@
+package dev.assetmanagerd.agent.snapshot.capture;
+
+import com.google.common.collect.Maps;
+import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
+import dev.assetmanagerd.agent.snapshot.journal.CapturedSave;
+import dev.assetmanagerd.agent.snapshot.journal.EarlyPack;
+import dev.assetmanagerd.agent.snapshot.journal.JournalFiles;
+import dev.assetmanagerd.agent.snapshot.journal.ParentFile;
+import dev.assetmanagerd.agent.snapshot.journal.PendingFiles;
+import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
+import dev.assetmanagerd.agent.snapshot.journal.SnapshotJournal;
+import dev.assetmanagerd.agent.snapshot.validate.PlannedFile;
+import dev.assetmanagerd.agent.snapshot.validate.SavePlan;
+import dev.assetmanagerd.agent.v1.DirectoryRecord.Diff;
+import dev.assetmanagerd.call.Answers;
+import dev.assetmanagerd.packing.BadPackException;
+import dev.assetmanagerd.packing.Layers;
+import dev.assetmanagerd.packing.Packs;
+import dev.assetmanagerd.storage.cache.CacheFullException;
+import dev.assetmanagerd.storage.file.SparseFiles;
+import dev.assetmanagerd.storage.file.SparseFiles.Data;
+import dev.assetmanagerd.storage.place.Diffs;
+import dev.assetmanagerd.storage.place.VmFile;
+import dev.assetmanagerd.storage.place.VmFiles;
+import java.io.EOFException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+
+/**
+ * Copies the files of one save while its VM is paused: first {@link #linkParents}, then {@link
+ * #copy()}. For one thread.
+ */
+public final class Capture implements AutoCloseable {
+  /** How long a paused VM waits for space in the cache if no upload finishes. */
+  private static final Duration SPACE_TIMEOUT = Duration.ofSeconds(3);
+
+  /** The journal keeps the ranges of a diff in memory. */
+  private static final int MAX_RANGES = 50_000;
+
+  /**
+   * @param diff the ranges that were copied; empty if the whole file was
+   * @param dataBytes an upper limit for the whole file
+   */
+  private record Copied(Optional<Diff> diff, long dataBytes) {}
+
+  private final SnapshotJournal journal;
+  private final VmFiles directory;
+  private final SavePlan plan;
+  private final PendingFiles files;
+  private final boolean packed;
+
+  // By the names in the save.
+  private final Map<String, VmFile> sources = new LinkedHashMap<>();
+  private final Map<String, ParentFile> diffBases = new HashMap<>();
+
+  public Capture(SnapshotJournal journal, VmFiles directory, SavePlan plan, PendingFiles files) {
+    this.journal = journal;
+    this.directory = directory;
+    this.plan = plan;
+    this.files = files;
+    this.packed = plan.request().packed();
+  }
+
+  /**
+   * Links what the save takes from earlier ones. Returns an upper limit of the data in each new
+   * file.
+   */
+  public Map<String, Long> linkParents() throws IOException {
+    ParentLinks links = new ParentLinks(journal, directory, files);
+    Map<String, Long> dataBytes = new HashMap<>();
+    for (PlannedFile file : plan.files()) {
+      if (file.kind() == PlannedFile.Kind.INHERITED) {
+        links.linkPlain(plan.origin(), file);
+        continue;
+      }
+      if (file.kind() == PlannedFile.Kind.DIFF) {
+        diffBases.put(file.name(), links.linkBase(plan.parent(), file));
+      }
+      VmFile source = directory.file(file.source());
+      sources.put(file.name(), source);
+      dataBytes.put(file.name(), dataBytes(file.name(), source));
+    }
+    return Map.copyOf(dataBytes);
+  }
+
+  private long dataBytes(String name, VmFile source) throws IOException {
+    ParentFile base = diffBases.get(name);
+    return base == null
+        ? source.dataBytes()
+        : Math.min(source.sizeBytes(), source.dataBytes() + base.layers().dataBytes());
+  }
+
+  /** Copies the new files, and reserves the space that their upload needs. */
+  public CapturedSave copy() throws IOException {
+    Map<String, Copied> copies = new LinkedHashMap<>();
+    for (var source : sources.entrySet()) {
+      Answers.checkAwaited();
+      copies.put(source.getKey(), copyFile(source.getKey(), source.getValue()));
+      files.recount();
+    }
+    for (VmFile source : sources.values()) {
+      source.requireUnchanged();
+    }
+    Map<String, Diff> diffs = new HashMap<>();
+    for (var copy : copies.entrySet()) {
+      if (!tryReserve(copy.getKey(), copy.getValue())) {
+        throw JournalFiles.noRoom(files.directory());
+      }
+      copy.getValue().diff().ifPresent(diff -> diffs.put(copy.getKey(), diff));
+    }
+    return new CapturedSave(
+        plan,
+        files,
+        Map.copyOf(diffs),
+        linkedNanos(),
+        Map.copyOf(Maps.transformValues(copies, Copied::dataBytes)));
+  }
+
+  private Map<String, Long> linkedNanos() throws IOException {
+    Map<String, Long> times = new HashMap<>();
+    for (PlannedFile file : plan.files()) {
+      Path link = files.path(file.name(), Form.LINK);
+      if (Files.exists(link)) {
+        times.put(file.name(), PendingFiles.modifiedNanos(link));
+      }
+    }
+    return Map.copyOf(times);
+  }
+
+  private Copied copyFile(String name, VmFile source) throws IOException {
+    ParentFile base = diffBases.get(name);
+    if (base != null) {
+      if (base.diff().isPresent() || !tryClone(name, source, Form.DIFF)) {
+        copyRanges(name, source, source.data(), base);
+      }
+      return new Copied(
+          Optional.of(KnownSets.diff(base.rangesWith(source.data())).build()),
+          dataBytes(name, source));
+    }
+    if (!tryClone(name, source, Form.PLAIN)) {
+      Optional<Copied> changes = packed ? tryCopyChanges(name, source) : Optional.empty();
+      if (changes.isPresent()) {
+        return changes.get();
+      }
+      grow(files.room.isFree(source.dataBytes()) ? source.dataBytes() : source.nonZeroBytes());
+      if (packed && KnownSets.file(plan.parent(), name).isEmpty()) {
+        EarlyPack.tryStart(files, name, source);
+      }
+      files.expect(name, Form.PLAIN, source.copyTo(files.path(name, Form.PLAIN)));
+    }
+    return new Copied(Optional.empty(), source.dataBytes());
+  }
+
+  /**
+   * A reflink includes the zeros that a VMM writes for unused memory, so it is used only if space
+   * is plentiful.
+   */
+  private boolean tryClone(String name, VmFile source, Form form) throws IOException {
+    Path target = files.path(name, form);
+    if (source.cloneTo(target)
+        && files.room.hasPlentyFor(source.dataBytes())
+        && files.room.tryGrow(source.dataBytes())) {
+      files.expect(name, form, source.crc()); // the page cache has the source, but not the clone
+      return true;
+    }
+    Files.deleteIfExists(target);
+    return false;
+  }
+
+  private void copyRanges(String name, VmFile source, List<Data> changes, ParentFile base)
+      throws IOException {
+    long bytes = Diffs.bytes(base.rangesWith(changes));
+    grow(
+        files.room.isFree(bytes)
+            ? bytes
+            : Math.min(bytes, bytes - Diffs.bytes(changes) + source.nonZeroBytes()));
+    files.expect(
+        name, Form.DIFF, source.copyRangesTo(files.path(name, Form.DIFF), changes, base.diff()));
+  }
+
+  /**
+   * Copies only what differs from the parent, because comparing is faster than writing. Empty if
+   * that does not pay.
+   */
+  private Optional<Copied> tryCopyChanges(String name, VmFile source) throws IOException {
+    if (KnownSets.file(plan.parent(), name)
+        .filter(old -> old.getSizeBytes() == source.sizeBytes())
+        .isEmpty()) {
+      return Optional.empty();
+    }
+    try (ParentFile base = journal.asParent(plan.parent(), name, false).orElse(null)) {
+      if (base == null) {
+        return Optional.empty();
+      }
+      Layers before;
+      Layers.Changes changes;
+      try {
+        before = base.layers();
+        changes = Layers.of(source.whole()).changesSince(before);
+      } catch (BadPackException | EOFException | NoSuchFileException e) {
+        return Optional.empty(); // a damaged parent must not prevent a full snapshot
+      }
+      List<Data> own = Diffs.atMost(MAX_RANGES, changes.ranges());
+      List<Data> all = base.rangesWith(own);
+      if (Diffs.bytes(all) > before.dataBytes() / 2 || all.size() > 2 * MAX_RANGES) {
+        return Optional.empty();
+      }
+      copyRanges(name, source, own, base);
+      // Writes through a memory mapping may leave the file's times unchanged.
+      if (Layers.of(source.whole()).crc() != changes.crc()) {
+        throw source.changed();
+      }
+      files.expect(name, Form.PLAIN, changes.crc());
+      base.linkInto(files, name);
+      return Optional.of(
+          new Copied(
+              Optional.of(KnownSets.diff(all).build()),
+              Math.min(source.dataBytes(), before.dataBytes() + Diffs.bytes(own))));
+    }
+  }
+
+  /**
+   * Without this reservation, pending saves could fill the disk so that none of them can be
+   * uploaded.
+   */
+  private boolean tryReserve(String name, Copied copy) throws IOException {
+    if (packed) {
+      return files.tryReserve(name, Form.PACKING, Packs.maxBytes(bytesToPack(name, copy)));
+    }
+    if (copy.diff().isEmpty()) {
+      return true;
+    }
+    grow(copy.dataBytes()); // the diff is merged with its base before the upload
+    return files.tryReserve(name, Form.RESERVE, copy.dataBytes());
+  }
+
+  private long bytesToPack(String name, Copied copy) throws IOException {
+    if (copy.diff().isEmpty()) {
+      long bytes = SparseFiles.dataBytes(files.path(name, Form.PLAIN));
+      // Counting the zeros of a reflink costs a read, so it is done only if space is short.
+      return Packs.maxBytes(bytes) > files.directory().toFile().getUsableSpace()
+          ? Objects.requireNonNull(sources.get(name)).nonZeroBytes()
+          : bytes;
+    }
+    // A pack has all changes since its base. If those exceed half of the file, it has no base.
+    List<Data> own = KnownSets.ranges(copy.diff().get());
+    return journal
+        .changesSinceBase(plan.parent(), name)
+        .map(earlier -> Diffs.bytes(Diffs.union(own, earlier)))
+        .filter(changed -> changed <= copy.dataBytes() / 2)
+        .orElse(copy.dataBytes());
+  }
+
+  /**
+   * Reserves space in the cache. It keeps waiting as long as uploads finish, since each frees some.
+   */
+  private void grow(long bytes) throws IOException {
+    while (true) {
+      long ends = journal.ends();
+      try {
+        files.room.grow(bytes, SPACE_TIMEOUT);
+        return;
+      } catch (CacheFullException e) {
+        if (journal.ends() == ends || e.reason() == CacheFullException.Reason.LARGER_THAN_CACHE) {
+          throw e;
+        }
+        Answers.checkAwaited();
+      }
+    }
+  }
+
+  @Override
+  public void close() {
+    diffBases.values().forEach(ParentFile::close);
+  }
+}

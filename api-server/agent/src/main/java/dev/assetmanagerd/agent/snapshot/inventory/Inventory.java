@@ -1,0 +1,141 @@
+package dev.assetmanagerd.agent.snapshot.inventory;
+
+import com.google.common.collect.ImmutableSortedMap;
+import com.google.common.collect.Maps;
+import dev.assetmanagerd.agent.snapshot.inventory.FileFacts.Trait;
+import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
+import dev.assetmanagerd.manifest.FileRole;
+import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.manifest.SettingsFile;
+import dev.assetmanagerd.set.v1.SnapshotFile;
+import dev.assetmanagerd.storage.place.VmFile;
+import dev.assetmanagerd.storage.place.VmFiles;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * The files of a VM's directory at one point in time, with the agent's record of that directory.
+ * Only {@link #read} does I/O.
+ *
+ * @param files the regular files, by name
+ */
+public record Inventory(DirectoryRecord record, ImmutableSortedMap<String, FileFacts> files) {
+  private static final Pattern DISK_ENDING = Pattern.compile("\\.(img|ext4|xfs|qcow2)$");
+
+  /**
+   * The listing of a directory is limited, so recorded and named files are also looked up by name.
+   */
+  public static Inventory read(VmFiles directory, DirectoryRecord record, List<SnapshotFile> named)
+      throws IOException {
+    Set<String> names = new TreeSet<>(directory.names());
+    names.addAll(List.of(Manifests.FILE_NAME, SettingsFile.NAME));
+    names.addAll(record.getPlacedMap().keySet());
+    record.getLast().getVariant().getFilesList().forEach(file -> names.add(file.getName()));
+    named.stream().limit(Manifests.MAX_FILES).map(SaveRequest::sourceOf).forEach(names::add);
+    ImmutableSortedMap.Builder<String, FileFacts> files = ImmutableSortedMap.naturalOrder();
+    for (String name : names) {
+      Optional<VmFile> file = directory.find(name);
+      if (file.isPresent()) {
+        files.put(name, FileFacts.read(name, file.get()));
+      }
+    }
+    return new Inventory(record, files.buildOrThrow());
+  }
+
+  Inventory withRecord(DirectoryRecord other) {
+    return new Inventory(other, files);
+  }
+
+  public Optional<FileFacts> find(String name) {
+    return Optional.ofNullable(files.get(name));
+  }
+
+  /**
+   * The writable disks that the agent has prepared or saved here, whatever their names and
+   * contents.
+   */
+  Set<String> recordedDisks() {
+    Set<String> names =
+        new TreeSet<>(Maps.filterValues(record.getPlacedMap(), Placed::getWritable).keySet());
+    names.addAll(Maps.filterValues(files, file -> file.is(Trait.PREPARED_DISK)).keySet());
+    record.getLast().getVariant().getFilesList().stream()
+        .filter(file -> file.getSecret() && !file.getShared())
+        .forEach(file -> names.add(file.getName()));
+    names.removeAll(vmmFiles());
+    names.remove(SettingsFile.NAME);
+    return names;
+  }
+
+  /**
+   * The disks that a save includes without being told: the recorded ones, and those that the caller
+   * has added.
+   */
+  Set<String> disks() {
+    Set<String> names = recordedDisks();
+    unrecorded().filter(Inventory::isAddedDisk).forEach(file -> names.add(file.name()));
+    return names;
+  }
+
+  /** The files that may have a role which the agent has not recorded. */
+  private Stream<FileFacts> unrecorded() {
+    Set<String> vmmFiles = vmmFiles();
+    return files.values().stream()
+        .filter(
+            file ->
+                !record.containsPlaced(file.name())
+                    && !vmmFiles.contains(file.name())
+                    && !file.name().equals(SettingsFile.NAME));
+  }
+
+  private static boolean isAddedDisk(FileFacts file) {
+    FileRole role = FileRole.of(file.name(), true);
+    return file.is(Trait.WRITABLE)
+        && !file.is(Trait.HARD_LINKED)
+        && file.sizeBytes() > 0
+        && ((role == FileRole.DISK && DISK_ENDING.matcher(file.name()).find())
+            || (role != FileRole.MEMORY && file.is(Trait.EXT4)));
+  }
+
+  /** The names of memory and state in the VM's earlier saves. */
+  Set<String> vmmFiles() {
+    return Stream.of(record.getPrepared(), record.getLast())
+        .flatMap(set -> FileRole.monitorFiles(set.getVariant(), set.getInfo().getNote()).stream())
+        .collect(Collectors.toCollection(TreeSet::new));
+  }
+
+  /**
+   * A new state file shows that the VM was paused. Memory does not: QEMU keeps it in a file while
+   * the VM runs.
+   */
+  public List<String> unsavedStates() {
+    Set<String> disks = disks();
+    return files.keySet().stream()
+        .filter(name -> FileRole.of(name, false) == FileRole.STATE)
+        .filter(name -> !disks.contains(name) && !isSaved(name))
+        .toList();
+  }
+
+  /** The state files and disks that have changed since they were last prepared or saved. */
+  List<String> unsaved() {
+    return Stream.concat(
+            unsavedStates().stream(),
+            disks().stream().filter(name -> files.containsKey(name) && !isSaved(name)))
+        .toList();
+  }
+
+  /** Whether a file exists, and is unchanged since it was prepared or saved under any name. */
+  boolean isSaved(String name) {
+    FileFacts file = files.get(name);
+    return file != null
+        && Stream.concat(
+                record.getPlacedMap().values().stream(), record.getPublishedMap().values().stream())
+            .anyMatch(file::isUnchangedSince);
+  }
+}

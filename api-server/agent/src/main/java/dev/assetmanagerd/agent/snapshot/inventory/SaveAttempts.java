@@ -1,0 +1,93 @@
+package dev.assetmanagerd.agent.snapshot.inventory;
+
+import com.google.common.collect.Maps;
+import dev.assetmanagerd.agent.snapshot.inventory.FileFacts.Trait;
+import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.agent.v1.DirectoryRecord.Diff;
+import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
+import dev.assetmanagerd.manifest.FileRole;
+import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.storage.file.SparseFiles.Data;
+import dev.assetmanagerd.storage.place.Diffs;
+import dev.assetmanagerd.storage.place.VmFiles;
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * Adds an attempt to save to the record of its directory.
+ *
+ * <p>A VMM forgets which pages were dirty as soon as it has written them, whether or not the save
+ * is accepted. So every attempt is recorded before anything can reject it, and the next diff must
+ * contain its pages.
+ */
+final class SaveAttempts {
+  private SaveAttempts() {}
+
+  static DirectoryRecord recorded(VmFiles directory, SaveInput input) throws IOException {
+    DirectoryRecord record = input.record();
+    DirectoryRecord.Builder next = record.toBuilder();
+    if (!input.vmmFiles().stream()
+        .allMatch(file -> file.isUnchangedSince(record.getOfferedMap()))) {
+      next.clearOffered();
+      for (String name : Maps.filterValues(record.getPlacedMap(), Placed::getWritable).keySet()) {
+        input.inventory().find(name).ifPresent(disk -> next.putOffered(name, disk.stamp()));
+      }
+      next.putAllOffered(input.stamps());
+    }
+    dirtyPages(directory, input)
+        .forEach(
+            (name, pages) -> {
+              Diff earlier = record.getSkippedDiffsOrDefault(name, Diff.getDefaultInstance());
+              next.putSkippedDiffs(
+                  name, KnownSets.diff(Diffs.union(pages, KnownSets.ranges(earlier))).build());
+            });
+    return next.build();
+  }
+
+  /** The pages that the VMM may have written for this attempt, by the names in the save. */
+  private static Map<String, List<Data>> dirtyPages(VmFiles directory, SaveInput input)
+      throws IOException {
+    DirectoryRecord record = input.record();
+    Map<String, List<Data>> pages = new HashMap<>();
+    List<SaveFile> written = input.files().stream().filter(file -> file.isNewTo(record)).toList();
+    for (SaveFile file : written) {
+      if (file.isDiff() || input.memory().contains(file) || record.containsLastDiffs(file.name())) {
+        pages.merge(file.name(), file.data(), Diffs::union);
+        long fullSize =
+            KnownSets.file(record.getLast(), file.name()).map(SetFile::getSizeBytes).orElse(0L);
+        if (file.sizeBytes() < fullSize) { // any page of the truncated part may have been dirty
+          pages.merge(file.name(), List.of(new Data(file.sizeBytes(), fullSize)), Diffs::union);
+        }
+      }
+    }
+    for (SetFile old : record.getLast().getVariant().getFilesList()) {
+      if (FileRole.of(old.getName(), old.getShared()) == FileRole.MEMORY
+          && written.stream().noneMatch(file -> file.name().equals(old.getName()))) {
+        for (FileFacts file : unnamedMemory(input, old.getSizeBytes())) {
+          pages.merge(old.getName(), directory.file(file.name()).data(), Diffs::union);
+        }
+      }
+    }
+    return pages;
+  }
+
+  /** Finds new files of the memory's size, in case the caller has named the wrong source. */
+  private static List<FileFacts> unnamedMemory(SaveInput input, long sizeBytes) {
+    DirectoryRecord record = input.record();
+    Map<String, Placed> latest =
+        record.getPublishedCount() > 0 ? record.getPublishedMap() : record.getPlacedMap();
+    long since = latest.values().stream().mapToLong(Placed::getModifiedNanos).max().orElse(0);
+    return input.inventory().files().values().stream()
+        .filter(
+            file -> FileRole.of(file.name(), true) != FileRole.DISK && !input.isSource(file.name()))
+        .filter(file -> file.sizeBytes() == sizeBytes && file.modifiedNanos() >= since)
+        .filter(
+            file ->
+                file.is(Trait.WRITABLE)
+                    && !file.is(Trait.HARD_LINKED)
+                    && !file.is(Trait.PREPARED_DISK))
+        .toList();
+  }
+}

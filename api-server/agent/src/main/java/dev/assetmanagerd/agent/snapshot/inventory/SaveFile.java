@@ -1,0 +1,45 @@
+package dev.assetmanagerd.agent.snapshot.inventory;
+
+import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
+import dev.assetmanagerd.manifest.FileRole;
+import dev.assetmanagerd.set.v1.SnapshotFile;
+import dev.assetmanagerd.storage.file.SparseFiles.Data;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * A file that a save includes, as it is in the VM's directory.
+ *
+ * @param data the ranges that are not holes
+ */
+public record SaveFile(SnapshotFile requested, FileFacts source, FileRole role, List<Data> data) {
+  /** Its name in the save. */
+  public String name() {
+    return requested.getName();
+  }
+
+  public boolean isDiff() {
+    return requested.getDiff();
+  }
+
+  /** Whether the caller has said how to read its holes and its size. */
+  public boolean isDiffOrFull() {
+    return requested.getDiff() || requested.getFull();
+  }
+
+  public long sizeBytes() {
+    return source.sizeBytes();
+  }
+
+  /** Takes stamps by the names in the save. */
+  public boolean isUnchangedSince(Map<String, Placed> stamps) {
+    return source.isUnchangedSince(stamps.get(name()));
+  }
+
+  /** Whether it was written after both the prepare and the last save. */
+  public boolean isNewTo(DirectoryRecord record) {
+    return !isUnchangedSince(record.getPublishedMap())
+        && !source.isUnchangedSince(record.getPlacedMap().get(source.name()));
+  }
+}

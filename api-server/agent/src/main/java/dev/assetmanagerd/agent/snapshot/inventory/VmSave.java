@@ -1,0 +1,135 @@
+package dev.assetmanagerd.agent.snapshot.inventory;
+
+import com.google.common.collect.Maps;
+import com.google.common.collect.Sets;
+import dev.assetmanagerd.agent.snapshot.inventory.FileFacts.Trait;
+import dev.assetmanagerd.agent.v1.Claim;
+import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.image.Ext4Header;
+import dev.assetmanagerd.manifest.FileRole;
+import dev.assetmanagerd.manifest.HostFacts;
+import dev.assetmanagerd.set.v1.CreateSetRequest;
+import dev.assetmanagerd.set.v1.FileUses;
+import dev.assetmanagerd.set.v1.SnapshotFile;
+import dev.assetmanagerd.vm.v1.SaveVmRequest;
+import dev.assetmanagerd.vm.v1.VmOptions;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * The adapter for SaveVm, whose caller names only new files. It adds the disks and the VM's
+ * options.
+ */
+public final class VmSave {
+  private final SaveVmRequest call;
+  private final Inventory inventory;
+  private final DirectoryRecord record;
+
+  private VmSave(SaveVmRequest call, Inventory inventory) {
+    this.call = call;
+    this.inventory = inventory;
+    this.record = inventory.record();
+  }
+
+  public static SaveRequest request(SaveVmRequest call, Claim claim, Inventory inventory) {
+    return new VmSave(call, inventory).request(claim);
+  }
+
+  private SaveRequest request(Claim claim) {
+    Set<String> disks = inventory.disks();
+    List<SnapshotFile> files = new ArrayList<>();
+    Map<String, FileRole> roles = new LinkedHashMap<>();
+    for (SnapshotFile file : call.getFilesList()) {
+      FileRole role = disks.contains(file.getName()) ? FileRole.DISK : roleOf(file);
+      roles.put(file.getName(), role);
+      files.add(file.toBuilder().setShared(file.getShared() || role == FileRole.MEMORY).build());
+      if (!record.containsPlaced(file.getSource())) {
+        disks.remove(file.getSource()); // it is saved under the name that the caller gives it
+      }
+    }
+    for (String disk : Sets.difference(disks, Set.copyOf(call.getOmitList()))) {
+      if (roles.putIfAbsent(disk, FileRole.DISK) == null) {
+        files.add(SnapshotFile.newBuilder().setName(disk).setFull(true).build());
+      }
+    }
+    FileUses uses = uses(roles);
+    VmOptions options = claim.getOptions();
+    Map<String, String> requires = new HashMap<>(options.getRequiresMap());
+    List<String> omit = new ArrayList<>(call.getOmitList());
+    if (uses.getMonitorCount() == 0) {
+      HostFacts.OF_MEMORY.forEach(key -> requires.put(key, ""));
+      omit.addAll(inventory.vmmFiles());
+    }
+    CreateSetRequest.Builder set =
+        CreateSetRequest.newBuilder()
+            .putAllLabels(options.getLabelsMap())
+            .setClaim(claim.getId())
+            .setSaveNumber(claim.getSaveNumber() + 1);
+    set.getVmBuilder().setName(call.getName());
+    set.getNoteBuilder().setCheckpoint(call.getCheckpoint()).setUses(uses);
+    return new SaveRequest(
+        call,
+        record.getPath(),
+        List.copyOf(files),
+        Map.copyOf(roles),
+        List.copyOf(omit),
+        /* parent= */ "",
+        record.getMonitor().isEmpty() ? options.getMonitor() : record.getMonitor(),
+        Map.copyOf(requires),
+        /* packed= */ true,
+        set.build());
+  }
+
+  /**
+   * Returns UNKNOWN rather than guess: a disk that was taken for memory would be dropped at the
+   * next boot.
+   */
+  private FileRole roleOf(SnapshotFile file) {
+    FileRole role = FileRole.of(file.getName(), true);
+    Optional<FileFacts> source = inventory.find(SaveRequest.sourceOf(file));
+    if (role != FileRole.UNKNOWN || source.isEmpty()) {
+      return role;
+    }
+    if (source.get().is(Trait.QEMU_STATE)) {
+      return FileRole.STATE;
+    }
+    if (names(FileRole.MEMORY) && names(FileRole.STATE)) {
+      return FileRole.DISK;
+    }
+    return (file.getShared() || file.getDiff()) && !names(FileRole.MEMORY)
+        ? FileRole.MEMORY
+        : FileRole.UNKNOWN;
+  }
+
+  private boolean names(FileRole role) {
+    return call.getFilesList().stream().anyMatch(file -> FileRole.of(file.getName(), true) == role);
+  }
+
+  /** The roles as the save records them, for later saves and other hosts. */
+  private FileUses uses(Map<String, FileRole> roles) {
+    boolean sharedRoot =
+        Maps.filterValues(record.getPlacedMap(), placed -> !placed.getWritable()).keySet().stream()
+            .anyMatch(name -> hasLabel(name, Ext4Header.INIT_LABEL));
+    FileUses.Builder uses = FileUses.newBuilder();
+    roles.forEach(
+        (name, role) -> {
+          if (role.isOfMonitor()) {
+            uses.addMonitor(name);
+          } else if (hasLabel(name, Ext4Header.VOLUME_LABEL)) {
+            uses.addVolumes(name);
+          } else if (sharedRoot && hasLabel(name, Ext4Header.SCRATCH_LABEL)) {
+            uses.addOverlays(name);
+          }
+        });
+    return uses.build();
+  }
+
+  private boolean hasLabel(String name, String label) {
+    return inventory.find(name).filter(file -> file.label().equals(label)).isPresent();
+  }
+}

@@ -1,0 +1,55 @@
+package dev.assetmanagerd.agent.snapshot.validate;
+
+import static dev.assetmanagerd.agent.snapshot.inventory.SaveMessages.rejected;
+
+import dev.assetmanagerd.agent.snapshot.inventory.SaveFile;
+import dev.assetmanagerd.agent.snapshot.inventory.SaveInput;
+import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.manifest.FileRole;
+import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.vm.v1.SaveVmRequest;
+
+/** The rules that apply only to SaveVm, where the agent chooses most of the files. */
+final class OwnerRules {
+  private OwnerRules() {}
+
+  static void check(SaveInput input) {
+    input.files().forEach(file -> check(file, input.record()));
+    if (input.vmmFiles().isEmpty()) {
+      for (String name : input.inventory().unsavedStates()) {
+        if (!((SaveVmRequest) input.request().call()).getOmitList().contains(name)) {
+          throw rejected(
+              "files: the VMM has written %s; name the memory and state files, or name that one in omit to save only the disks",
+              name);
+        }
+      }
+    }
+  }
+
+  private static void check(SaveFile file, DirectoryRecord record) {
+    if (file.role() == FileRole.UNKNOWN) {
+      throw ApiErrors.invalid(
+          "files",
+          file.name(),
+          "may be memory, state or a disk; call it memory or state, with this file as its source, or end a disk's name with .img");
+    }
+    if (file.role() == FileRole.DISK
+        && file.sizeBytes() == 0
+        && !file.isUnchangedSince(record.getPlacedMap())) {
+      throw rejected("files: the disk %s has 0 bytes; name it in omit to give it up", file.name());
+    }
+    long preparedNanos =
+        record
+            .getPlacedOrDefault(Manifests.FILE_NAME, Placed.getDefaultInstance())
+            .getModifiedNanos();
+    if (file.role().isOfMonitor()
+        && file.isNewTo(record)
+        && file.source().modifiedNanos() < preparedNanos) {
+      throw rejected(
+          "files: %s is from before the VM was prepared here; take a new snapshot",
+          file.source().name());
+    }
+  }
+}

@@ -1,0 +1,99 @@
+package dev.assetmanagerd.agent.snapshot.validate;
+
+import com.google.common.collect.Maps;
+import dev.assetmanagerd.agent.snapshot.inventory.FileFacts.Trait;
+import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
+import dev.assetmanagerd.agent.snapshot.inventory.SaveFile;
+import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
+import dev.assetmanagerd.manifest.FileRole;
+import dev.assetmanagerd.manifest.Manifests;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/** Checks that memory, state and disks are from the same point in time. */
+record PointInTimeRules(VmHistory history, Findings findings) {
+  void check() {
+    DirectoryRecord record = history.record();
+    checkAgainst(
+        resumedFrom(),
+        "%s is still the file that the VM was resumed from; give the file that the VMM has written as its source");
+    checkAgainst(
+        record.getPublishedMap(),
+        "%s is still the file of the last snapshot, but the VM has run since; take a new snapshot");
+    // After a rejection, the caller may fix the memory or the state alone.
+    if (areDisks(changedSince(record.getOfferedMap()))) {
+      checkAgainst(
+          record.getOfferedMap(),
+          "%s was saved before the VM last wrote to its disk; take a full snapshot");
+    }
+  }
+
+  /** The files of the snapshot that the VM was resumed from; none if it was booted. */
+  private Map<String, Placed> resumedFrom() {
+    DirectoryRecord record = history.record();
+    if (record.hasPrepared()) {
+      return Maps.filterKeys(
+          record.getPlacedMap(),
+          name ->
+              KnownSets.file(record.getPrepared(), name)
+                  .filter(file -> file.getSecret() && !Manifests.isInherited(file))
+                  .isPresent());
+    }
+    // Without a record of the prepare, only a link to the parent's file is known to be old.
+    Map<String, Placed> links = new HashMap<>();
+    for (SaveFile file : history.input().files()) {
+      if (KnownSets.file(history.parent(), file.name())
+          .filter(old -> !Manifests.isInherited(old))
+          .isPresent()) {
+        links.put(
+            file.name(),
+            file.source().is(Trait.HARD_LINKED)
+                ? file.source().stamp()
+                : Placed.getDefaultInstance());
+      }
+    }
+    return links;
+  }
+
+  /**
+   * Looks for memory or state that is unchanged since an earlier time, although other files have
+   * changed.
+   */
+  private void checkAgainst(Map<String, Placed> earlier, String problem) {
+    List<SaveFile> changed = changedSince(earlier);
+    if (changed.stream().noneMatch(file -> earlier.containsKey(file.name()))) {
+      return;
+    }
+    List<SaveFile> memory = history.input().memory();
+    List<SaveFile> state = history.input().with(FileRole.STATE);
+    boolean oldMemory = !memory.isEmpty() && Collections.disjoint(memory, changed);
+    boolean oldState = !state.isEmpty() && Collections.disjoint(state, changed);
+    boolean onlyDisks = areDisks(changed);
+    // A resumed QEMU leaves its memory file alone, and writes the memory into the state.
+    if (oldMemory && (!history.isQemu() || onlyDisks || oldState)) {
+      findings.rejectOrDoubt(
+          oldState
+              || history.isFirecracker()
+              || (onlyDisks && history.isCertainlyMemory(memory.get(0))),
+          memory.get(0).name(),
+          problem);
+    } else if (oldState) {
+      findings.rejectOrDoubt(history.input().isSavedByQemu(), state.get(0).name(), problem);
+    }
+  }
+
+  /** A disk that was added since does not count. */
+  private List<SaveFile> changedSince(Map<String, Placed> earlier) {
+    return history.input().files().stream()
+        .filter(file -> file.role() != FileRole.BOOT && !file.isUnchangedSince(earlier))
+        .filter(file -> earlier.containsKey(file.name()) || file.role() != FileRole.DISK)
+        .toList();
+  }
+
+  private static boolean areDisks(List<SaveFile> files) {
+    return files.stream().allMatch(file -> file.role() == FileRole.DISK);
+  }
+}

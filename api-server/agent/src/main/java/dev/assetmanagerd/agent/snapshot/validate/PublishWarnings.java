@@ -1,0 +1,67 @@
+package dev.assetmanagerd.agent.snapshot.validate;
+
+import static dev.assetmanagerd.agent.snapshot.inventory.SaveMessages.quoting;
+
+import com.google.common.collect.Sets;
+import dev.assetmanagerd.agent.snapshot.inventory.SaveRequest;
+import dev.assetmanagerd.agent.v1.KnownSet;
+import dev.assetmanagerd.manifest.HostFacts;
+import dev.assetmanagerd.set.v1.CreateSetRequest;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * PublishSnapshot takes a VM's options from each call. This warns of what a call loses that way.
+ */
+final class PublishWarnings {
+  private PublishWarnings() {}
+
+  static void add(VmHistory history, Findings findings) {
+    CreateSetRequest set = history.request().set();
+    String vm = history.parent().getInfo().getVm().getName();
+    if (set.hasVm()) {
+      List<String> dropped = dropped(history.request(), history.parent());
+      if (!dropped.isEmpty() && vm.equals(set.getVm().getName())) {
+        findings.warn(
+            "the VM loses "
+                + String.join(", ", dropped)
+                + ", because this publish does not repeat that; \"vm save\" needs no repetition");
+      }
+      return;
+    }
+    String holder = history.record().getHolder();
+    if (set.hasLease() && set.getLease().getAcquiredBy().equals(holder)) {
+      findings.warn(
+          quoting("the lease has the VM's own holder %s, so ReleaseHolder ends it too", holder));
+    }
+    if (!vm.isEmpty()) {
+      findings.warn(quoting("this snapshot names no VM, so the VM %s stays at an older one", vm));
+    }
+  }
+
+  private static List<String> dropped(SaveRequest request, KnownSet parent) {
+    var before = parent.getInfo().getVm();
+    var now = request.set().getVm();
+    List<String> dropped = new ArrayList<>();
+    if (before.getKeep() > 1 && now.getKeep() == 0) {
+      dropped.add("its keep of " + before.getKeep() + " with the older snapshots");
+    }
+    if (before.getTtlSeconds() > 0 && now.getTtlSeconds() == 0) {
+      dropped.add("its ttl");
+    }
+    for (String key :
+        Sets.difference(
+            parent.getInfo().getLabelsMap().keySet(), request.set().getLabelsMap().keySet())) {
+      dropped.add(quoting("the label %s", key));
+    }
+    for (String key :
+        Sets.difference(
+            parent.getVariant().getRequiresMap().keySet(), request.requires().keySet())) {
+      if (key.startsWith(HostFacts.LABEL)
+          || (key.equals(HostFacts.MONITOR) && request.vmm().isEmpty())) {
+        dropped.add(quoting("the requirement %s", key));
+      }
+    }
+    return dropped;
+  }
+}

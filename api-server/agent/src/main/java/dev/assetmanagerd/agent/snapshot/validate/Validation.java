@@ -1,0 +1,103 @@
+package dev.assetmanagerd.agent.snapshot.validate;
+
+import com.google.common.collect.Sets;
+import dev.assetmanagerd.agent.snapshot.inventory.SaveFile;
+import dev.assetmanagerd.agent.snapshot.inventory.SaveInput;
+import dev.assetmanagerd.agent.snapshot.inventory.SaveRequest;
+import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.agent.v1.DirectoryRecord.Diff;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.manifest.SnapshotRequests;
+import dev.assetmanagerd.set.v1.Manifest;
+import dev.assetmanagerd.set.v1.SnapshotFile;
+import dev.assetmanagerd.set.v1.Variant;
+import java.util.List;
+import java.util.Map;
+
+/** Turns a save into a plan, or throws the error for its caller. */
+public final class Validation {
+  private Validation() {}
+
+  /** Checks the fields of a request. Call it before using any of them. */
+  public static void checkFields(SaveRequest request) {
+    if (request.isByOwner() && request.files().isEmpty()) {
+      throw ApiErrors.invalid(
+          "files",
+          "the VM has no writable disk, so there is nothing to save; name its memory and state, or use \"vm release\"");
+    }
+    Fields.optionalId("id", request.set().getId());
+    // A channel is not allowed, because it may have moved since the VM started.
+    Fields.optionalId("parent", request.parent());
+    Fields.text("name", request.set().getName(), Fields.MAX_NAME_CHARS);
+    Fields.labels("labels", request.set().getLabelsMap());
+    SnapshotRequests.check(request.set());
+    Variant.Builder variant = Variant.newBuilder().putAllRequires(request.allRequirements());
+    for (SnapshotFile file : request.files()) {
+      if (file.getDiff() && file.getFull()) {
+        throw ApiErrors.invalid("files", file.getName(), "cannot be both diff and full");
+      }
+      if (request.omit().contains(file.getName())) {
+        throw ApiErrors.invalid("omit", file.getName(), "is among the files to publish");
+      }
+      variant.addFilesBuilder().setName(file.getName());
+    }
+    Manifests.check(Manifest.newBuilder().addVariants(variant).build());
+  }
+
+  public static SavePlan plan(VmHistory history, Comparisons comparisons) {
+    SaveRequest request = history.request();
+    Findings findings = new Findings();
+    if (request.isByOwner()) {
+      OwnerRules.check(history.input());
+    } else {
+      PublishWarnings.add(history, findings);
+    }
+    FileSelection selection = new FileSelection(history, comparisons);
+    List<PlannedFile> files = selection.files();
+    Map<String, Diff> diffs = new DiffRules(history, findings).check();
+    ContentRules content = new ContentRules(history, findings);
+    content.check(comparisons);
+    new PointInTimeRules(history, findings).check();
+    content.inheritDoubts();
+    new MissingFileRules(history, findings).check(files);
+    if (request.isByOwner() && !findings.doubts().isEmpty()) {
+      throw ApiErrors.failedPrecondition("files: " + findings.doubts().get(0).getReason());
+    }
+    return new SavePlan(
+        request,
+        history.parent(),
+        history.origin(),
+        files,
+        selection.members(files),
+        findings.doubts(),
+        findings.warnings(),
+        nextRecord(history, diffs));
+  }
+
+  private static DirectoryRecord nextRecord(VmHistory history, Map<String, Diff> diffs) {
+    SaveInput input = history.input();
+    DirectoryRecord record = history.record();
+    DirectoryRecord.Builder next =
+        record.toBuilder()
+            .setPath(input.request().directory())
+            .setSequence(record.getSequence() + 1)
+            .setMonitor(history.vmm())
+            .putAllPublished(input.stamps())
+            .clearLastDiffs()
+            .putAllLastDiffs(diffs);
+    for (SaveFile file : input.files()) {
+      if (file.isNewTo(record)) {
+        next.removeSkippedDiffs(file.name()).clearDiffDoubt();
+      }
+    }
+    if (!record.hasPrepared()) {
+      // The saved files are then the only sign that the directory still holds the same VM.
+      Sets.difference(record.getPlacedMap().keySet(), input.inventory().files().keySet())
+          .forEach(next::removePlaced);
+      input.files().forEach(file -> next.putPlaced(file.source().name(), file.source().stamp()));
+    }
+    return next.build();
+  }
+}
