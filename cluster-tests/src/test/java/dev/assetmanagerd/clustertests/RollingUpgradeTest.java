@@ -59,10 +59,10 @@ final class RollingUpgradeTest {
     int oldLevel = cluster.statuses(false).get(0).getFormatLevelMax();
     awaitLevel(cluster, oldLevel);
     if (oldLevel >= UpgradedVms.FIRST_LEVEL) {
-      vms = new UpgradedVms(cluster, directory, Path.of(old));
+      vms = new UpgradedVms(cluster, directory, Path.of(old), oldLevel);
       vms.storeWithTheOldRelease();
       vms.pauseOnBothReleases();
-      vms.assertVmCallsAreRefused("upgrade");
+      vms.assertVmCallsNeedTheirLevel("upgrade");
     }
     Node leader = cluster.leader();
     List<Node> followers = nodes.stream().filter(node -> node != leader).toList();
@@ -98,6 +98,12 @@ final class RollingUpgradeTest {
           .matches(
               said ->
                   said.contains("can be undeleted") == (oldLevel > 3) && said.contains("deleted"));
+      Cli.ok(nodes, "cluster transfer --to " + leader.id());
+      assertRefused(
+          Cli.run(List.of(first), "cluster", "upgrade"), "node " + leader.id() + " runs version");
+      if (vms != null) {
+        vms.pauseOnBothReleases();
+      }
       Cli.ok(nodes, "cluster transfer --to " + first.id());
 
       assertRefused(
@@ -108,7 +114,7 @@ final class RollingUpgradeTest {
       upgrade(cluster, leader, loops);
       if (vms != null) {
         vms.pauseOnBothReleases();
-        vms.assertVmCallsAreRefused("cluster upgrade");
+        vms.assertVmCallsNeedTheirLevel("cluster upgrade");
       }
 
       Cli.ok(nodes, "cluster upgrade");
@@ -129,7 +135,11 @@ final class RollingUpgradeTest {
     if (vms != null) {
       vms.pauseOnBothReleases();
       vms.goOnUnderBothApis();
-      vms.assertOldAgentLeavesClaimedVmsAlone();
+      if (oldLevel >= UpgradedVms.OWNERS_LEVEL) {
+        vms.saveAcrossADowngrade();
+      } else {
+        vms.assertOldAgentLeavesClaimedVmsAlone();
+      }
     }
     cluster.assertAllRun();
     cluster.assertReplicasEqual();

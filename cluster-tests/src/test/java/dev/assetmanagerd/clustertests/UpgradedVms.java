@@ -24,12 +24,16 @@ final class UpgradedVms implements AutoCloseable {
   /** Earlier releases have no names of VMs. */
   static final int FIRST_LEVEL = 7;
 
+  /** Earlier releases lack the command "vm". */
+  static final int OWNERS_LEVEL = 8;
+
   private static final int PAGE = 4096;
   private static final int PAGES = 64;
 
   private final TestCluster cluster;
   private final Path work;
   private final Path oldTree;
+  private final boolean oldHasOwners;
   private final FreePorts ports = new FreePorts();
   private final Random random = new Random(1);
   private final byte[] kernel = bytes(PAGE);
@@ -43,7 +47,12 @@ final class UpgradedVms implements AutoCloseable {
   private final List<Vm> running = List.of(new Vm("running-1"), new Vm("running-2"));
   private final Vm traveller = new Vm("traveller");
 
-  UpgradedVms(TestCluster cluster, Path work, Path oldTree) {
+  // Only for a release with owners.
+  private final Vm ownedTraveller = new Vm("owned-traveller");
+  private final Vm ownedRunning = new Vm("owned-running");
+
+  UpgradedVms(TestCluster cluster, Path work, Path oldTree, int oldLevel) {
+    this.oldHasOwners = oldLevel >= OWNERS_LEVEL;
     this.cluster = cluster;
     this.work = work;
     this.oldTree = oldTree;
@@ -67,8 +76,15 @@ final class UpgradedVms implements AutoCloseable {
     for (Vm vm : Iterables.concat(stored, running)) {
       vm.publishDiff("");
     }
+    if (oldHasOwners) {
+      ownedTraveller.bootAndSave(alwaysOld, " --release");
+      ownedRunning.bootAndSave(upgraded, "");
+    }
     cluster.nodes().forEach(cluster::pause);
     try {
+      if (oldHasOwners) {
+        ownedRunning.saveDiff(" --no-wait");
+      }
       for (Vm vm : pending) {
         vm.publishDiff(" --no-wait");
       }
@@ -86,11 +102,18 @@ final class UpgradedVms implements AutoCloseable {
       agent.awaitReady();
       traveller.resume(agent, "asset prepare vm:");
       traveller.publishDiff("");
+      if (oldHasOwners) {
+        ownedTraveller.resume(agent, "vm prepare ");
+        ownedTraveller.saveDiff(" --release");
+      }
     }
   }
 
   /** The refused claim must not hinder later pauses. */
-  void assertVmCallsAreRefused(String advice) {
+  void assertVmCallsNeedTheirLevel(String advice) {
+    if (oldHasOwners) {
+      return;
+    }
     alwaysNew.refuses("vm create early --from image", advice);
     alwaysNew.refuses("vm prepare traveller --target " + newDirectory(), advice);
     alwaysNew.refuses("vm create traveller --directory " + traveller.directory, advice);
@@ -110,15 +133,44 @@ final class UpgradedVms implements AutoCloseable {
       pair.get(0).publishDiff("");
       pair.get(0).resume(alwaysOld, "asset prepare vm:");
       Vm claimed = pair.get(1);
-      claimed.agent.ok("vm save " + claimed.name + claimed.writeDiff() + " --release");
+      claimed.saveDiff(" --release");
       claimed.resume(claimed.agent == upgraded ? alwaysNew : upgraded, "vm prepare ");
       // Level 7 has not stored keep, so that VM keeps as many saves as it had.
       assertThat(upgraded.ok("vm get -o json " + claimed.name))
           .containsIgnoringWhitespaces(
-              "\"keep\":" + (pair.equals(stored) ? 2 : 3),
+              "\"keep\":" + (pair.equals(stored) && !oldHasOwners ? 2 : 3),
               "\"team\":\"web\"",
               "\"ttlSeconds\":\"86400\"");
     }
+  }
+
+  /** The guests keep running while their agent is downgraded, and upgraded again. */
+  void saveAcrossADowngrade() throws IOException {
+    ownedRunning.saveDiff("");
+    ownedTraveller.resume(upgraded, "vm prepare ");
+    traveller.resume(upgraded, "asset prepare vm:");
+    cluster.nodes().forEach(cluster::pause);
+    try {
+      ownedRunning.saveDiff(" --no-wait");
+      upgraded.kill();
+    } finally {
+      cluster.nodes().forEach(cluster::resume);
+    }
+    cluster.awaitReady();
+
+    upgraded.start(ProductProgram.classPathOf(oldTree));
+    upgraded.awaitReady();
+    traveller.publishDiff("");
+    ownedTraveller.saveDiff(" --release");
+    ownedRunning.saveDiff("");
+    traveller.resume(alwaysNew, "asset prepare vm:");
+    ownedTraveller.resume(alwaysNew, "vm prepare ");
+
+    upgraded.kill();
+    upgraded.start(ProductProgram.ownClassPath());
+    upgraded.awaitReady();
+    ownedRunning.saveDiff(" --release");
+    ownedRunning.resume(alwaysOld, "vm prepare ");
   }
 
   void assertOldAgentLeavesClaimedVmsAlone() throws IOException {
@@ -165,6 +217,18 @@ final class UpgradedVms implements AutoCloseable {
       writeDiskAndState();
       Files.write(directory.resolve("memory"), memory);
       agent.ok(publish() + " memory state");
+    }
+
+    void bootAndSave(Agent host, String options) throws IOException {
+      host.ok("vm create " + name + " --from image");
+      prepare(host, "vm prepare " + name);
+      writeDiskAndState();
+      Files.write(directory.resolve("memory"), memory);
+      agent.ok("vm save " + name + " memory state" + options);
+    }
+
+    void saveDiff(String options) throws IOException {
+      agent.ok("vm save " + name + writeDiff() + options);
     }
 
     void resume(Agent host, String commandBeforeName) {

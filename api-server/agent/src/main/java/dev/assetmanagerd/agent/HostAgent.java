@@ -102,7 +102,8 @@ public final class HostAgent {
                 vms.images));
     orders =
         new ClusterOrders(
-            settings.directory().resolve("orders"), vms.snapshots, assets.catalog, vms.images);
+            settings.directory().resolve("orders"),
+            new HostErasure(vms.snapshots, vms.directories, assets.catalog, assets.cache));
     AgentStatus status = new AgentStatus(settings, assets, vms, follower, orders);
     reporter =
         with.closed(

@@ -27,11 +27,12 @@ final class VmParts {
 
   final HostImages images;
   final Preparation preparation;
+  final DirectoryRecords directories;
   final Snapshots snapshots;
   final HostVms service;
 
   VmParts(AgentSettings settings, HostAgent.Resources with, AssetParts assets) throws IOException {
-    DirectoryRecords directories =
+    directories =
         new DirectoryRecords(
             settings.directory().resolve("directories"), with.placement(), with.bootId());
     SnapshotJournal journal =

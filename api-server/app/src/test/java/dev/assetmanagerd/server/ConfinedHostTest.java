@@ -12,11 +12,13 @@ import com.google.common.reflect.ClassPath;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
+import dev.assetmanagerd.access.Role;
 import dev.assetmanagerd.agent.v1.ReportRequest;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.ListAssetsRequest;
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.options.ProtoOptions;
@@ -39,7 +41,9 @@ import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.TimeUnit;
@@ -47,16 +51,22 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * The host "intruder" has all roles that a host can sensibly have, and tries to get the VM of the
  * host "owner".
  */
 @Tag("slow")
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class ConfinedHostTest {
   private static final String OWNER = "/host/owner";
@@ -100,6 +110,8 @@ class ConfinedHostTest {
   private final List<AutoCloseable> running = new ArrayList<>();
   private Path directory;
   private TestNode node;
+  private NodeConfig config;
+  private NodeServer server;
   private TestAgent owner;
   private TestAgent intruder;
   private String head;
@@ -114,8 +126,9 @@ class ConfinedHostTest {
     Map<String, String> environment = node.environment();
     options("/node")
         .forEach((name, value) -> environment.put("UNKEY_ASSETMANAGERD_" + name, value));
-    NodeServer server = NodeServer.start(NodeConfig.read(environment));
-    running.add(server);
+    config = NodeConfig.read(environment);
+    server = NodeServer.start(config);
+    running.add(() -> server.close());
     server.firstReady().get(60, TimeUnit.SECONDS);
     owner = agent("owner");
     intruder = agent("intruder");
@@ -170,8 +183,8 @@ class ConfinedHostTest {
       some.parallelStream()
           .forEach(
               method -> {
-                List<String> answers = attack(asIntruder, method);
-                ways.forEach(way -> attack(way, method));
+                List<String> answers = attack(asIntruder, method, secrets().toList());
+                ways.forEach(way -> attack(way, method, secrets().toList()));
                 if (answers
                     .get(0)
                     .matches(
@@ -200,6 +213,60 @@ class ConfinedHostTest {
         .as("methods that the guard lets through; think before you add one")
         .isEqualTo(words(HARMLESS));
     assertThat(state()).isEqualTo(before);
+  }
+
+  /** Each role that must not have a VM's bytes, and all of them together. */
+  static Stream<String> roles() {
+    List<String> roles =
+        EnumSet.complementOf(EnumSet.of(Role.OPERATOR, Role.NODE)).stream()
+            .map(role -> role.name().toLowerCase(Locale.ROOT))
+            .toList();
+    // The role host makes a caller an agent, to which stricter rules apply.
+    return Stream.concat(
+        roles.stream(),
+        Stream.of(
+            roles.stream().filter(role -> !role.equals("host")).collect(Collectors.joining("+"))));
+  }
+
+  @ParameterizedTest
+  @MethodSource("roles")
+  @Order(Order.DEFAULT + 1) // its requests leave the name of the VM in sessions and labels
+  void noRouteGivesARoleTheBytesOfAVm(String roles) throws Exception {
+    String caller = "/role/" + roles.replace('+', '-');
+    Channel way = channel(node.port, caller);
+    // A scheduler could delete the VM. The commands below cover its changes that copy bytes.
+    boolean schedules = roles.contains("scheduler");
+    List<String> hidden = List.of(new String(memory, 0, 24, ISO_8859_1));
+
+    methods().parallelStream()
+        .filter(method -> !(schedules && changes(method)))
+        .forEach(method -> attack(way, method, hidden));
+
+    assertThat(http(node.port, caller, "GET", file.getId())).isEqualTo(403);
+    for (String line :
+        List.of(
+            "vm export victim --to " + directory.resolve("exported-" + roles),
+            "asset prepare vm:victim --target " + directory.resolve("node/jails/copy"),
+            "asset register " + file.getLocation() + " --type kernel --name copy",
+            "set create memory=" + file.getId() + " --id copy")) {
+      assertThatThrownBy(() -> run(node, caller, line), line)
+          .hasMessageContaining("permission_denied");
+    }
+  }
+
+  @Test
+  @Order(Integer.MAX_VALUE) // it leaves the cluster unrecovered
+  void revocationHoldsBeforeTheRecoveryOfARegistryThatLacksIt() throws Exception {
+    run(node, OPERATOR, "host revoke stolen");
+    server.close();
+    DurableFiles.deleteRecursively(directory.resolve("node/data"));
+
+    server = NodeServer.start(config);
+    server.firstReady().get(60, TimeUnit.SECONDS);
+
+    assertThatThrownBy(() -> run(node, "/host/stolen", "asset list"))
+        .hasMessageContaining("revoked");
+    run(node, OWNER, "asset list");
   }
 
   @Test
@@ -313,7 +380,8 @@ class ConfinedHostTest {
    * more than its request.
    */
   @CanIgnoreReturnValue
-  private List<String> attack(Channel way, MethodDescriptor<Message, Message> method) {
+  private List<String> attack(
+      Channel way, MethodDescriptor<Message, Message> method, List<String> hidden) {
     List<String> answers = new ArrayList<>();
     List<Message> requests = new ArrayList<>(List.of(prototype(method)));
     for (String name :
@@ -328,7 +396,7 @@ class ConfinedHostTest {
     for (Message request : requests) {
       String answer = call(way, method, request);
       assertThat(
-              secrets()
+              hidden.stream()
                   .filter(secret -> !request.toString().contains(secret))
                   .filter(answer::contains))
           .as("%s of %s: %s", method.getFullMethodName(), request, answer)
@@ -463,7 +531,10 @@ class ConfinedHostTest {
         "CONFINE_VMS",
         "true",
         "ACCESS_POLICY",
-        "/host/*=host+snapshotter+consumer+producer,/orchestrator=consumer+snapshotter,/service/metald=consumer,/scheduler=scheduler,/operator=operator");
+        "/host/*=host+snapshotter+consumer+producer,/orchestrator=consumer+snapshotter,/service/metald=consumer,/scheduler=scheduler,/operator=operator"
+            + roles()
+                .map(roles -> ",/role/" + roles.replace('+', '-') + "=" + roles)
+                .collect(Collectors.joining()));
   }
 
   private Path certificate(String name) throws Exception {

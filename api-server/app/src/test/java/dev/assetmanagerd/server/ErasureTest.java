@@ -4,7 +4,10 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.assetmanagerd.backup.BackupRestore;
+import dev.assetmanagerd.base.DurableFiles;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.StringWriter;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -136,5 +139,138 @@ class ErasureTest extends VmFixture {
     node.run("vm", "delete", "child", "--force", "--erase");
     away.start();
     soon(() -> assertThat(filesWithSecrets()).isEmpty());
+  }
+
+  private void createAndSave(TestAgent agent, String name, String options) throws Exception {
+    createVm(agent, name, ", 'keep': 1" + options);
+    begin(agent, name, name);
+    run(agent, name);
+    save(agent, name, PAUSED + RELEASE);
+  }
+
+  /** Replaces the VM's only save by one without secrets. */
+  private static void replaceSave(TestAgent agent, String name) throws Exception {
+    ok(prepareVm(agent, name, name + "-next", ""));
+    for (String file : List.of("disk", "state", "saved")) {
+      Files.write(vm(agent, name + "-next/" + file), bytes((name + file).hashCode(), PAGES * PAGE));
+    }
+    save(agent, name, PAUSED + RELEASE);
+  }
+
+  private List<Path> blobsWithSecrets() throws IOException {
+    return filesWithSecrets().stream()
+        .map(directory::resolve)
+        .filter(file -> file.startsWith(node.blobs()))
+        .toList();
+  }
+
+  @Test
+  void labelAlsoSelectsDeletedVms() throws Exception {
+    TestAgent host = agent("labels");
+    createAndSave(host, "live", ", 'labels': {'customer': 'a'}");
+    createAndSave(host, "dead", ", 'labels': {'customer': 'a'}");
+    node.run("vm", "delete", "dead");
+
+    assertThat(node.run("vm", "delete", "--label=customer=a", "--erase", "--yes"))
+        .contains("live", "dead");
+
+    soon(() -> assertThat(filesWithSecrets()).isEmpty());
+  }
+
+  @Test
+  void cacheLosesASaveThatStoreAndAgentHaveForgottenButKeepsItsImages() throws Exception {
+    TestAgent host = agent("forgetful");
+    byte[] image = upload("bystander", PAGE);
+    prepare(host, "bystander");
+    createAndSave(host, "forgotten", "");
+    String first = get(host, "forgotten").getAsJsonObject("head").get("id").getAsString();
+    replaceSave(agent("successor"), "forgotten");
+    soon(
+        () -> {
+          ok(
+              node.call(
+                  "assetmanagerd.garbage.v1.GarbageService/PurgeDeletedAssets", "{\"all\": true}"));
+          assertThat(blobsWithSecrets()).isEmpty();
+          assertThat(host.savedIds()).doesNotContain(first);
+        });
+    host.close();
+    DurableFiles.deleteRecursively(vm(host, "forgotten"));
+    host.start();
+    assertThat(filesWithSecrets()).anyMatch(file -> file.startsWith("forgetful/cache"));
+
+    node.run("vm", "delete", "forgotten", "--erase");
+
+    soon(() -> assertThat(filesWithSecrets()).isEmpty());
+    assertThat(cached(host, image)).isPresent();
+  }
+
+  @Test
+  void lostSaveGoesAlthoughTheClusterHasForgottenItsClaim() throws Exception {
+    TestAgent loser = agent("loser");
+    createVm(loser, "busy", "");
+    begin(loser, "busy", "one");
+    cutOff(loser);
+    run(loser, "one");
+    ok(call(loser, "Save", "busy", PAUSED));
+    loser.close();
+    network.heal();
+    node.run("vm", "release", "busy", "--force");
+    TestAgent winner = agent("winner");
+    for (int i = 0; i < 33; i++) {
+      begin(winner, "busy", "run" + i);
+      ok(call(winner, "Release", "busy", ""));
+      soon(() -> assertThat(get(winner, "busy").get("state").getAsString()).isEqualTo("free"));
+    }
+    loser.start();
+    assertThat(filesWithSecrets()).isNotEmpty();
+
+    node.run("vm", "delete", "busy", "--erase");
+
+    soon(() -> assertThat(filesWithSecrets()).isEmpty());
+  }
+
+  @Test
+  void uploadThatArrivesAfterTheErasureIsDeleted() throws Exception {
+    createAndSave(agent("slow"), "late", "");
+    Path blob = blobsWithSecrets().get(0);
+    byte[] bytes = Files.readAllBytes(blob);
+    node.run("vm", "delete", "late", "--erase");
+    assertThat(blob).doesNotExist();
+
+    Files.write(blob, bytes);
+
+    soon(() -> assertThat(blob).doesNotExist());
+  }
+
+  @Test
+  void erasuresBeforeAndAfterARestoreLeaveNothing() throws Exception {
+    TestAgent absent = agent("absent");
+    createAndSave(absent, "erased", "");
+    Path backup = directory.resolve("before.tar.gz");
+    node.run("backup", "create", "--to=" + backup);
+    absent.close();
+    node.run("vm", "delete", "erased", "--erase");
+    TestAgent host = agent("survivor");
+    createAndSave(host, "replaced", "");
+    replaceSave(host, "replaced");
+    createAndSave(host, "deleted", "");
+    node.run("vm", "delete", "deleted");
+
+    stopNode();
+    var cluster = node.config().cluster();
+    DurableFiles.deleteRecursively(cluster.dataDirectory());
+    try (InputStream in = Files.newInputStream(backup);
+        BackupRestore restore = BackupRestore.begin(cluster.dataDirectory(), in)) {
+      restore.finish(cluster.clusterId(), cluster.nodeId());
+    }
+    startNode();
+    node.run("vm", "recover");
+    absent.start();
+    node.run("vm", "delete", "replaced", "deleted", "--erase");
+    node.run("store", "repair");
+
+    soon(() -> assertThat(filesWithSecrets()).isEmpty());
+    assertThatThrownBy(() -> node.run("vm", "undelete", "erased"))
+        .hasMessageContaining("was erased");
   }
 }

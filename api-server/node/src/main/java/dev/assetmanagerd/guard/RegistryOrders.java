@@ -4,15 +4,19 @@ import dev.assetmanagerd.access.Revoked;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.recovery.StoreOwnership;
 import dev.assetmanagerd.registry.command.RevocationHandler;
 import dev.assetmanagerd.registry.model.RegistryException;
+import dev.assetmanagerd.revocation.v1.Revocation;
 import dev.assetmanagerd.revocation.v1.Revocations;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.LocalBlobs;
 import dev.assetmanagerd.vm.v1.Erasure;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -21,20 +25,33 @@ public final class RegistryOrders {
   private static final Logger log = LoggerFactory.getLogger(RegistryOrders.class);
 
   private static final Duration POLL = Duration.ofMillis(200);
+  private static final Duration STORE_POLL = Duration.ofSeconds(2);
   private static final int PAGE = 16;
 
   private final RegistryAccess registry;
+  private final StoreOwnership ownership;
   private final Revoked revoked;
   private final Optional<LocalBlobs> cache;
   private final Runnable tellAgents;
 
+  /**
+   * The store's list, which is newer than the registry's after a restore. Null until it is read.
+   */
+  private volatile @Nullable Revocations stored;
+
   // For the timer's thread.
+  private List<Revocation> onlyInStore = List.of();
   private long revocationSequence;
   private long erasedThrough;
 
   private RegistryOrders(
-      RegistryAccess registry, Revoked revoked, Optional<LocalBlobs> cache, Runnable tellAgents) {
+      RegistryAccess registry,
+      StoreOwnership ownership,
+      Revoked revoked,
+      Optional<LocalBlobs> cache,
+      Runnable tellAgents) {
     this.registry = registry;
+    this.ownership = ownership;
     this.revoked = revoked;
     this.cache = cache;
     this.tellAgents = tellAgents;
@@ -43,21 +60,51 @@ public final class RegistryOrders {
 
   /** The revocations that this node knows hold when this returns. */
   public static void follow(
-      NodeContext node, Revoked revoked, Optional<LocalBlobs> cache, Runnable tellAgents) {
-    RegistryOrders orders = new RegistryOrders(node.registry(), revoked, cache, tellAgents);
+      NodeContext node,
+      StoreOwnership ownership,
+      Revoked revoked,
+      Optional<LocalBlobs> cache,
+      Runnable tellAgents) {
+    RegistryOrders orders =
+        new RegistryOrders(node.registry(), ownership, revoked, cache, tellAgents);
+    if (ownership.mayRefuse()) {
+      orders.readStore(); // an ordinary start must not wait for the store
+    }
+    Threads.repeat(
+        node.threads(Threads.timer("stored-revocations")), POLL, STORE_POLL, orders::readStore);
     orders.poll();
     Threads.repeat(node.threads(Threads.timer("registry-orders")), POLL, POLL, orders::poll);
   }
 
+  private void readStore() {
+    try {
+      if (stored == null || ownership.mayRefuse()) {
+        stored = ownership.notes().revocations().orElse(Revocations.getDefaultInstance());
+      }
+    } catch (IOException | RegistryException e) {
+      log.debug("the store's list of revoked certificates cannot be read", e);
+    }
+  }
+
+  private void applyRevocations() {
+    long sequence = registry.readLocal(view -> RevocationHandler.sequence(view.context()));
+    Revocations inStore = stored;
+    List<Revocation> newer =
+        inStore != null && (inStore.getSequence() > sequence || ownership.mayRefuse())
+            ? inStore.getEntriesList()
+            : List.of();
+    if (sequence != revocationSequence || !newer.equals(onlyInStore)) {
+      Revocations all = registry.readLocal(view -> RevocationHandler.all(view.context()));
+      revoked.set(all.toBuilder().addAllEntries(newer).build());
+      revocationSequence = all.getSequence();
+      onlyInStore = newer;
+      tellAgents.run();
+    }
+  }
+
   private void poll() {
     try {
-      if (revocationSequence
-          != registry.<Long>readLocal(view -> RevocationHandler.sequence(view.context()))) {
-        Revocations all = registry.readLocal(view -> RevocationHandler.all(view.context()));
-        revoked.set(all);
-        revocationSequence = all.getSequence();
-        tellAgents.run();
-      }
+      applyRevocations();
       for (Erasure erasure :
           registry.<List<Erasure>>readLocal(view -> view.erasures().after(erasedThrough, PAGE))) {
         tellAgents.run();

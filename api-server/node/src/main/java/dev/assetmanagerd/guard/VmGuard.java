@@ -4,6 +4,7 @@ import com.google.common.collect.ImmutableSet;
 import com.google.protobuf.Message;
 import dev.assetmanagerd.access.Caller;
 import dev.assetmanagerd.access.CutOffCall;
+import dev.assetmanagerd.access.MethodRule;
 import dev.assetmanagerd.access.Role;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.RegistryAccess;
@@ -14,6 +15,7 @@ import dev.assetmanagerd.vm.v1.HostState;
 import dev.assetmanagerd.vm.v1.SyncVmResponse;
 import io.grpc.ForwardingServerCallListener.SimpleForwardingServerCallListener;
 import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
 import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
 import io.grpc.ServerInterceptor;
@@ -38,11 +40,7 @@ public record VmGuard(RegistryAccess registry, StoreOwnership ownership, boolean
   public <Q, S> ServerCall.Listener<Q> interceptCall(
       ServerCall<Q, S> call, Metadata headers, ServerCallHandler<Q, S> next) {
     Caller caller = Caller.current();
-    boolean confined =
-        confines
-            && (caller.agentName().isPresent()
-                || Collections.disjoint(
-                    caller.roles(), Set.of(Role.OPERATOR, Role.SCHEDULER, Role.NODE)));
+    boolean confined = confines && !isExempt(caller, call.getMethodDescriptor());
     if (!confined && !ownership.mayRefuse()) {
       return next.startCall(call, headers);
     }
@@ -72,6 +70,22 @@ public record VmGuard(RegistryAccess registry, StoreOwnership ownership, boolean
         }
       }
     };
+  }
+
+  private static boolean isExempt(Caller caller, MethodDescriptor<?, ?> method) {
+    return caller.agentName().isEmpty()
+        && (!Collections.disjoint(caller.roles(), Set.of(Role.OPERATOR, Role.NODE))
+            || (caller.roles().contains(Role.SCHEDULER) && isForScheduling(method)));
+  }
+
+  /**
+   * A scheduler sees and manages all VMs. With a second role, it may also lease and prefetch them.
+   * Any other method could give it their bytes.
+   */
+  private static boolean isForScheduling(MethodDescriptor<?, ?> method) {
+    Set<Role> roles = MethodRule.of(method).roles();
+    return !"DownloadAsset".equals(method.getBareMethodName())
+        && (roles.contains(Role.SCHEDULER) || roles.containsAll(Set.of(Role.CONSUMER, Role.HOST)));
   }
 
   private static boolean needsRecovery(String method, Message request) {

@@ -8,10 +8,7 @@ import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.LocalBlobs;
 import dev.assetmanagerd.storage.cache.SpareFiles;
 import dev.assetmanagerd.storage.place.ReadyCopies;
-import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermission;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -85,8 +82,7 @@ public final class CacheCleanup implements SpareFiles, AutoCloseable {
       }
       // VMs replace their snapshots all the time, and a search for each would read all deleted
       // assets.
-      List<Sha256> images =
-          suspects.stream().filter(digest -> !isOfSnapshot(cache, digest)).toList();
+      List<Sha256> images = suspects.stream().filter(digest -> !cache.isSecret(digest)).toList();
       // A node that lags behind, or is being rebuilt, must not empty its cache.
       List<Sha256> purged =
           registry.readLinearizableAndWait(
@@ -103,16 +99,6 @@ public final class CacheCleanup implements SpareFiles, AutoCloseable {
       }
     } catch (RuntimeException e) {
       log.debug("The cache cannot be checked for purged assets: {}", e.toString());
-    }
-  }
-
-  private static boolean isOfSnapshot(LocalBlobs cache, Sha256 digest) {
-    try {
-      Optional<Path> file = cache.peek(digest);
-      return file.isPresent()
-          && !Files.getPosixFilePermissions(file.get()).contains(PosixFilePermission.OTHERS_READ);
-    } catch (IOException e) {
-      return false;
     }
   }
 

@@ -174,7 +174,7 @@ public record NoteFiles(StoreFiles files) {
   }
 
   /** Empty if the newest list is damaged. */
-  Optional<Revocations> revocations() throws IOException {
+  public Optional<Revocations> revocations() throws IOException {
     List<Name> names = list(REVOKED);
     return names.isEmpty()
         ? Optional.of(Revocations.getDefaultInstance())

@@ -15,6 +15,8 @@ import dev.assetmanagerd.call.CallReads;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.config.AccessOptions;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.erasure.ErasureRecords;
+import dev.assetmanagerd.erasure.ErasureWatch;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.garbage.GarbageFeature;
 import dev.assetmanagerd.host.files.AssetFiles;
@@ -200,13 +202,15 @@ record AssetFeature(
             notes,
             node.clock());
     node.serve(SetServiceGrpc.bindService(sets));
+    ErasureRecords erasures = new ErasureRecords(calls, blobs, assets::backend);
+    ErasureWatch.start(node, erasures, () -> notes.ownership().refusal().isEmpty(), garbage::reap);
     VmService vms =
         new VmService(
             calls,
             sets,
             in.signatures(),
             notes,
-            new VmEraser(calls, assets, notes, blobs, garbage::reap),
+            new VmEraser(calls, erasures, garbage::reap),
             config.values().get(AccessOptions.CONFINE_VMS),
             node.clock(),
             node.threads(Threads.unqueued("vm-%d", WAITING_THREADS)));

@@ -175,7 +175,7 @@ record NodeFeatures(
     StoreOwnership ownership = forAssets.assets().notes().ownership();
     boolean confinesVms = config.values().get(AccessOptions.CONFINE_VMS);
     RegistryOrders.follow(
-        node, resources.security().access().revoked(), copies.cache(), agents::wake);
+        node, ownership, resources.security().access().revoked(), copies.cache(), agents::wake);
     var suspects = new SuspectBlobs(node, assets, blobs);
     forAssets.assets().files().onSuspect(suspects::add);
     var heals = new BlobHeals(node.registry(), assets, forAssets.assets().transfers().intake());

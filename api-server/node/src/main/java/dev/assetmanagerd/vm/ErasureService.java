@@ -5,15 +5,20 @@ import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.erasure.ErasureWatch;
 import dev.assetmanagerd.fleet.Fleet;
 import dev.assetmanagerd.host.prefetch.HostSelector;
+import dev.assetmanagerd.log.v1.StoreOwner;
 import dev.assetmanagerd.prefetch.v1.Agent;
 import dev.assetmanagerd.prefetch.v1.ListHostsResponse;
+import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.vm.v1.Erasure;
 import dev.assetmanagerd.vm.v1.ErasureServiceGrpc;
 import dev.assetmanagerd.vm.v1.GetErasureRequest;
 import dev.assetmanagerd.vm.v1.GetErasureResponse;
 import io.grpc.stub.StreamObserver;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 
@@ -55,6 +60,7 @@ public record ErasureService(RegistryAccess registry, AssetSettings settings, Fl
                           .limit(MAX_NAMED)
                           .sorted()
                           .toList());
+              left.addAllWarnings(warnings(view, found));
               return found;
             });
     ListHostsResponse hosts = fleet.listAgents(HostSelector.parse(""));
@@ -72,5 +78,20 @@ public record ErasureService(RegistryAccess registry, AssetSettings settings, Fl
     return left.addAllAbsentHosts(absent)
         .addAllUnreachableNodeIds(hosts.getUnreachableNodeIdsList())
         .build();
+  }
+
+  private static List<String> warnings(RegistryView view, Erasure erasure) {
+    List<String> warnings = new ArrayList<>();
+    if (erasure.getUploading()) {
+      warnings.add(
+          "an upload was in progress. If its bytes still arrive, the leader deletes them; after "
+              + ErasureWatch.WINDOW.toMinutes()
+              + " minutes, the next sweep does");
+    }
+    if (view.notes().owner().filter(StoreOwner::getKeepsOrphans).isPresent()) {
+      warnings.add(
+          "the store has not been swept since the recovery, and may hold blobs of this VM that no record names; \"gc sweep\" deletes those");
+    }
+    return warnings;
   }
 }

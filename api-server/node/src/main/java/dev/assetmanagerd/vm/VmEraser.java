@@ -1,11 +1,9 @@
 package dev.assetmanagerd.vm;
 
-import dev.assetmanagerd.asset.AssetSettings;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.erasure.ErasureRecords;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.EraseVm;
-import dev.assetmanagerd.recovery.VmNotes;
-import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.SetAsideName;
 import dev.assetmanagerd.storage.blob.StoreFiles;
 import dev.assetmanagerd.vm.v1.DeleteVmRequest;
@@ -14,19 +12,14 @@ import java.io.IOException;
 import java.util.Set;
 
 /** Erases VMs from the registry and the store. Nodes and agents follow the registry. Blocks. */
-public record VmEraser(
-    RegistryAccess registry,
-    AssetSettings settings,
-    VmNotes notes,
-    BlobStore store,
-    Runnable wakeReaper) {
+public record VmEraser(RegistryAccess registry, ErasureRecords records, Runnable wakeReaper) {
   Command.Builder command(DeleteVmRequest request) {
     return Command.newBuilder()
         .setEraseVm(
             EraseVm.newBuilder()
                 .setName(request.getName())
                 .setForce(request.getForce())
-                .setBackend(settings.backend()));
+                .setBackend(records.backend().get()));
   }
 
   /** Does what the command cannot do. May be repeated. */
@@ -36,9 +29,8 @@ public record VmEraser(
         registry
             .readLinearizableAndWait(registry.deadline(), view -> view.erasures().lastOf(name))
             .orElseThrow();
-    long sequence = registry.readLocal(view -> view.notes().state(name).orElseThrow().sequence());
-    notes.ownership().notes().put(erasure, sequence);
-    StoreFiles files = store.files();
+    records.write(erasure);
+    StoreFiles files = records.store().files();
     Set<String> erased = Set.copyOf(erasure.getLocationsList());
     for (String file : files.list(SetAsideName.DIRECTORY + "/")) {
       if (SetAsideName.locationOf(file.substring(file.indexOf('/') + 1))

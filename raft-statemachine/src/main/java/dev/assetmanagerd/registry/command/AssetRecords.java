@@ -10,6 +10,7 @@ import dev.assetmanagerd.registry.sql.ReadContext;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.AssetRows;
 import dev.assetmanagerd.registry.table.DigestRows;
+import dev.assetmanagerd.registry.table.ErasureRows;
 import dev.assetmanagerd.registry.table.LabelRows;
 import dev.assetmanagerd.registry.table.NoteRows;
 import dev.assetmanagerd.registry.table.PullRows;
@@ -57,6 +58,10 @@ public record AssetRecords(ReadContext context) {
                   VmNote.newBuilder()
                       .setName(name)
                       .setSequence(state.sequence())
+                      .addAllFormerLocations(
+                          new ErasureRows(
+                                  context.sql(), context.formatLevel(), context.clockMillis())
+                              .formerForRecord(name))
                       .setRecord(
                           NoteRows.essentials(record).toBuilder()
                               .addAllEndedClaims(record.getEndedClaimsList()));

@@ -2,15 +2,18 @@ package dev.assetmanagerd.registry.command;
 
 import static dev.assetmanagerd.registry.command.CommandType.command;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.log.v1.EraseVm;
 import dev.assetmanagerd.log.v1.MarkDeleting;
 import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.RecoverErasure;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.RemoveVm;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.registry.audit.Audit;
+import dev.assetmanagerd.registry.model.BlobName;
 import dev.assetmanagerd.registry.model.EntryTime;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.model.Outcomes;
@@ -23,6 +26,8 @@ import dev.assetmanagerd.registry.table.StoreRows;
 import dev.assetmanagerd.registry.table.VmRows;
 import dev.assetmanagerd.vm.v1.Erasure;
 import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
 
 /** Erases VMs. Neither a backup nor the time for undeleting keeps their blobs. */
 final class ErasureHandler {
@@ -31,8 +36,16 @@ final class ErasureHandler {
           ErasureHandler::new,
           List.of(
               command(
-                  EraseVm.class, Feature.VMS, Audit.id(EraseVm::getName), ErasureHandler::erase)),
+                  EraseVm.class, Feature.VMS, Audit.id(EraseVm::getName), ErasureHandler::erase),
+              command(
+                  RecoverErasure.class,
+                  Feature.LASTING_ERASURE,
+                  Audit.never(),
+                  ErasureHandler::recover)),
           List.of(ErasureRows.FORMER_BLOBS, ErasureRows.TABLE));
+
+  /** How long a host may use a presigned upload request. */
+  private static final long UPLOAD_SECONDS = 600;
 
   private final Sql sql;
   private final VmHandler vmHandler;
@@ -73,7 +86,8 @@ final class ErasureHandler {
     }
     if (!outcome.hasRejection()) {
       vms.notes().changed(name); // so that the store gets a list of blobs for each erasure
-      new ErasureRows(sql, time).add(eraseBlobs(vms, name, command.getBackendValue(), time));
+      new ErasureRows(sql, time)
+          .add(eraseBlobs(vms, name, command.getBackendValue(), time), time.wallSeconds());
     }
     return outcome;
   }
@@ -88,12 +102,15 @@ final class ErasureHandler {
         saves.stream()
             .mapToLong(id -> AssetRows.find(sql, id).orElseThrow().getCreatedAt())
             .reduce(vm.getCreatedAt(), Math::min);
-    // Deleted saves go first, or they would keep their files.
-    for (String location : rows.former(name)) {
-      deleted.at(location).stream()
-          .filter(save -> save.record().getSnapshot().getVm().equals(name))
-          .forEach(save -> undeletes.purge(deleted, save, time));
+    boolean lasting = time.has(Feature.LASTING_ERASURE);
+    if (lasting) {
+      // Erasing again also removes blobs that have reappeared in the store.
+      rows.lastOf(name)
+          .filter(last -> ErasureRows.covers(last, vm))
+          .ifPresent(
+              last -> last.getLocationsList().forEach(location -> rows.addFormer(name, location)));
     }
+    purgeDeletedSaves(name, rows.former(name), time);
     delete(saves, time);
     Erasure.Builder erasure =
         Erasure.newBuilder()
@@ -103,16 +120,12 @@ final class ErasureHandler {
             .setErasedAt(time.wallSeconds())
             .addAllHosts(vm.getFormerOwnersList());
     for (String location : rows.former(name)) {
-      delete(filesAt(location, 0), time); // those that only a lease has kept
-      deleted.at(location).stream()
-          .filter(
-              file ->
-                  isSecret(file.record().getAsset())
-                      && !deleted.isInDeletedSet(file.record().getAsset().getId()))
-          .forEach(file -> undeletes.purge(deleted, file, time));
-      if (!blobs.used(backend, location) && !deleted.holds(backend, location)) {
-        condemn(backend, location);
+      boolean reserved = blobs.reserved(backend, location, time.clockMillis());
+      if (eraseUnlessNeeded(backend, location, time)) {
         erasure.addLocations(location);
+        if (lasting && (reserved || isRecent(location, time))) {
+          erasure.addRecentLocations(location).setUploading(erasure.getUploading() || reserved);
+        }
       } else if (!filesAt(location, begin).isEmpty()
           || deleted.at(location).stream()
               .map(file -> file.record().getAsset())
@@ -121,6 +134,86 @@ final class ErasureHandler {
       }
     }
     return erasure;
+  }
+
+  private static boolean isRecent(String location, EntryTime time) {
+    return BlobName.parse(location)
+        .filter(BlobName::isUnique)
+        .filter(
+            name ->
+                name.number() - BlobName.FIRST_UNIQUE + UPLOAD_SECONDS >= time.clockMillis() / 1000)
+        .isPresent();
+  }
+
+  private Outcome recover(RecoverErasure command, EntryTime time) {
+    Erasure erasure = command.getErasure();
+    String name = erasure.getName();
+    int backend = command.getBackendValue();
+    if (backend <= 0 || name.isEmpty() || erasure.getLocationsList().contains("")) {
+      return Outcomes.invalid("erasure", "needs a name, a storage backend, and no empty location");
+    }
+    VmRows vms = new VmRows(sql, time);
+    ErasureRows rows = new ErasureRows(sql, time);
+    boolean covered = vms.find(name).filter(vm -> ErasureRows.covers(erasure, vm)).isPresent();
+    if (covered) {
+      vms.delete(name);
+      vms.put(
+          name,
+          vms.get(name).toBuilder()
+              .setRevision(erasure.getRevision())
+              .setDeletedRevision(erasure.getRevision()));
+    }
+    Set<String> erased = Set.copyOf(erasure.getLocationsList());
+    Set<String> condemnedBefore =
+        rows.former(name).stream()
+            .filter(location -> blobs.condemned(backend, location))
+            .collect(Collectors.toSet());
+    purgeDeletedSaves(name, covered ? rows.former(name) : erasure.getLocationsList(), time);
+    delete(
+        vms.snapshots().of(name).stream()
+            .filter(id -> vms.snapshots().hasExpired(id))
+            .filter(
+                id ->
+                    covered || erased.contains(AssetRows.find(sql, id).orElseThrow().getLocation()))
+            .toList(),
+        time);
+    erasure.getLocationsList().forEach(location -> eraseUnlessNeeded(backend, location, time));
+    // What the original erasure left may belong to a fork that this registry does not know yet.
+    for (String location : rows.former(name)) {
+      if (!erased.contains(location) && !condemnedBefore.contains(location)) {
+        sql.update("DELETE FROM blob_tombstones WHERE location = ? AND state = 1", location);
+      }
+    }
+    rows.add(erasure.toBuilder(), time.wallSeconds());
+    return VmHandler.changed(List.of());
+  }
+
+  /** Deleted saves must go before their files, which they would keep. */
+  private void purgeDeletedSaves(String name, List<String> locations, EntryTime time) {
+    DeletedRows deleted = new DeletedRows(sql, time);
+    for (String location : locations) {
+      deleted.at(location).stream()
+          .filter(save -> save.record().getSnapshot().getVm().equals(name))
+          .forEach(save -> undeletes.purge(deleted, save, time));
+    }
+  }
+
+  /** Returns false if another set or asset needs the blob. */
+  @CanIgnoreReturnValue
+  private boolean eraseUnlessNeeded(int backend, String location, EntryTime time) {
+    DeletedRows deleted = new DeletedRows(sql, time);
+    delete(filesAt(location, 0), time); // those that only a lease has kept
+    deleted.at(location).stream()
+        .filter(
+            file ->
+                isSecret(file.record().getAsset())
+                    && !deleted.isInDeletedSet(file.record().getAsset().getId()))
+        .forEach(file -> undeletes.purge(deleted, file, time));
+    if (blobs.used(backend, location) || deleted.holds(backend, location)) {
+      return false;
+    }
+    condemn(backend, location);
+    return true;
   }
 
   private static boolean isSecret(Asset asset) {

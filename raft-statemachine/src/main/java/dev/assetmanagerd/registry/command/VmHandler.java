@@ -178,10 +178,7 @@ final class VmHandler {
       return taken;
     }
     VmRecord vm = vms.get(name);
-    if (new ErasureRows(sql, time)
-        .lastOf(name)
-        .filter(erasure -> vm.getDeleted() && erasure.getRevision() == vm.getDeletedRevision())
-        .isPresent()) {
+    if (new ErasureRows(sql, time).isErased(name, vm)) {
       return Outcomes.rejected(
           Rule.RULE_VM_NOT_FOUND,
           "name",

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.registry.table;
 
 import dev.assetmanagerd.log.v1.DeletedRecord;
+import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.registry.model.BlobName;
 import dev.assetmanagerd.registry.model.EntryTime;
 import dev.assetmanagerd.registry.model.Feature;
@@ -34,6 +35,9 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
           "ITIB",
           "CREATE TABLE erasures (number INTEGER PRIMARY KEY, name TEXT NOT NULL, clock_millis INTEGER NOT NULL, record BLOB NOT NULL) STRICT",
           "CREATE INDEX erasures_by_name ON erasures (name, number)");
+
+  /** Each save rewrites its VM's recovery record, so that must stay small. */
+  private static final int MAX_FORMER_IN_RECORD = 1000;
 
   public ErasureRows(Sql sql, EntryTime time) {
     this(sql, time.formatLevel(), time.clockMillis());
@@ -77,9 +81,49 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
         "SELECT location FROM former_blobs WHERE vm = ? ORDER BY location", row -> row.text(1), vm);
   }
 
+  /** The blobs that an erasure must remove although no kept save of the VM names them. */
+  public List<String> formerForRecord(String vm) {
+    if (!Feature.LASTING_ERASURE.isIn(formatLevel)) {
+      return List.of();
+    }
+    return sql
+        .list(
+            """
+        WITH expired AS (SELECT id FROM snapshots WHERE vm = ?1 AND +expires_at <= ?2)
+        SELECT location FROM expired CROSS JOIN assets USING (id)
+        UNION ALL SELECT location FROM expired CROSS JOIN set_members ON set_id = expired.id
+          CROSS JOIN assets ON assets.id = asset_id WHERE +type = 7
+        UNION ALL SELECT location FROM former_blobs WHERE vm = ?1
+        LIMIT ?3
+        """,
+            row -> row.text(1),
+            vm,
+            clockMillis,
+            MAX_FORMER_IN_RECORD)
+        .stream()
+        .distinct()
+        .sorted()
+        .toList();
+  }
+
+  /** Whether this state of a VM, which may come from a backup or the store, has been erased. */
+  public boolean covers(String name, VmRecord vm) {
+    return list("SELECT record FROM erasures WHERE name = ?", name).stream()
+        .anyMatch(erasure -> covers(erasure, vm));
+  }
+
+  /** Revisions start again in a new cluster, so they alone cannot identify a later VM. */
+  public static boolean covers(Erasure erasure, VmRecord vm) {
+    return vm.getFirstNumber() < erasure.getRevision()
+        && vm.getRevision() <= erasure.getRevision()
+        && vm.getCreatedAt() <= erasure.getErasedAt();
+  }
+
   /** Gives an erasure its number, and forgets two old ones. */
-  public void add(Erasure.Builder erasure) {
-    long number = lastNumber() + 1;
+  public void add(Erasure.Builder erasure, long wallSeconds) {
+    // Agents remember the last number, so a registry that was rolled back must not repeat it.
+    long least = Feature.LASTING_ERASURE.isIn(formatLevel) ? wallSeconds * 1000 : 0;
+    long number = Math.max(least, lastNumber() + 1);
     sql.updateOne(
         "INSERT INTO erasures VALUES (?, ?, ?, ?)",
         number,
@@ -100,10 +144,27 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
         "SELECT record FROM erasures WHERE number > ? ORDER BY number LIMIT ?", number, limit);
   }
 
+  /** The erasures that the registry has added within this time, the newest first. */
+  public List<Erasure> within(long millis) {
+    return list(
+        "SELECT record FROM erasures WHERE number > coalesce((SELECT number FROM erasures WHERE clock_millis < ? ORDER BY number DESC LIMIT 1), 0) ORDER BY number DESC",
+        clockMillis - millis);
+  }
+
   public Optional<Erasure> lastOf(String name) {
     return list("SELECT record FROM erasures WHERE name = ? ORDER BY number DESC LIMIT 1", name)
         .stream()
         .findAny();
+  }
+
+  /** Whether the VM that last had this name was erased. */
+  public boolean isErased(String name, VmRecord vm) {
+    // A recovery adds erasures in any order.
+    return Feature.LASTING_ERASURE.isIn(formatLevel)
+        ? covers(name, vm)
+        : lastOf(name)
+            .filter(last -> vm.getDeleted() && last.getRevision() == vm.getDeletedRevision())
+            .isPresent();
   }
 
   /** The sets that need a blob, also deleted ones; a save as its VM. */

@@ -4,7 +4,9 @@ import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.index.ByteCounts;
 import java.io.IOException;
 import java.nio.channels.ReadableByteChannel;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermission;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
@@ -70,6 +72,17 @@ public interface LocalBlobs {
 
   /** Returns the file of a blob if it is on the disk. It is neither held nor counted as used. */
   Optional<Path> peek(Sha256 digest);
+
+  /** Whether the file of a blob is here and hidden from other users, as the files of saves are. */
+  default boolean isSecret(Sha256 digest) {
+    try {
+      Optional<Path> file = peek(digest);
+      return file.isPresent()
+          && !Files.getPosixFilePermissions(file.get()).contains(PosixFilePermission.OTHERS_READ);
+    } catch (IOException e) {
+      return false;
+    }
+  }
 
   /** Returns the blobs that nobody holds, and that nobody has used for this long. */
   List<Sha256> idle(Duration time);

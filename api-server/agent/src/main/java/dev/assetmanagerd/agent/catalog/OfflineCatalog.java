@@ -505,7 +505,7 @@ public final class OfflineCatalog {
   }
 
   /** What is worth saving, except for the snapshots. */
-  synchronized AgentState state() {
+  public synchronized AgentState state() {
     return AgentState.newBuilder()
         .addAllMembers(members)
         .addAllAssets(Collections2.filter(assets.images(), known -> !isStale(known.getAsset())))

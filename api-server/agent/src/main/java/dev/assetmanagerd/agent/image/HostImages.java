@@ -395,25 +395,6 @@ public final class HostImages
     purged.add(checksum);
   }
 
-  /**
-   * Deletes these files, and all expanded ones that no known set has. Returns false if a call holds
-   * one.
-   */
-  public boolean erase(List<Sha256> blobs) {
-    Set<String> needed =
-        catalog.known().stream()
-            .map(KnownAsset::getAsset)
-            .flatMap(this::namesInCache)
-            .collect(Collectors.toSet());
-    List<Sha256> expanded =
-        cache.digests().stream()
-            .filter(name -> Sha256.isMadeUp(name.hex()) && !needed.contains(name.hex()))
-            .toList();
-    // One of them may be of another VM, whose directory keeps it in use for long.
-    expanded.forEach(cache::evict);
-    return cache.erase(blobs);
-  }
-
   @Override
   public boolean exist(String checksum) {
     return catalog.hasContent(checksum);

@@ -3,6 +3,7 @@ package dev.assetmanagerd.cli.cluster;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.cluster.v1.CheckClusterRequest;
 import dev.assetmanagerd.cluster.v1.CheckClusterResponse;
@@ -12,7 +13,11 @@ import dev.assetmanagerd.cluster.v1.LogLevelChange;
 import dev.assetmanagerd.cluster.v1.SetLogLevelRequest;
 import dev.assetmanagerd.cluster.v1.TransferLeadershipRequest;
 import dev.assetmanagerd.cluster.v1.UpgradeClusterRequest;
+import dev.assetmanagerd.node.v1.NodeStatus;
+import io.grpc.Status;
 import java.time.Duration;
+import java.util.List;
+import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -71,6 +76,31 @@ public final class ClusterCommands {
               UpgradeClusterRequest.getDefaultInstance());
       int level = response.getFormatLevel();
       int before = response.getFromFormatLevel();
+      // A leader with an old program considers its own highest level the goal.
+      int highest =
+          response.getNodesList().stream()
+              .mapToInt(NodeStatus::getFormatLevelMax)
+              .max()
+              .orElse(level);
+      if (highest > level) {
+        String obstacle =
+            "not all members support level %d: %s"
+                .formatted(
+                    highest,
+                    response.getNodesList().stream()
+                        .filter(node -> node.getFormatLevelMax() < highest)
+                        .map(
+                            node ->
+                                "node %s runs version %s"
+                                    .formatted(node.getNodeId(), node.getVersion()))
+                        .collect(Collectors.joining("; ")));
+        if (level == before) {
+          throw new CallFailedException(
+              Status.Code.FAILED_PRECONDITION,
+              "the format level was not raised, because " + obstacle);
+        }
+        warn(List.of(obstacle));
+      }
       return print(
           response,
           level == before

@@ -18,6 +18,8 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -41,7 +43,7 @@ final class VmDeleteCommand extends BulkCommand {
       names = "--label",
       paramLabel = "KEY=VALUE",
       description =
-          "In place of names: all VMs with this label. May be given several times; all must match.")
+          "In place of names: all VMs with this label. May be given several times; all must match. With --erase, deleted VMs too.")
   private List<Values.Label> labels = new ArrayList<>();
 
   @Mixin private Consent consent = new Consent();
@@ -81,7 +83,7 @@ final class VmDeleteCommand extends BulkCommand {
     List<Vm> chosen =
         named.isEmpty()
             ? selected(client)
-            : named.stream().map(name -> VmCommands.get(client, name).getVm()).toList();
+            : named.stream().map(name -> find(client, name)).toList();
     if (!force && (dryRun || !consent.isGiven())) {
       warn(
           chosen.stream()
@@ -107,6 +109,27 @@ final class VmDeleteCommand extends BulkCommand {
   private List<Vm> selected(NodeClient client) {
     var request = ListVmsRequest.newBuilder().putAllLabels(Values.Label.map(labels));
     require(request.getLabelsCount() == labels.size(), "--label: a key is given twice");
+    Map<String, Vm> byName = new TreeMap<>();
+    list(client, request.clone()).forEach(vm -> byName.put(vm.getName(), vm));
+    if (erase) {
+      list(client, request.setDeleted(true)).forEach(vm -> byName.put(vm.getName(), vm));
+    }
+    return List.copyOf(byName.values());
+  }
+
+  /** An erasure also applies to deleted VMs, which only a listing shows. */
+  private Vm find(NodeClient client, String name) {
+    List<Vm> deleted =
+        erase
+            ? list(client, ListVmsRequest.newBuilder().setSearch(name).setDeleted(true))
+            : List.of();
+    return deleted.stream()
+        .filter(vm -> vm.getName().equals(name))
+        .findAny()
+        .orElseGet(() -> VmCommands.get(client, name).getVm());
+  }
+
+  private static List<Vm> list(NodeClient client, ListVmsRequest.Builder request) {
     List<Vm> all = new ArrayList<>();
     do {
       var page = client.read(VmServiceGrpc.getListVmsMethod(), request.build());
@@ -118,7 +141,7 @@ final class VmDeleteCommand extends BulkCommand {
 
   /** A name may have been used again while the question was open. */
   private void deleteIfSame(NodeClient client, Vm chosen) {
-    if (!VmCommands.get(client, chosen.getName()).getVm().getUid().equals(chosen.getUid())) {
+    if (!find(client, chosen.getName()).getUid().equals(chosen.getUid())) {
       throw new CallFailedException(Status.Code.ABORTED, "another VM has taken this name");
     }
     delete(client, chosen.getName());
@@ -144,6 +167,7 @@ final class VmDeleteCommand extends BulkCommand {
     warnOf(
         name + ": these nodes did not answer, so they and their hosts may still have it",
         left.getUnreachableNodeIdsList());
+    warn(left.getWarningsList().stream().map(text -> name + ": " + text).toList());
   }
 
   private void warnOf(String text, List<String> names) {

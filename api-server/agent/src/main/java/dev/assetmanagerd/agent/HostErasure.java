@@ -1,0 +1,124 @@
+package dev.assetmanagerd.agent;
+
+import com.google.common.collect.Iterables;
+import com.google.common.collect.Lists;
+import dev.assetmanagerd.agent.catalog.OfflineCatalog;
+import dev.assetmanagerd.agent.snapshot.Snapshots;
+import dev.assetmanagerd.agent.snapshot.inventory.DirectoryRecords;
+import dev.assetmanagerd.agent.snapshot.journal.SnapshotJournal;
+import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.agent.v1.KnownAsset;
+import dev.assetmanagerd.agent.v1.KnownSet;
+import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.host.files.SetFiles;
+import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.cache.BlobCache;
+import dev.assetmanagerd.vm.v1.Erasure;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Removes the pending saves and the cached files of erased VMs from this host.
+ *
+ * <p>An erasure lists only the blobs that the store still had, and a cache may hold older ones. So
+ * the cache loses every secret file that no remaining asset, directory or pending save accounts
+ * for. This needs no history, and also finds what an older agent has left behind. Blocks.
+ */
+record HostErasure(
+    Snapshots snapshots, DirectoryRecords directories, OfflineCatalog catalog, BlobCache cache) {
+  private static final Logger log = LoggerFactory.getLogger(HostErasure.class);
+
+  /** If this throws, it must be repeated. */
+  void erase(List<Erasure> erasures) throws IOException {
+    for (Erasure erasure : erasures) {
+      for (Publication entry : Lists.reverse(snapshots.journal().pendingOf(erasure.getName()))) {
+        if (isErased(entry, erasure) && snapshots.uploads().discard(entry)) {
+          log.info("snapshot {} is discarded, because its VM was erased", entry.getSet().getId());
+        }
+      }
+    }
+    List<Sha256> blobs =
+        erasures.stream()
+            .flatMap(erasure -> erasure.getLocationsList().stream())
+            .flatMap(location -> Sha256.ofLocation(location).stream())
+            .toList();
+    catalog.forgetErased(erasures, blobs.stream().map(Sha256::hex).collect(Collectors.toSet()));
+
+    List<Sha256> cached = cache.digests(); // first, so that a file that arrives meanwhile stays
+    Set<String> needed = needed(erasures);
+    cached.stream()
+        .filter(
+            file ->
+                !needed.contains(file.hex())
+                    && (Sha256.isMadeUp(file.hex()) || cache.isSecret(file)))
+        .forEach(cache::evict);
+    if (!cache.erase(blobs)) {
+      throw new IOException("a call still uses a file of an erased VM");
+    }
+  }
+
+  /** Whether a pending save belongs to the erased VM, and not to a later one of the same name. */
+  static boolean isErased(Publication entry, Erasure erasure) {
+    long seen = entry.getSet().getSeenRevision();
+    long claim = entry.getSet().getClaim();
+    if (seen >= erasure.getRevision()) {
+      return false;
+    }
+    if (claim == 0) {
+      return seen != 0 || (entry.getConflict() && entry.getAcceptedAt() <= erasure.getErasedAt());
+    }
+    // A later VM that has adopted a directory has seen no newer revision either. The cluster
+    // remembers only the last claims, so the time and the cluster's rejection count too.
+    return erasure.getEndedClaimsList().contains(claim)
+        || entry.getAcceptedAt() < erasure.getErasedAt()
+        || (seen > 1 && !entry.getLost().isEmpty());
+  }
+
+  /** The names in the cache that images and other VMs need. */
+  private Set<String> needed(List<Erasure> erasures) {
+    Set<String> names = new HashSet<>();
+    List<SetFile> files = new ArrayList<>();
+    for (KnownAsset known : Iterables.concat(catalog.known(), catalog.state().getMissingList())) {
+      // The file of a save counts only through its set.
+      if (known.getAsset().getType() != AssetType.ASSET_TYPE_SNAPSHOT_FILE) {
+        names.add(known.getAsset().getChecksum());
+        names.addAll(known.getMembersMap().keySet());
+        catalog
+            .set(known.getAsset().getId())
+            .ifPresent(set -> files.addAll(Manifests.files(set.manifest())));
+      }
+    }
+    SnapshotJournal journal = snapshots.journal();
+    Stream.concat(
+            journal.pending().stream().map(Publication::getParent),
+            directories.all().stream()
+                .map(DirectoryRecord::getLast)
+                .filter(set -> !isOfErasedVm(set, erasures)))
+        .forEach(set -> files.addAll(journal.current(set).getVariant().getFilesList()));
+    for (SetFile file : files) {
+      names.addAll(Manifests.checksums(file));
+      if (file.hasPack()) {
+        names.add(SetFiles.nameOf(file).hex());
+      }
+    }
+    return names;
+  }
+
+  private static boolean isOfErasedVm(KnownSet set, List<Erasure> erasures) {
+    return erasures.stream()
+        .anyMatch(
+            erasure ->
+                erasure.getName().equals(set.getInfo().getVm().getName())
+                    && set.getInfo().getRevision() < erasure.getRevision());
+  }
+}

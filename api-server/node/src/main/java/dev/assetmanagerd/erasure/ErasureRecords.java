@@ -1,0 +1,169 @@
+package dev.assetmanagerd.erasure;
+
+import com.google.common.collect.Iterables;
+import com.google.common.collect.Lists;
+import com.google.common.collect.Maps;
+import com.google.common.collect.Sets;
+import com.google.common.hash.Hashing;
+import com.google.protobuf.InvalidProtocolBufferException;
+import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.CondemnBlobs;
+import dev.assetmanagerd.log.v1.RecoverErasure;
+import dev.assetmanagerd.log.v1.StoreOwner;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.table.NoteRows;
+import dev.assetmanagerd.storage.blob.BlobStore;
+import dev.assetmanagerd.vm.v1.Erasure;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.EOFException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.file.NoSuchFileException;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.Supplier;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.zip.GZIPInputStream;
+import java.util.zip.GZIPOutputStream;
+import java.util.zip.ZipException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The store's record of each erasure, in {@code .notes/erased/NAME@HASH}. A file never changes, and
+ * its name follows from its content, so one listing shows what either side lacks. This is stored
+ * format. Thread-safe; blocks.
+ *
+ * @param backend of the store in use
+ */
+public record ErasureRecords(
+    RegistryAccess registry, BlobStore store, Supplier<StorageBackend> backend) {
+  private static final Logger log = LoggerFactory.getLogger(ErasureRecords.class);
+
+  private static final String DIRECTORY = ".notes/erased/";
+  private static final Pattern FILE = Pattern.compile(".*/([^/]+)@\\d{19}");
+
+  /** A larger erasure has several files, because each must fit into one command. */
+  private static final int LOCATIONS_PER_FILE = 1000;
+
+  /** Keeps the hash below the sequences of recovery records, so the files go with the last one. */
+  private static final int HASH_BITS = 43;
+
+  /** Returns when the store has recorded the erasure. */
+  public void write(Erasure erasure) throws IOException {
+    for (Erasure part : parts(erasure)) {
+      ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+      try (OutputStream out = new GZIPOutputStream(bytes)) {
+        part.writeTo(out);
+      }
+      store.files().put(fileOf(part), bytes.toByteArray());
+    }
+  }
+
+  /** Repeats each erasure on the side that lacks it. Only the store's owner may call this. */
+  public void reconcile(Instant now) throws IOException {
+    // In this order, an erasure that happens meanwhile is not mistaken for a lost one.
+    Set<String> stored = new TreeSet<>(store.files().list(DIRECTORY));
+    registry.awaitLinearizable();
+    Map<String, Erasure> known = new TreeMap<>();
+    registry.readLocal(view -> view.erasures().within(NoteRows.TOMBSTONE_MILLIS)).stream()
+        .flatMap(erasure -> parts(erasure).stream())
+        .forEach(part -> known.put(fileOf(part), part));
+    for (Erasure part : Maps.filterKeys(known, file -> !stored.contains(file)).values()) {
+      condemn(part.getLocationsList()); // a store from before the erasure has these blobs again
+      write(part);
+    }
+    if (registry.<Boolean>readLocal(view -> view.has(Feature.LASTING_ERASURE))) {
+      for (String file : Sets.difference(stored, known.keySet())) {
+        recover(file, known.keySet(), now);
+      }
+    }
+  }
+
+  private void recover(String file, Set<String> known, Instant now) throws IOException {
+    Matcher name = FILE.matcher(file);
+    Optional<Erasure> found = name.matches() ? read(file) : Optional.empty();
+    // Older programs recorded only the locations. Those cannot delete a VM, so they have to wait
+    // until a recovery has done that.
+    if (found.isEmpty() || (found.get().getName().isEmpty() && isRecovering())) {
+      return;
+    }
+    // The file outlives the registry's row if a later VM has the same name.
+    long erasedAt = found.get().getErasedAt();
+    if (erasedAt != 0 && now.minusMillis(NoteRows.TOMBSTONE_MILLIS).getEpochSecond() > erasedAt) {
+      return;
+    }
+    for (Erasure part : parts(found.get().toBuilder().setName(name.group(1)).build())) {
+      if (!known.contains(fileOf(part))) {
+        registry.proposeInTerm(
+            0,
+            Command.newBuilder()
+                .setRecoverErasure(
+                    RecoverErasure.newBuilder().setErasure(part).setBackend(backend.get())));
+      }
+    }
+  }
+
+  private boolean isRecovering() {
+    return registry.readLocal(
+        view -> view.notes().owner().filter(StoreOwner::getRecovering).isPresent());
+  }
+
+  /** Has the leader delete these blobs, except those that something needs. */
+  void condemn(List<String> locations) {
+    for (List<String> some : Lists.partition(locations, LOCATIONS_PER_FILE)) {
+      registry.proposeInTerm(
+          0,
+          Command.newBuilder()
+              .setCondemnBlobs(
+                  CondemnBlobs.newBuilder().setBackend(backend.get()).addAllLocations(some)));
+    }
+  }
+
+  private Optional<Erasure> read(String file) throws IOException {
+    try (InputStream in = new GZIPInputStream(new ByteArrayInputStream(store.files().read(file)))) {
+      return Optional.of(Erasure.parseFrom(in.readAllBytes()));
+    } catch (NoSuchFileException | ZipException | EOFException | InvalidProtocolBufferException e) {
+      log.warn("the erasure in {} cannot be read; erase that VM again: {}", file, e.toString());
+      return Optional.empty();
+    }
+  }
+
+  private static List<Erasure> parts(Erasure erasure) {
+    Erasure common =
+        erasure.toBuilder()
+            .clearNumber()
+            .clearLocations()
+            .clearRecentLocations()
+            .clearKeptLocations()
+            .addAllKeptLocations(
+                Iterables.limit(erasure.getKeptLocationsList(), LOCATIONS_PER_FILE))
+            .build();
+    Set<String> recent = Set.copyOf(erasure.getRecentLocationsList());
+    return erasure.getLocationsCount() == 0
+        ? List.of(common)
+        : Lists.partition(erasure.getLocationsList(), LOCATIONS_PER_FILE).stream()
+            .map(
+                some ->
+                    common.toBuilder()
+                        .addAllLocations(some)
+                        .addAllRecentLocations(Iterables.filter(some, recent::contains))
+                        .build())
+            .toList();
+  }
+
+  private static String fileOf(Erasure part) {
+    long hash = Hashing.sha256().hashBytes(part.toByteArray()).asLong() >>> (Long.SIZE - HASH_BITS);
+    return DIRECTORY + "%s@%019d".formatted(part.getName(), hash);
+  }
+}

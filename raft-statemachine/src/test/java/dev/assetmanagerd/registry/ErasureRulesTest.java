@@ -1,0 +1,121 @@
+package dev.assetmanagerd.registry;
+
+import static dev.assetmanagerd.registry.VmTestCommands.UNDELETE;
+import static dev.assetmanagerd.registry.VmTestCommands.pause;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.EraseVm;
+import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.RecoverErasure;
+import dev.assetmanagerd.log.v1.VmNote;
+import dev.assetmanagerd.registry.command.AssetRecords;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.vm.v1.Erasure;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** One registry erases a VM. The other was restored from before that, and repeats the erasure. */
+class ErasureRulesTest {
+  private static final Asset FILE = Commands.asset("a.file");
+
+  @AutoClose private TestRegistry original;
+  @AutoClose private TestRegistry restored;
+
+  @BeforeEach
+  void saveAVmInBoth(@TempDir Path directory) {
+    original = new TestRegistry(directory.resolve("original"));
+    restored = new TestRegistry(directory.resolve("restored"));
+    for (TestRegistry registry : List.of(original, restored)) {
+      accept(registry, Commands.raiseFormatLevel(Feature.LASTING_ERASURE.level()));
+      accept(registry, pause("a", "", set -> {}));
+    }
+  }
+
+  @Test
+  void restoredVmIsErasedAgain() {
+    accept(original, pause("b", "a", set -> {}));
+
+    repeatErasure();
+
+    assertThat(kept()).isEmpty();
+    assertThat(isFileCondemned()).isTrue();
+    assertThat(restored.rejection(UNDELETE).getMessage()).contains("was erased");
+  }
+
+  @Test
+  void fileOfAForkThatIsNotRecoveredYetStays() {
+    accept(
+        original,
+        pause(
+            "fork",
+            "",
+            set ->
+                set.clearFiles()
+                    .addMembers(ModelSets.member(FILE))
+                    .getSnapshotBuilder()
+                    .setVm("fork")));
+
+    repeatErasure();
+
+    assertThat(kept()).isEmpty();
+    assertThat(isFileCondemned()).isFalse();
+  }
+
+  @Test
+  void laterVmOfTheSameNameStays() {
+    accept(restored, VmTestCommands.DELETE);
+    accept(restored, pause("later", "", set -> {}));
+
+    repeatErasure();
+
+    assertThat(kept()).containsExactly("later");
+    assertThat(isFileCondemned()).isTrue();
+  }
+
+  @Test
+  void recoveryRecordNamesTheBlobsOfReplacedSaves() {
+    for (Command step : List.of(pause("b", "a", set -> {}), VmTestCommands.collect("a"))) {
+      accept(original, step);
+
+      VmNote note =
+          original.database.read(
+              view -> new AssetRecords(view.context()).noteOf("vm").orElseThrow());
+      assertThat(note.getFormerLocationsList())
+          .containsExactlyInAnyOrder(FILE.getLocation(), Commands.asset("a").getLocation());
+    }
+  }
+
+  private void repeatErasure() {
+    accept(
+        original,
+        Command.newBuilder()
+            .setEraseVm(EraseVm.newBuilder().setName("vm").setBackend(FILE.getBackend()))
+            .build());
+    Erasure erasure = original.database.read(view -> view.erasures().lastOf("vm").orElseThrow());
+    accept(
+        restored,
+        Command.newBuilder()
+            .setRecoverErasure(
+                RecoverErasure.newBuilder().setErasure(erasure).setBackend(FILE.getBackend()))
+            .build());
+  }
+
+  private static void accept(TestRegistry registry, Command command) {
+    assertThat(registry.apply(command)).noneMatch(Outcome::hasRejection);
+  }
+
+  private List<String> kept() {
+    return restored.database.read(view -> view.snapshots().kept("vm"));
+  }
+
+  private boolean isFileCondemned() {
+    return restored.database.read(
+        view -> view.blobs().isCondemned(FILE.getBackend(), FILE.getLocation()));
+  }
+}
