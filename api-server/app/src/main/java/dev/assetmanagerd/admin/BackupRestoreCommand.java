@@ -50,7 +50,7 @@ final class BackupRestoreCommand implements Callable<Integer> {
 
   @Option(
       names = "--dry-run",
-      description = "Does everything but the last step, and leaves the directory empty.")
+      description = "Checks that the restore would succeed, but leaves the data directory empty.")
   private boolean dryRun;
 
   @Option(

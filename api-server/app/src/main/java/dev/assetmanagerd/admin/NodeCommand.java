@@ -70,8 +70,9 @@ final class NodeCommand implements Runnable {
       mixinStandardHelpOptions = true,
       description = {
         "Rebuilds this node from the others if its data are damaged or lost.",
-        "Stop the node first. It leaves the cluster, its data are set aside, and at its next start it"
-            + " joins the cluster again. Needs a majority of the other members."
+        "Stop the node first. It leaves the cluster, its data are quarantined, and at"
+ + " its next start it joins the cluster again. Needs a majority of the other "
+ + "members."
       })
   int rebuild(
       @Option(
@@ -114,7 +115,7 @@ final class NodeCommand implements Runnable {
       name = "check-store",
       mixinStandardHelpOptions = true,
       description = {
-        "Checks that a new cluster may have this node's store.",
+        "Checks that this node's store does not already belong to a cluster.",
         "The exit code is 5 if a cluster has marked the store as its own."
       })
   int checkStore() {

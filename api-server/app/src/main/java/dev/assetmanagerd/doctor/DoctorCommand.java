@@ -42,8 +42,9 @@ import picocli.CommandLine.Spec;
     description = {
       "Checks this host: disks, clock, TLS, blob store, ports, nodes.",
       "With sudo, it checks the services of this host, each with its own settings and rights.",
-      "With variables or --env-file, it checks those as the current user: an agent's if AGENT_NODES is set, else a node's.",
-      "The node or agent may be running. Nothing is left changed."
+      "With variables or --env-file, it checks that configuration as the current "
+ + "user. It assumes an agent if AGENT_NODES is set, and otherwise a node.",
+      "It is safe to run beside a running node or agent, and leaves no changes."
     })
 public final class DoctorCommand implements Callable<Integer> {
   static final int PROBLEM = 5;

@@ -31,14 +31,15 @@ public final class AccessOptions {
   public static final Option<Boolean> ALLOW_ANONYMOUS =
       ALL.add("ALLOW_ANONYMOUS", OptionTypes.BOOL, "false")
           .help(
-              "Whether callers over TLS may have neither a certificate nor a token. They get the"
-                  + " roles of `anonymous` in the policy. A node that is alone then needs no"
-                  + " TLS_CA_FILE.");
+              "Whether TLS clients may call without a certificate or token. They get the "
+ + "roles of `anonymous` in the policy. A single node then needs no TLS_CA_FILE.");
 
   public static final Option<Boolean> CONFINE_VMS =
       ALL.add("CONFINE_VMS", OptionTypes.BOOL, "false")
           .help(
-              "Whether a host has only the VMs that a scheduler has assigned to it, and callers without the role snapshotter have none. Needs TLS. Set it on all nodes and agents.");
+              "Whether each host can access only the VMs that a scheduler has assigned to "
+ + "it. Its callers then also need the role snapshotter. Needs TLS. Set it on "
+ + "all nodes and agents.");
 
   public static final Option<List<String>> CORS_ORIGINS =
       ALL.add("CORS_ORIGINS", OptionTypes.ORIGINS, "none")

@@ -14,7 +14,8 @@ public final class AgentOptions {
               "API addresses of one or more nodes, `host:port,…`. Required. The agent learns the others.");
   public static final Option<String> HOST_ID =
       ALL.add("HOST_ID", OptionTypes.NAME)
-          .help("Id of this agent in `host list`. No node may have it. Not set: the host's name.");
+          .help("Id of this agent in `host list`. It must differ from all node ids. Not set: "
+ + "the host's name.");
   public static final Option<String> AGENT_ADDRESS =
       ALL.add("AGENT_ADDRESS", OptionTypes.HOST, "127.0.0.1")
           .help("Address on which the agent takes calls, unless systemd passes it a socket.");
@@ -26,7 +27,8 @@ public final class AgentOptions {
               "Where other agents read this one's cache, such as `0.0.0.0:8094`. Not set: it sends no bytes to others.");
   public static final Option<Path> AGENT_DIR =
       ALL.add("AGENT_DIR", OptionTypes.PATH, "/var/lib/assetmanagerd-agent")
-          .help("Directory for what the agent knows of the cluster, and for its claims of VMs.");
+          .help("Directory for the agent's state: cached metadata, and the record of which "
+ + "VMs this host owns.");
   public static final Option<Duration> OFFLINE_STARTS =
       ALL.add("OFFLINE_STARTS", OptionTypes.DURATION_OR_ZERO, "1h")
           .help(
@@ -35,21 +37,25 @@ public final class AgentOptions {
   public static final Option<Boolean> OFFLINE_LEASES =
       ALL.add("OFFLINE_LEASES", OptionTypes.BOOL, "false")
           .help(
-              "Whether the agent also answers `AcquireAsset` without the cluster, and takes the lease when that is back. On in new installations.");
+              "Whether the agent also answers `AcquireAsset` without the cluster, and "
+ + "registers the lease after reconnecting. On in new installations.");
 
   public static final Option<Duration> READ_MAX_AGE =
       ALL.add("READ_MAX_AGE", OptionTypes.DURATION_OR_ZERO, "0")
           .help(
-              "The agent answers a repeated query or prepare by itself while the cluster's answer is at most this old. A rollback can take that long to reach the host. `0`: it always asks the cluster.");
+              "How long the agent may reuse the cluster's response for a repeated query or "
+ + "prepare. A rollback can take that long to reach the host. `0`: it always "
+ + "asks the cluster.");
 
   public static final Option<Integer> SNAPSHOT_UPLOADS =
       ALL.add("SNAPSHOT_UPLOADS", OptionTypes.integer(1, 64), "8")
-          .help("How many snapshots the agent uploads at once, from 1 to 64.");
+          .help("How many saves the agent uploads at once, from 1 to 64.");
 
   public static final Option<Duration> STOP_UPLOAD_TIME =
       ALL.add("STOP_UPLOAD_TIME", OptionTypes.DURATION_OR_ZERO, "1m")
           .help(
-              "How long a stopping agent goes on to upload its pending snapshots. A restart or a reload by systemd does not wait.");
+              "How long a stopping agent continues to upload pending saves. A restart or a "
+ + "reload by systemd does not wait.");
 
   private AgentOptions() {}
 }

@@ -16,8 +16,9 @@ public final class AuditOptions {
   public static final Option<Integer> AUDIT_MAX_EVENTS =
       ALL.add("AUDIT_MAX_EVENTS", OptionTypes.integer(1, 100_000_000), "1000000")
           .help(
-              "Most changes that are kept. Above it, the oldest records are deleted even before"
-                  + " AUDIT_RETENTION has passed. A million take about 250 MB on every node.");
+              "Maximum number of audit records. Above it, the oldest records are deleted "
+ + "even before AUDIT_RETENTION has passed. A million take about 250 MB on every"
+ + " node.");
 
   private AuditOptions() {}
 

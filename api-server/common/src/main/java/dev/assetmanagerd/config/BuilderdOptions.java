@@ -15,7 +15,7 @@ public final class BuilderdOptions {
 
   public static final Option<Boolean> BUILDERD_ENABLED =
       ALL.add("BUILDERD_ENABLED", OptionTypes.BOOL, "true")
-          .help("Whether a query with automatic build has missing images built.");
+          .help("Whether queries may trigger builds of missing images.");
 
   public static final Option<URI> BUILDERD_ENDPOINT =
       ALL.add("BUILDERD_ENDPOINT", OptionTypes.URL, "https://localhost:8082")
@@ -36,8 +36,8 @@ public final class BuilderdOptions {
   public static final Option<Integer> BUILDERD_MAX_RETRIES =
       ALL.add("BUILDERD_MAX_RETRIES", OptionTypes.integer(0, 100), "3")
           .help(
-              "How often the leader starts a build again if builderd did not accept it, or lost"
-                  + " it.");
+              "How many times the leader retries a build if builderd did not accept it, or "
+ + "lost it.");
 
   public static final Option<Duration> BUILDERD_RETRY_DELAY =
       ALL.add("BUILDERD_RETRY_DELAY", OptionTypes.DURATION_OR_ZERO, "5s")

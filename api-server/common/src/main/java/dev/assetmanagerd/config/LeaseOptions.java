@@ -9,23 +9,23 @@ public final class LeaseOptions {
 
   public static final Option<Duration> LEASE_DEFAULT_TTL =
       ALL.add("LEASE_DEFAULT_TTL", OptionTypes.WHOLE_SECONDS, "0s")
-          .help("Life of a lease if the caller sets no TTL. `0s`: until it is released.");
+          .help("Lifetime of a lease if the caller sets no TTL. `0s`: until it is released.");
 
   public static final Option<Duration> LEASE_MAX_TTL =
       ALL.add("LEASE_MAX_TTL", OptionTypes.WHOLE_SECONDS, "0s")
           .help(
-              "Longest TTL of a lease, and of a session with its grace. Longer ones are refused,"
-                  + " and so are leases that never expire. `0s`: no limit.");
+              "Longest TTL of a lease, and of a session including its grace period. Longer "
+ + "ones are refused, and so are leases that never expire. `0s`: no limit.");
 
   public static final Option<Duration> SESSION_DEFAULT_TTL =
       ALL.add("SESSION_DEFAULT_TTL", OptionTypes.DURATION, "30s")
           .help(
-              "How long the session of a host lives after it was last renewed, if the host does"
-                  + " not say.");
+              "How long the session of a host lives after it was last renewed, unless the "
+ + "host specifies it.");
 
   public static final Option<Duration> SESSION_DEFAULT_GRACE =
       ALL.add("SESSION_DEFAULT_GRACE", OptionTypes.DURATION_OR_ZERO, "60s")
-          .help("How long leases outlive their session, if the host does not say.");
+          .help("How long leases outlive their session, unless the host specifies it.");
 
   public static final Option<Boolean> CONFINE_HOSTS =
       ALL.add("CONFINE_HOSTS", OptionTypes.BOOL, "false")

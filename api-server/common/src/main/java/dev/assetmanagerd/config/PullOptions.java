@@ -25,8 +25,9 @@ public final class PullOptions {
   public static final Option<List<String>> PULL_HOSTS =
       ALL.add("PULL_HOSTS", OptionTypes.HOST_PATTERNS_OR_ANY, "none")
           .help(
-              "Hosts that the leader may pull from, besides those of `HTTP_SOURCE_HOSTS` and in the same form. Registries also"
-                  + " need the hosts of their tokens and blobs. `*`: any host and port.");
+              "Hosts that the leader may pull from, besides those of `HTTP_SOURCE_HOSTS` "
+ + "and in the same form. For a container registry, also list the hosts that "
+ + "serve its tokens and blobs. `*`: any host and port.");
 
   public static final Option<Optional<Secret>> PULL_PROXY =
       ALL.add("PULL_PROXY", OptionTypes.PROXY, "none")
@@ -40,17 +41,20 @@ public final class PullOptions {
   public static final Option<Optional<Path>> REGISTRY_AUTH_FILE =
       ALL.add("REGISTRY_AUTH_FILE", OptionTypes.PATH_OR_NONE, "none")
           .help(
-              "A `config.json` of Docker with the passwords of registries. It is read for each pull.");
+              "Docker `config.json` with credentials for container registries. It is read "
+ + "for each pull.");
 
   public static final Option<List<String>> REGISTRY_CREDENTIAL_HELPERS =
       ALL.add("REGISTRY_CREDENTIAL_HELPERS", OptionTypes.WORDS, "none")
           .help(
-              "Credential helpers that this file may have the leader run: names such as `ecr-login`, or the paths of their programs.");
+              "Credential helpers in REGISTRY_AUTH_FILE that the leader is allowed to run: "
+ + "names such as `ecr-login`, or the paths of their programs.");
 
   public static final Option<Map<String, String>> REGISTRY_MIRRORS =
       ALL.add("REGISTRY_MIRRORS", OptionTypes.MIRRORS, "none")
           .help(
-              "Registries that are asked first, such as `docker.io=mirror.example.com:5000/hub`.");
+              "Container registry mirrors to try first, such as "
+ + "`docker.io=mirror.example.com:5000/hub`.");
 
   public static final Option<Builder> BUILDER =
       ALL.add("BUILDER", OptionTypes.choice(Builder.class), "builderd")
@@ -69,7 +73,9 @@ public final class PullOptions {
   public static final Option<List<String>> BUILDER_BUSYBOX =
       ALL.add("BUILDER_BUSYBOX", OptionTypes.WORDS, "none")
           .help(
-              "Channels or ids of static busyboxes for that init, one for each architecture. If none fits, the leader takes its own.");
+              "Channels or ids of static busybox binaries for the init, one for each "
+ + "architecture. If none matches, the leader uses the one installed on its "
+ + "host.");
 
   public static final Option<Duration> BUILDER_REFRESH =
       ALL.add("BUILDER_REFRESH", OptionTypes.DURATION_OR_ZERO, "0s")
@@ -79,7 +85,8 @@ public final class PullOptions {
   public static final Option<Integer> BUILDER_MAX_FILES =
       ALL.add("BUILDER_MAX_FILES", OptionTypes.integer(1, 20_000_000), "300000")
           .help(
-              "Most files and extended attributes in a container image. Above the default, it counts only as far as the heap has 150 MiB for each 100,000.");
+              "Maximum number of files and extended attributes in a container image. Values"
+ + " above the default are capped at 100,000 for each 150 MiB of heap.");
 
   public static final Option<Long> BUILDER_FREE_SPACE =
       ALL.add("BUILDER_FREE_SPACE", OptionTypes.size("bytes", 0, 1L << 44), "268435456")

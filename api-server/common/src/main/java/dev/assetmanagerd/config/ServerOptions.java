@@ -15,8 +15,8 @@ public final class ServerOptions {
   public static final Option<Duration> SHUTDOWN_DELAY =
       ALL.add("SHUTDOWN_DELAY", OptionTypes.DURATION_OR_ZERO, "0s")
           .help(
-              "How long a node that stops still takes calls while it is not ready, so that proxies"
-                  + " move its clients. The systemd service sets 3s.");
+              "How long a stopping node keeps accepting calls after it reports not ready, "
+ + "so that proxies can redirect its clients. The systemd service sets 3s.");
 
   public static final Option<Duration> SHUTDOWN_TIMEOUT =
       ALL.add("SHUTDOWN_TIMEOUT", OptionTypes.DURATION, "30s")

@@ -46,8 +46,8 @@ public final class StorageOptions {
   public static final Option<Integer> STORAGE_THREADS =
       ALL.add("STORAGE_THREADS", OptionTypes.integer(4, 1024), "64")
           .help(
-              "Most read and write operations at a time. If a mount hangs, it blocks at most this"
-                  + " many threads.");
+              "Maximum number of concurrent read and write operations. If a mount hangs, it"
+ + " blocks at most this many threads.");
 
   public static final Option<Path> DATABASE_PATH =
       ALL.add("DATABASE_PATH", OptionTypes.PATH, "/opt/assetmanagerd/assets.db")
@@ -57,13 +57,14 @@ public final class StorageOptions {
   public static final Option<Path> CACHE_DIR =
       ALL.add("CACHE_DIR", OptionTypes.PATH, "/opt/assetmanagerd/cache")
           .help(
-              "Directory for local copies of blobs from NFS, S3 and HTTP. If it is on the same"
-                  + " file system as the VM directories, files can be linked instead of copied."
-                  + " An agent's cache can hold the only copy of a pause, so do not empty it.");
+              "Directory for local copies of blobs from NFS, S3 and HTTP. If it is on the "
+ + "same file system as the VM directories, files can be linked instead of "
+ + "copied. An agent's cache can hold the only copy of a pending save, so do not"
+ + " empty it.");
 
   public static final Option<Long> MAX_CACHE_SIZE =
       ALL.add("MAX_CACHE_SIZE", OptionTypes.BYTES, "107374182400")
-          .help("Largest total size of the local copies, in bytes.");
+          .help("Maximum size of the cache, in bytes.");
 
   public static final Option<Boolean> CACHE_PEERS =
       ALL.add("CACHE_PEERS", OptionTypes.BOOL, "true")
@@ -71,7 +72,7 @@ public final class StorageOptions {
 
   public static final Option<Integer> DOWNLOAD_CONCURRENCY =
       ALL.add("DOWNLOAD_CONCURRENCY", OptionTypes.integer(1, 64), "4")
-          .help("Most blobs that a node fetches at a time, up to 64.");
+          .help("Maximum number of blobs that a node fetches at a time, up to 64.");
 
   public static final Option<Duration> DOWNLOAD_TIMEOUT =
       ALL.add("DOWNLOAD_TIMEOUT", OptionTypes.DURATION, "30m")
@@ -96,8 +97,8 @@ public final class StorageOptions {
   public static final Option<Optional<String>> DEFAULT_KERNEL =
       ALL.add("DEFAULT_KERNEL", OptionTypes.LOCATION_OR_NONE, "vmlinux")
           .help(
-              "Location of a kernel in the store. The leader registers it if no kernel is"
-                  + " registered. `none`: it does not.");
+              "Location of a kernel in the store. The leader registers it if no kernel is "
+ + "registered. `none`: no default kernel.");
 
   public static final Option<List<String>> HTTP_SOURCE_HOSTS =
       ALL.add("HTTP_SOURCE_HOSTS", OptionTypes.HOST_PATTERNS, "none")
@@ -109,8 +110,9 @@ public final class StorageOptions {
   public static final Option<Boolean> HTTP_SOURCE_ALLOW_PRIVATE =
       ALL.add("HTTP_SOURCE_ALLOW_PRIVATE", OptionTypes.BOOL, "false")
           .help(
-              "Whether these hosts may have private or loopback addresses. The node never connects"
-                  + " to link-local addresses, where clouds serve credentials.");
+              "Whether the hosts of web assets and pulls may have private or loopback "
+ + "addresses. The node never connects to link-local addresses, where clouds "
+ + "serve credentials.");
 
   public static final Option<Boolean> HTTP_SOURCE_ALLOW_PLAIN =
       ALL.add("HTTP_SOURCE_ALLOW_PLAIN", OptionTypes.BOOL, "false")

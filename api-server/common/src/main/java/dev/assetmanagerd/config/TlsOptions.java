@@ -40,11 +40,11 @@ public final class TlsOptions {
   public static final Option<List<String>> TLS_PEER_NAMES =
       ALL.add("TLS_PEER_NAMES", OptionTypes.PEER_NAMES)
           .help(
-              "Names of nodes, to tell them from other clients of the same authority. Each node's"
-                  + " certificate has one of them among its alternative names. Set the same on all"
-                  + " nodes. With `file`, required if there are other nodes. With `spiffe`, SPIFFE"
-                  + " IDs such as `spiffe://example/node/*`; not set: all nodes have the same"
-                  + " SPIFFE ID.");
+              "Certificate names that distinguish nodes from clients. Each node's "
+ + "certificate has one of them among its alternative names. Set the same on all"
+ + " nodes. With `file`, required if there are other nodes. With `spiffe`, "
+ + "SPIFFE IDs such as `spiffe://example/node/*`; not set: all nodes have the "
+ + "same SPIFFE ID.");
 
   public static final Option<String> TLS_MIN_VERSION =
       ALL.add("TLS_MIN_VERSION", OptionTypes.TLS_VERSION, "1.3")
@@ -53,8 +53,8 @@ public final class TlsOptions {
   public static final Option<Path> SPIFFE_SOCKET =
       ALL.add("SPIFFE_SOCKET", OptionTypes.PATH, "/var/lib/spire/agent/agent.sock")
           .help(
-              "Socket of the SPIFFE Workload API. If not set, SPIFFE_ENDPOINT_SOCKET goes before"
-                  + " the default.");
+              "Socket of the SPIFFE Workload API. If not set, SPIFFE_ENDPOINT_SOCKET takes "
+ + "precedence over the default.");
 
   public static final Option<Duration> SPIFFE_TIMEOUT =
       ALL.add("SPIFFE_TIMEOUT", OptionTypes.DURATION, "30s")

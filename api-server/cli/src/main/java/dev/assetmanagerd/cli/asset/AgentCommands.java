@@ -106,8 +106,9 @@ public final class AgentCommands {
   @Command(
       name = "revoke",
       description = {
-        "Ends a host's access at once, with all certificates that have its name.",
-        "Its VMs stay its own until you release them with \"vm release --force\"."
+        "Revokes a host's access immediately, for all certificates with its name.",
+        "The host still owns its VMs until you release them with \"vm release "
+ + "--force\"."
       })
   static final class RevokeCommand extends ChangeCommand {
     @Parameters(index = "0", paramLabel = "HOST", description = "The id of the host.")

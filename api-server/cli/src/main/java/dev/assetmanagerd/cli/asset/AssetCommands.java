@@ -124,7 +124,8 @@ public final class AssetCommands {
         names = "--id",
         paramLabel = "ID",
         description =
-            "Id of the asset. With an id, the command may be repeated. Default: a new id.")
+            "Id of the asset. With an id, the command is safe to retry. Default: a new "
+ + "id.")
     String id = "";
 
     @Option(
@@ -166,7 +167,7 @@ public final class AssetCommands {
 
   @Command(
       name = "register",
-      description = "Adds an asset whose bytes are in the cluster's storage already.")
+      description = "Registers a file that is already in the cluster's store as an asset.")
   static final class RegisterCommand extends ChangeCommand {
     @Parameters(
         paramLabel = "LOCATION",

@@ -151,7 +151,8 @@ public final class ChannelCommands {
         names = "--keep",
         paramLabel = "N",
         description =
-            "How many earlier targets are not garbage, 0 to 50. Default: as before; 3 for a new channel.")
+            "How many earlier targets are protected from garbage collection, 0 to 50. "
+ + "Default: unchanged; 3 for a new channel.")
     private @Nullable Integer keep;
 
     @ArgGroup(exclusive = false)

@@ -26,7 +26,7 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "delete",
     description = {
-      "Deletes assets. They can be undeleted for the time that the node configures.",
+      "Deletes assets. They can be undeleted within UNDELETE_WINDOW.",
       "If one is leased and --force is not given, or if a channel points to it, it is kept and the exit code is 5."
     })
 final class DeleteCommand extends BulkCommand {
@@ -47,7 +47,8 @@ final class DeleteCommand extends BulkCommand {
 
   @Option(
       names = "--now",
-      description = "Deletes them for good, with all earlier deleted assets of their ids.")
+      description = "Deletes the assets permanently, and purges previously deleted assets with "
+ + "the same ids.")
   private boolean now;
 
   @Override

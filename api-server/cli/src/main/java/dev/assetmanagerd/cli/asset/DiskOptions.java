@@ -19,7 +19,8 @@ public final class DiskOptions {
       names = "--shared",
       paramLabel = "NAME",
       description =
-          "All VMs of a host get this file as one, read-only. May be given several times, like the next two.")
+          "Shares one read-only copy of this file between all VMs on a host. May be "
+ + "given several times, as may --empty and --extend.")
   private List<String> shared = new ArrayList<>();
 
   @Option(

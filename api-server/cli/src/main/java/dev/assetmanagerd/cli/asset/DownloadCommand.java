@@ -38,9 +38,10 @@ final class DownloadCommand extends RemoteCommand {
       names = "--to",
       paramLabel = "FILE|DIR|-",
       description = {
-        "The file, which is replaced. Incomplete bytes are kept in FILE.part. A device or a FIFO is"
-            + " written to. -: standard output.",
-        "In a directory, the file is named like the id or the channel. Default: this directory."
+        "The output file, which is replaced. A partial download is kept in FILE.part."
+ + " Also accepts a device, a FIFO, or - for standard output.",
+        "If this is a directory, the file is named after the id or channel. Default: "
+ + "the current directory."
       })
   private String to = "";
 

@@ -47,7 +47,7 @@ public final class GarbageCommand extends ChangeCommand {
 
   @Option(
       names = "--now",
-      description = "Deletes the assets for good, so that they cannot be undeleted.")
+      description = "Deletes the assets permanently, so that they cannot be undeleted.")
   private boolean now;
 
   @Override
@@ -108,7 +108,8 @@ public final class GarbageCommand extends ChangeCommand {
         names = "--max-age",
         paramLabel = "DURATION",
         description =
-            "Time without use, in whole seconds. Default: the time that the node configures.")
+            "How long an asset must have been unused, in whole seconds. Default: the "
+ + "node's GC_MAX_AGE.")
     private @Nullable Duration value;
 
     /** In a request, 0 stands for the configured age, so a header says that zero is meant. */
@@ -163,7 +164,8 @@ public final class GarbageCommand extends ChangeCommand {
         names = "--min-age",
         paramLabel = "DURATION",
         description =
-            "Keeps blobs that are younger, at least 1s. Default: the time that the node configures.")
+            "Keeps blobs younger than this, at least 1s. Default: the node's "
+ + "GC_ORPHAN_AGE.")
     private @Nullable Duration minAge;
 
     @Option(

@@ -44,7 +44,8 @@ final class GetCommand extends RemoteCommand {
 
   @Option(
       names = "--ensure-local",
-      description = "Makes sure that the node's host has the bytes in a file, and prints its path.")
+      description = "Fetches the asset to the answering host if necessary, and prints its path "
+ + "there.")
   private boolean ensureLocal;
 
   @Override

@@ -26,8 +26,10 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "drain",
     description = {
-      "Waits until nothing is only on a host: it owns no VM, and all its snapshots are durable.",
-      "Your orchestrator must pause or move its VMs, and start no others there. Waits up to --timeout, by default 10m; the exit code is then 5."
+      "Waits until a host owns no VMs and has uploaded all its saves.",
+      "Your orchestrator must save and release the host's VMs, and start no others "
+ + "there. Waits up to --timeout, by default 10m; after that, the exit code is "
+ + "5."
     })
 final class HostDrainCommand extends RemoteCommand {
   private static final Duration POLL = Duration.ofMillis(500);

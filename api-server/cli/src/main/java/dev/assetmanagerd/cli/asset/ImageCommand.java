@@ -40,7 +40,7 @@ abstract class ImageCommand extends ChangeCommand {
       paramLabel = "TYPE",
       converter = Values.Types.class,
       completionCandidates = Values.Types.class,
-      description = "kernel, rootfs, initrd or disk-image. Default: what the bytes are.")
+      description = "kernel, rootfs, initrd or disk-image. Default: detected from the content.")
   AssetType type = AssetType.ASSET_TYPE_UNSPECIFIED;
 
   @Option(names = "--id", paramLabel = "ID", description = "Id of the asset. Default: a new id.")

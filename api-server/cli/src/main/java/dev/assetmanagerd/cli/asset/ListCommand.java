@@ -29,8 +29,9 @@ public final class ListCommand extends PagedCommand {
   @Parameters(
       paramLabel = "WORD",
       description =
-          "Only assets that have each word in their name, labels, source image, channels or chosen id."
-              + " Six or more characters may also begin the checksum or a generated id.")
+          "Only assets that have each word in their name, labels, source image, "
+ + "channels or user-assigned id. A word of six or more characters also matches "
+ + "a prefix of the checksum or a generated id.")
   private List<String> words = new ArrayList<>();
 
   @Option(names = "--name", paramLabel = "ASSET-NAME", description = "Only assets with this name.")
@@ -42,7 +43,8 @@ public final class ListCommand extends PagedCommand {
       converter = Values.Types.class,
       completionCandidates = Values.Types.class,
       description =
-          "Only this type: kernel, rootfs, initrd, disk-image, set, set-file or snapshot-file. The last two are listed only so.")
+          "Only this type: kernel, rootfs, initrd, disk-image, set, set-file or "
+ + "snapshot-file. The last two are hidden unless you select them.")
   private AssetType type = AssetType.ASSET_TYPE_UNSPECIFIED;
 
   @Option(
@@ -51,7 +53,8 @@ public final class ListCommand extends PagedCommand {
       converter = Values.Statuses.class,
       completionCandidates = Values.Statuses.class,
       description =
-          "Only this status: uploading, available, error, or deleting (without words, name or order).")
+          "Only this status: uploading, available, error, or deleting. The last cannot "
+ + "be combined with search words, --name or sorting.")
   private AssetStatus status = AssetStatus.ASSET_STATUS_UNSPECIFIED;
 
   @Option(
@@ -68,7 +71,7 @@ public final class ListCommand extends PagedCommand {
       description = "age (the newest first), size (the largest), name, or last-use (the latest).")
   private FindAssetsRequest.Sort sort = FindAssetsRequest.Sort.SORT_UNSPECIFIED;
 
-  @Option(names = "--reverse", description = "Turns the order round.")
+  @Option(names = "--reverse", description = "Reverses the order.")
   private boolean reverse;
 
   private @Nullable ListMultimap<String, String> channels;

@@ -11,7 +11,8 @@ public final class OwnerOption {
       names = "--owner",
       paramLabel = "UID:GID",
       description =
-          "The VM's user, which gets the writable files. Default: what the host configures.")
+          "The user and group that will own the writable files. Default: the host's "
+ + "PREPARE_OWNER.")
   private String owner = "";
 
   public void check() {

@@ -50,7 +50,8 @@ final class PrefetchCommands {
   @Command(
       name = "prefetch",
       description = {
-        "Brings an asset to nodes and agents, and has them make ready copies for VMs.",
+        "Fetches an asset to nodes and agents in advance, and makes ready copies for "
+ + "VMs.",
         "Prints progress on standard error. The exit code is 3 if a host does not have the asset in the end."
       })
   static final class PrefetchCommand extends RemoteCommand {
@@ -68,7 +69,8 @@ final class PrefetchCommands {
 
     @Option(
         names = "--no-wait",
-        description = "Ends when the hosts have begun; \"asset where\" shows their progress.")
+        description = "Returns as soon as the hosts have started fetching; \"asset where\" shows "
+ + "their progress.")
     private boolean noWait;
 
     @Override
@@ -132,7 +134,7 @@ final class PrefetchCommands {
   @Command(
       name = "where",
       description =
-          "Tells which nodes and agents have the bytes of an asset, and ready copies of it.")
+          "Shows which nodes and agents have an asset, and how many ready copies.")
   static final class WhereCommand extends RemoteCommand {
     @Parameters(paramLabel = "ID|CHANNEL", description = "The asset.")
     private String id = "";

@@ -59,16 +59,17 @@ final class PrepareCommand extends ChangeCommand {
       names = "--lease-ttl",
       paramLabel = "DURATION",
       description =
-          "Takes a lease of this length on each asset for the holder in --for, and prints the leases'"
-              + " ids. 0s: the TTL that the node configures. Default: no leases.")
+          "Takes a lease of this length on each asset for the holder in --for, and "
+ + "prints the leases' ids. 0s: the node's LEASE_DEFAULT_TTL. Default: no "
+ + "leases.")
   private @Nullable Duration leaseTtl;
 
   @Option(
       names = "--ahead",
       paramLabel = "COUNT",
       description =
-          "How many copies of each large image the node keeps ready for further VMs. Default:"
-              + " what the node configures.")
+          "How many copies of each large image the host keeps ready for further VMs. "
+ + "Default: its PREPARE_AHEAD.")
   private @Nullable Integer ahead;
 
   @Option(
@@ -81,7 +82,7 @@ final class PrepareCommand extends ChangeCommand {
   @Option(
       names = "--monitor",
       paramLabel = "TEXT",
-      description = "The monitor and its version, for a set that requires one.")
+      description = "The VMM and its version, for a set that requires one.")
   private String monitor = "";
 
   @Mixin private OwnerOption owner = new OwnerOption();

@@ -21,9 +21,10 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "pull",
     description = {
-      "Has the cluster fetch a file or a container image, and store it as an asset. Compressed files are unpacked. A"
-          + " container image becomes an ext4 file system.",
-      "The pull goes on if this command ends. Repeat the command to wait for it again."
+      "Downloads a file or container image into the cluster as an asset. Compressed"
+ + " files are unpacked. A container image becomes an ext4 file system.",
+      "The pull continues if this command is interrupted. Repeat the command to "
+ + "wait for it again."
     })
 final class PullCommand extends ImageCommand {
   @Parameters(
@@ -35,13 +36,13 @@ final class PullCommand extends ImageCommand {
   @Option(
       names = "--checksum",
       paramLabel = "HEX",
-      description = "SHA-256 or SHA-512 of the file as the server has it.")
+      description = "SHA-256 or SHA-512 of the file before decompression.")
   private String checksum = "";
 
   @Option(
       names = "--checksums",
       paramLabel = "URL",
-      description = "A list with that checksum, such as SHA256SUMS.")
+      description = "URL of a checksum list that includes the file, such as SHA256SUMS.")
   private String checksums = "";
 
   @Option(names = "--no-wait", description = "Only begins the pull. \"build list\" shows it.")
@@ -50,7 +51,8 @@ final class PullCommand extends ImageCommand {
   @Option(
       names = "--username",
       paramLabel = "NAME",
-      description = "Logs in to the registry as this user, and not with the cluster's login.")
+      description = "Logs in to the container registry as this user, instead of using the "
+ + "cluster's credentials.")
   private String username = "";
 
   @Option(

@@ -81,7 +81,7 @@ public final class QuotaCommands {
         paramLabel = "NAME",
         description = {
           "Name of a caller, such as a SPIFFE ID: limits all assets that it uploads and registers.",
-          "With a * at the end: limits all callers whose names begin like this, together."
+          "With a trailing *, all callers with this prefix share the quota."
         })
     private String caller = "";
 
@@ -107,7 +107,7 @@ public final class QuotaCommands {
       name = "set",
       description = {
         "Sets a quota, or changes the limits of an existing one. Existing assets count, and are kept.",
-        "A quota without limits only counts."
+        "A quota without limits only tracks usage."
       })
   static final class SetCommand extends ChangeCommand {
     @ArgGroup(exclusive = true, multiplicity = "1")

@@ -32,7 +32,9 @@ public final class SettingsOptions {
       names = {"-e", "--env"},
       paramLabel = "NAME[=VALUE]",
       description =
-          "A variable for the VM's program. NAME alone takes this command's value, if it has one; that keeps a secret out of the list of processes. May be given several times.")
+          "Sets an environment variable for the VM's program. NAME alone copies the "
+ + "value from your environment, which keeps secrets out of the process list. "
+ + "May be given several times.")
   private List<String> variables = new ArrayList<>();
 
   @Option(
@@ -46,7 +48,8 @@ public final class SettingsOptions {
       names = {"-v", "--volume"},
       paramLabel = "DISK:PATH[:ro]",
       description =
-          "Mounts a disk in the VM: a file of this call, /dev/NAME, LABEL=TEXT or UUID=TEXT. May be given several times.")
+          "Mounts a disk in the VM: the name of a prepared file, /dev/NAME, LABEL=TEXT "
+ + "or UUID=TEXT. May be given several times.")
   private List<String> volumes = new ArrayList<>();
 
   @Option(
@@ -63,7 +66,7 @@ public final class SettingsOptions {
 
   @Option(
       names = "--process-one",
-      description = "The program replaces the init, as s6-overlay needs.")
+      description = "Runs the program as PID 1 in place of the init, as s6-overlay requires.")
   private boolean processOne;
 
   @Option(

@@ -91,14 +91,16 @@ final class UndeleteCommands {
     @Option(
         names = "--number",
         paramLabel = "N",
-        description = "Which deletion of one id, from \"asset deleted\". Default: the latest.")
+        description = "Selects one of several deletions of the same id, by its number in \"asset "
+ + "deleted\". Default: the latest.")
     private long number;
 
     @Option(
         names = "--collection",
         paramLabel = "last|N",
         description =
-            "In place of ids: all that one garbage collection deleted. \"asset deleted -o wide\" shows N.")
+            "Instead of ids, selects all assets that one garbage collection deleted. "
+ + "\"asset deleted -o wide\" shows N.")
     private String collection = "";
 
     @Option(

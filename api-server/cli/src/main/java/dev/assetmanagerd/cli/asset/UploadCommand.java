@@ -38,7 +38,8 @@ import picocli.CommandLine.Parameters;
     name = "upload",
     description = {
       "Stores each file as a new asset. The exit code is 5 if the file changes meanwhile, and 8 if the stored bytes differ from it.",
-      "Zeros are not sent, and nothing is if the cluster has the same bytes.",
+      "Zeros are skipped. If the cluster already has an identical file, no data is "
+ + "sent.",
       "For qcow2 and the output of \"docker save\", use \"asset import\".",
       "With --resumable, an interrupted upload continues at the next node, or when the command is"
           + " run again.",
@@ -101,7 +102,8 @@ final class UploadCommand extends BulkCommand {
       paramLabel = "DIR",
       defaultValue = "${env:TMPDIR:-/var/tmp}",
       description =
-          "Holds a sparse copy of input that is unpacked or is no file. Default: TMPDIR, else /var/tmp.")
+          "Directory for a temporary copy, if the input must be decompressed or is not "
+ + "a regular file. Default: TMPDIR, else /var/tmp.")
   private Path temporary = Path.of("");
 
   @Override

@@ -17,7 +17,8 @@ final class WarmOptions {
       names = "--warm",
       required = true,
       description =
-          "Moves only when the hosts have the asset. The cluster goes on if this command ends. Agents that join or return later fetch it, too.")
+          "Moves the channel only after the hosts have fetched the asset, even if this "
+ + "command is interrupted. Agents that join or return later also fetch it.")
   boolean warm;
 
   @Option(names = "--hosts", paramLabel = "SELECTOR", description = PrefetchCommands.HOSTS)
@@ -33,7 +34,7 @@ final class WarmOptions {
   @Option(
       names = "--warm-timeout",
       paramLabel = "DURATION",
-      description = "When the cluster gives up the move. Default: 1h.")
+      description = "How long to wait for the hosts before abandoning the move. Default: 1h.")
   Duration timeout = Duration.ofHours(1);
 
   /** Returns the options for a request. */

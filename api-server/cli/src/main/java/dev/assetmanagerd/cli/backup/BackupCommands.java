@@ -68,7 +68,8 @@ public final class BackupCommands {
       name = "create",
       description = {
         "Makes a backup of the registry while the cluster is in use, and reads it back to check it.",
-        "The backup goes to the location that the cluster is configured with, or to a file here."
+        "The backup is written to the cluster's BACKUP_LOCATION, or to a local file "
+ + "with --to."
       })
   static final class CreateCommand extends RemoteCommand {
     private final BackupFiles files;
@@ -76,7 +77,7 @@ public final class BackupCommands {
     @Option(
         names = "--to",
         paramLabel = "FILE",
-        description = "Writes the backup to a file here, which must not exist yet.")
+        description = "Writes the backup to a local file, which must not exist yet.")
     private @Nullable Path target;
 
     @Option(
@@ -157,7 +158,8 @@ public final class BackupCommands {
       name = "verify",
       description = {
         "Reads a whole backup, unpacks it and opens its registry, as a restore would.",
-        "This program reads files itself. A node reads the backups that the cluster keeps."
+        "A file or URL is read by this command. A backup given by id is read by a "
+ + "node."
       })
   static final class VerifyCommand extends RemoteCommand {
     private static final Pattern ID = Pattern.compile("[0-9A-HJKMNP-TV-Z]{26}");

@@ -26,7 +26,7 @@ public abstract class BulkCommand extends ChangeCommand {
     void run(T item) throws IOException;
   }
 
-  @Option(names = "--dry-run", description = "Changes nothing, and only prints what is chosen.")
+  @Option(names = "--dry-run", description = "Lists what would be affected, without changing anything.")
   protected boolean dryRun;
 
   private boolean hasHeader;
@@ -35,7 +35,7 @@ public abstract class BulkCommand extends ChangeCommand {
   public static final class Consent {
     @Option(
         names = {"-y", "--yes"},
-        description = "Does not ask before it changes what is selected.")
+        description = "Does not ask for confirmation.")
     private boolean given;
 
     public boolean isGiven() {

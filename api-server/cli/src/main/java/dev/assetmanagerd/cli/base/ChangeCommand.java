@@ -16,7 +16,8 @@ public abstract class ChangeCommand extends RemoteCommand {
       description = {
         "Makes it safe to repeat the command: within an hour, commands with the same key make the"
             + " change once, and print the same result.",
-        "With a key, the next node is asked even if the outcome is unknown."
+        "With a key, the command retries at the next node even if the first attempt "
+ + "may have succeeded."
       })
   private String idempotencyKey = "";
 

@@ -41,7 +41,8 @@ public final class CertificateCommands {
   @Command(
       name = "revoke",
       description =
-          "Ends the calls of certificates at once, and refuses new ones. It has no effect on those of nodes.")
+          "Revokes certificates, and ends their open calls immediately. Node "
+ + "certificates cannot be revoked.")
   static final class RevokeCommand extends ChangeCommand {
     @Parameters(
         paramLabel = "FILE",
@@ -52,7 +53,8 @@ public final class CertificateCommands {
         names = "--name",
         paramLabel = "NAME",
         description =
-            "Revokes all certificates with this name, also later ones: a URI, a DNS name, or CN=NAME. May be given several times.")
+            "Revokes all certificates with this name, including future ones: a URI, a DNS"
+ + " name, or CN=NAME. May be given several times.")
     private List<String> names = new ArrayList<>();
 
     @Option(

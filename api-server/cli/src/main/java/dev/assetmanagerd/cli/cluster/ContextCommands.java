@@ -140,12 +140,12 @@ public final class ContextCommands {
 
   @Command(
       name = "use",
-      description = "Chooses the context of commands that name no other, and no endpoint.")
+      description = "Sets the default context, for commands without --context or --endpoint.")
   static final class UseCommand extends FileCommand {
     @Parameters(arity = "0..1", paramLabel = "CONTEXT", description = "Name of the context.")
     private String name = "";
 
-    @Option(names = "--none", description = "Chooses no context.")
+    @Option(names = "--none", description = "Clears the default context.")
     private boolean none;
 
     @Override

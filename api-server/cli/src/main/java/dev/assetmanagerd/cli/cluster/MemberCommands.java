@@ -89,8 +89,8 @@ final class MemberCommands {
   @Command(
       name = "add",
       description =
-          "Adds a node that was started with CLUSTER_JOIN, and waits until it has caught up. May be"
-              + " repeated.")
+          "Adds a node that was started with CLUSTER_JOIN, and waits until it has "
+ + "caught up. Safe to retry.")
   static final class AddCommand extends MemberCommand {
     @Parameters(
         paramLabel = "HOST:PORT",
@@ -131,7 +131,7 @@ final class MemberCommands {
     }
   }
 
-  @Command(name = "promote", description = "Makes a listener a voter. May be repeated.")
+  @Command(name = "promote", description = "Makes a listener a voter. Safe to retry.")
   static final class PromoteCommand extends MemberCommand {
     @Parameters(paramLabel = "NODE", description = "Id of the listener.")
     private String nodeId = "";
@@ -151,15 +151,16 @@ final class MemberCommands {
   @Command(
       name = "remove",
       description =
-          "Removes a member for good, and its node stops. A leader hands over leadership first. The"
-              + " exit code is 4 if there is no such member.")
+          "Removes a member permanently, and stops its node. A leader hands over "
+ + "leadership first. The exit code is 4 if there is no such member.")
   static final class RemoveCommand extends MemberCommand {
     @Parameters(paramLabel = "NODE", description = "Id of the member. Its node may be down.")
     private String nodeId = "";
 
     @Option(
         names = "--force",
-        description = "Removes the member even if the others could not lose one more voter then.")
+        description = "Removes the member even if the cluster could then tolerate no further "
+ + "failure.")
     private boolean force;
 
     @Option(names = "--if-member", description = "Succeeds if there is no such member.")
@@ -189,8 +190,8 @@ final class MemberCommands {
   @Command(
       name = "replace",
       description =
-          "Adds a node that was started with CLUSTER_JOIN, waits until it has caught up, and removes"
-              + " the member that it replaces. May be repeated.")
+          "Adds a node that was started with CLUSTER_JOIN, waits until it has caught "
+ + "up, and removes the member that it replaces. Safe to retry.")
   static final class ReplaceCommand extends MemberCommand {
     @Parameters(
         index = "0",

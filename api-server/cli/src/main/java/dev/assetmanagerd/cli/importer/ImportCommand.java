@@ -48,7 +48,8 @@ public final class ImportCommand extends RemoteCommand {
   @Option(
       names = "--allow-missing-blobs",
       description = {
-        "Imports these assets as ERROR. A sweep makes them available once the blob is in the store.",
+        "Imports assets with missing blobs as ERROR. A sweep makes them available "
+ + "once the blob is in the store.",
         "Their leases are skipped until then."
       })
   private boolean allowMissingBlobs;

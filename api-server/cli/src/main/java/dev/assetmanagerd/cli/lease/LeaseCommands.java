@@ -84,7 +84,8 @@ public final class LeaseCommands {
         names = "--ttl",
         paramLabel = "DURATION",
         description =
-            "How long the lease lives, in whole seconds. Default: the TTL that the node configures.")
+            "How long the lease lives, in whole seconds. Default: the node's "
+ + "LEASE_DEFAULT_TTL.")
     public Duration ttl = Duration.ZERO;
 
     @Mixin public SessionOption session = new SessionOption();

@@ -32,7 +32,8 @@ import picocli.CommandLine.Parameters;
     name = "session",
     mixinStandardHelpOptions = true,
     description =
-        "Opens, keeps, lists and closes sessions of hosts. Leases in a session live as long as it does.",
+        "Opens, renews, lists and closes sessions of hosts. Leases in a session live "
+ + "as long as it does.",
     subcommands = {
       SessionCommands.OpenCommand.class,
       SessionCommands.KeepCommand.class,
@@ -63,7 +64,7 @@ public final class SessionCommands {
 
   @Command(
       name = "open",
-      description = "Opens a session of a host. If a session has the given id, keeps it alive.")
+      description = "Opens a session for a host, or renews it if the id already exists.")
   static final class OpenCommand extends ChangeCommand {
     @Parameters(paramLabel = "HOST", description = "Name of the host.")
     private String host = "";
@@ -78,8 +79,8 @@ public final class SessionCommands {
         names = "--ttl",
         paramLabel = "DURATION",
         description = {
-          "How long the session lives unless it is kept, in whole seconds.",
-          "Default: the TTL that the node configures."
+          "How long the session lives unless it is renewed, in whole seconds.",
+          "Default: the node's SESSION_DEFAULT_TTL."
         })
     private Duration ttl = Duration.ZERO;
 
@@ -88,7 +89,7 @@ public final class SessionCommands {
         paramLabel = "DURATION",
         description = {
           "How long its leases outlive the session, in whole seconds.",
-          "Default: the time that the node configures."
+          "Default: the node's SESSION_DEFAULT_GRACE."
         })
     private @Nullable Duration grace;
 
@@ -151,7 +152,7 @@ public final class SessionCommands {
       name = "reconcile",
       description = {
         "Compares the VMs that run on a host with the leases of its session. Changes nothing.",
-        "Many options fit into a file: reconcile SESSION-ID @FILE."
+        "To read the options from a file, use: reconcile SESSION-ID @FILE."
       })
   static final class ReconcileCommand extends RemoteCommand {
     @Parameters(paramLabel = "SESSION-ID", description = "Id of the session.")

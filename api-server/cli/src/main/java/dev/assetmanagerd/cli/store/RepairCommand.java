@@ -21,8 +21,10 @@ import picocli.CommandLine.Option;
 @Command(
     name = "repair",
     description = {
-      "Lists what the store has lost, and refills it with what the hosts still have.",
-      "Assets without their bytes get the status ERROR. The exit code is 8 if some remain."
+      "Lists blobs that are missing from the store, and restores them from the "
+ + "hosts' caches.",
+      "Assets with missing blobs get the status ERROR. The exit code is 8 if some "
+ + "remain."
     })
 final class RepairCommand extends RemoteCommand {
   private static final Duration POLL = Duration.ofSeconds(1);
@@ -35,7 +37,8 @@ final class RepairCommand extends RemoteCommand {
       names = "--wait",
       paramLabel = "DURATION",
       description =
-          "Ends when the hosts have sent nothing for so long. They go on afterwards. Default: 30s.")
+          "Stops waiting after this long without progress. Hosts continue to upload "
+ + "afterwards. Default: 30s.")
   private Duration patience = Duration.ofSeconds(30);
 
   @Override

@@ -79,7 +79,8 @@ public final class StoreCommands {
       mixinStandardHelpOptions = true,
       description = {
         "Copies all blobs to the store in the nodes' NEXT_STORE_FILE, and switches to it.",
-        "Deletes nothing at the source. The move goes on if this command is interrupted."
+        "Deletes nothing at the source. The move continues if this command is "
+ + "interrupted."
       })
   static final class Move extends RemoteCommand {
     private static final Duration PAUSE = Duration.ofSeconds(1);
@@ -185,7 +186,7 @@ public final class StoreCommands {
   @Command(
       name = "abort",
       mixinStandardHelpOptions = true,
-      description = "Ends an unfinished move. Its copies stay.")
+      description = "Cancels an unfinished move. Blobs that were already copied are not deleted.")
   static final class Abort extends RemoteCommand {
     @Override
     protected int run(NodeClient client) {
