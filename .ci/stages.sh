@@ -48,12 +48,13 @@ stage_lint() {
   deploy/ansible/check
   shellcheck -x .ci/* proto/generate-* cluster-tests/clients/run-examples.sh cluster-tests/pull/{fetch-debian,fetch-postgres,make-programs,postgres-life} \
     api-server/host/src/main/resources/dev/assetmanagerd/rootfs/init.sh deploy/package/src/root/usr/lib/assetmanagerd/before-stop \
-    docs/examples/{upload-debian-kernel,qemu-vm,firecracker-tour,start-agents} deploy/container/check
-  flake8 --max-line-length 120 docs/examples deploy/ansible/roles
+    docs/examples/{upload-debian-kernel,qemu-vm,firecracker-tour,start-agents} deploy/container/check deploy/site/build
+  flake8 --max-line-length 120 docs/examples deploy/ansible/roles deploy/site/*.py
   gofmt -d cluster-tests/pull/probe docs/examples/go | diff /dev/null -
   CGO_ENABLED=0 go vet cluster-tests/pull/probe/main.go
   cluster-tests/console/check
   proto/generate-reference --check
+  deploy/site/build
   # Maven would not compile again what other stages have built.
   copy_sources "$work/lint"
   cd "$work/lint" && mvn -B -ntp -T1 -Plint test-compile
@@ -108,7 +109,10 @@ stage_operations() {
   slow_tests operations
 }
 
-stage_console() { tests_of cluster-tests -Dgroups=console; }
+stage_console() {
+  tests_of cluster-tests -Dgroups=console
+  deploy/site/build --check
+}
 
 stage_fuzz() { tests_of api-server/app -Dgroups='fuzz | histories' -Dhistories.count=1000; }
 
