@@ -71,8 +71,8 @@ final class NodeCommand implements Runnable {
       description = {
         "Rebuilds this node from the others if its data are damaged or lost.",
         "Stop the node first. It leaves the cluster, its data are quarantined, and at"
- + " its next start it joins the cluster again. Needs a majority of the other "
- + "members."
+            + " its next start it joins the cluster again. Needs a majority of the other "
+            + "members."
       })
   int rebuild(
       @Option(

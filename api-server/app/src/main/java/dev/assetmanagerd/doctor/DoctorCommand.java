@@ -43,7 +43,7 @@ import picocli.CommandLine.Spec;
       "Checks this host: disks, clock, TLS, blob store, ports, nodes.",
       "With sudo, it checks the services of this host, each with its own settings and rights.",
       "With variables or --env-file, it checks that configuration as the current "
- + "user. It assumes an agent if AGENT_NODES is set, and otherwise a node.",
+          + "user. It assumes an agent if AGENT_NODES is set, and otherwise a node.",
       "It is safe to run beside a running node or agent, and leaves no changes."
     })
 public final class DoctorCommand implements Callable<Integer> {

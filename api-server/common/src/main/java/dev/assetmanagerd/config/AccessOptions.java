@@ -32,14 +32,14 @@ public final class AccessOptions {
       ALL.add("ALLOW_ANONYMOUS", OptionTypes.BOOL, "false")
           .help(
               "Whether TLS clients may call without a certificate or token. They get the "
- + "roles of `anonymous` in the policy. A single node then needs no TLS_CA_FILE.");
+                  + "roles of `anonymous` in the policy. A single node then needs no TLS_CA_FILE.");
 
   public static final Option<Boolean> CONFINE_VMS =
       ALL.add("CONFINE_VMS", OptionTypes.BOOL, "false")
           .help(
               "Whether each host can access only the VMs that a scheduler has assigned to "
- + "it. Its callers then also need the role snapshotter. Needs TLS. Set it on "
- + "all nodes and agents.");
+                  + "it. Its callers then also need the role snapshotter. Needs TLS. Set it on "
+                  + "all nodes and agents.");
 
   public static final Option<List<String>> CORS_ORIGINS =
       ALL.add("CORS_ORIGINS", OptionTypes.ORIGINS, "none")

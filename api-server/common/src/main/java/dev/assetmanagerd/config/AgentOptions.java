@@ -14,8 +14,9 @@ public final class AgentOptions {
               "API addresses of one or more nodes, `host:port,…`. Required. The agent learns the others.");
   public static final Option<String> HOST_ID =
       ALL.add("HOST_ID", OptionTypes.NAME)
-          .help("Id of this agent in `host list`. It must differ from all node ids. Not set: "
- + "the host's name.");
+          .help(
+              "Id of this agent in `host list`. It must differ from all node ids. Not set: "
+                  + "the host's name.");
   public static final Option<String> AGENT_ADDRESS =
       ALL.add("AGENT_ADDRESS", OptionTypes.HOST, "127.0.0.1")
           .help("Address on which the agent takes calls, unless systemd passes it a socket.");
@@ -27,8 +28,9 @@ public final class AgentOptions {
               "Where other agents read this one's cache, such as `0.0.0.0:8094`. Not set: it sends no bytes to others.");
   public static final Option<Path> AGENT_DIR =
       ALL.add("AGENT_DIR", OptionTypes.PATH, "/var/lib/assetmanagerd-agent")
-          .help("Directory for the agent's state: cached metadata, and the record of which "
- + "VMs this host owns.");
+          .help(
+              "Directory for the agent's state: cached metadata, and the record of which "
+                  + "VMs this host owns.");
   public static final Option<Duration> OFFLINE_STARTS =
       ALL.add("OFFLINE_STARTS", OptionTypes.DURATION_OR_ZERO, "1h")
           .help(
@@ -38,14 +40,14 @@ public final class AgentOptions {
       ALL.add("OFFLINE_LEASES", OptionTypes.BOOL, "false")
           .help(
               "Whether the agent also answers `AcquireAsset` without the cluster, and "
- + "registers the lease after reconnecting. On in new installations.");
+                  + "registers the lease after reconnecting. On in new installations.");
 
   public static final Option<Duration> READ_MAX_AGE =
       ALL.add("READ_MAX_AGE", OptionTypes.DURATION_OR_ZERO, "0")
           .help(
               "How long the agent may reuse the cluster's response for a repeated query or "
- + "prepare. A rollback can take that long to reach the host. `0`: it always "
- + "asks the cluster.");
+                  + "prepare. A rollback can take that long to reach the host. `0`: it always "
+                  + "asks the cluster.");
 
   public static final Option<Integer> SNAPSHOT_UPLOADS =
       ALL.add("SNAPSHOT_UPLOADS", OptionTypes.integer(1, 64), "8")
@@ -55,7 +57,7 @@ public final class AgentOptions {
       ALL.add("STOP_UPLOAD_TIME", OptionTypes.DURATION_OR_ZERO, "1m")
           .help(
               "How long a stopping agent continues to upload pending saves. A restart or a "
- + "reload by systemd does not wait.");
+                  + "reload by systemd does not wait.");
 
   private AgentOptions() {}
 }

@@ -17,8 +17,8 @@ public final class AuditOptions {
       ALL.add("AUDIT_MAX_EVENTS", OptionTypes.integer(1, 100_000_000), "1000000")
           .help(
               "Maximum number of audit records. Above it, the oldest records are deleted "
- + "even before AUDIT_RETENTION has passed. A million take about 250 MB on every"
- + " node.");
+                  + "even before AUDIT_RETENTION has passed. A million take about 250 MB on every"
+                  + " node.");
 
   private AuditOptions() {}
 

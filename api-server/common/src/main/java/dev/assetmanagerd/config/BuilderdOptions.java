@@ -37,7 +37,7 @@ public final class BuilderdOptions {
       ALL.add("BUILDERD_MAX_RETRIES", OptionTypes.integer(0, 100), "3")
           .help(
               "How many times the leader retries a build if builderd did not accept it, or "
- + "lost it.");
+                  + "lost it.");
 
   public static final Option<Duration> BUILDERD_RETRY_DELAY =
       ALL.add("BUILDERD_RETRY_DELAY", OptionTypes.DURATION_OR_ZERO, "5s")

@@ -24,11 +24,11 @@ public final class ClusterOptions {
       ALL.add("CLUSTER_PEERS", OptionTypes.MEMBERS)
           .help(
               "The first members of the cluster, this node included: "
- + "`n1=raftHost:raftPort/apiHost:apiPort,n2=…`. Set the same list on each of "
- + "them and start them all; the cluster starts once all of them are running. "
- + "Later, a node uses only its own entry, for the addresses that it listens on;"
- + " the other members keep using the addresses that they know. Not set: this "
- + "node alone, on 127.0.0.1, with Raft on PORT + 1.");
+                  + "`n1=raftHost:raftPort/apiHost:apiPort,n2=…`. Set the same list on each of "
+                  + "them and start them all; the cluster starts once all of them are running. "
+                  + "Later, a node uses only its own entry, for the addresses that it listens on;"
+                  + " the other members keep using the addresses that they know. Not set: this "
+                  + "node alone, on 127.0.0.1, with Raft on PORT + 1.");
 
   public static final Option<List<HostPort>> CLUSTER_JOIN =
       ALL.add("CLUSTER_JOIN", OptionTypes.HOST_PORTS)

@@ -21,8 +21,9 @@ public final class GcOptions {
 
   public static final Option<Integer> GC_RATE_LIMIT =
       ALL.add("GC_RATE_LIMIT", OptionTypes.integer(1, 1_000_000), "1000")
-          .help("Maximum number of assets marked as garbage per second, and of blobs deleted "
- + "per second.");
+          .help(
+              "Maximum number of assets marked as garbage per second, and of blobs deleted "
+                  + "per second.");
 
   public static final Option<Duration> GC_SWEEP_INTERVAL =
       ALL.add("GC_SWEEP_INTERVAL", OptionTypes.DURATION, "24h")
@@ -48,8 +49,8 @@ public final class GcOptions {
       ALL.add("REPLACED_WINDOW", OptionTypes.DURATION_OR_ZERO)
           .help(
               "How long a save can be undeleted after a newer one has replaced it, at most "
- + "UNDELETE_WINDOW. Not set: 15m for the saves of `vm save`, and all of "
- + "UNDELETE_WINDOW for those of `set publish`.");
+                  + "UNDELETE_WINDOW. Not set: 15m for the saves of `vm save`, and all of "
+                  + "UNDELETE_WINDOW for those of `set publish`.");
 
   private GcOptions() {}
 

@@ -15,13 +15,13 @@ public final class LeaseOptions {
       ALL.add("LEASE_MAX_TTL", OptionTypes.WHOLE_SECONDS, "0s")
           .help(
               "Longest TTL of a lease, and of a session including its grace period. Longer "
- + "ones are refused, and so are leases that never expire. `0s`: no limit.");
+                  + "ones are refused, and so are leases that never expire. `0s`: no limit.");
 
   public static final Option<Duration> SESSION_DEFAULT_TTL =
       ALL.add("SESSION_DEFAULT_TTL", OptionTypes.DURATION, "30s")
           .help(
               "How long the session of a host lives after it was last renewed, unless the "
- + "host specifies it.");
+                  + "host specifies it.");
 
   public static final Option<Duration> SESSION_DEFAULT_GRACE =
       ALL.add("SESSION_DEFAULT_GRACE", OptionTypes.DURATION_OR_ZERO, "60s")

@@ -22,7 +22,7 @@ public final class LogOptions {
       ALL.add("LOG_CALLS", OptionTypes.FRACTION, "0.01")
           .help(
               "Fraction of calls that are logged. Slow calls, and calls that the node "
- + "failed or refused to serve, are always logged.");
+                  + "failed or refused to serve, are always logged.");
 
   public static final Option<Duration> LOG_SLOW_CALLS =
       ALL.add("LOG_SLOW_CALLS", OptionTypes.DURATION, "2s")

@@ -26,8 +26,8 @@ public final class PullOptions {
       ALL.add("PULL_HOSTS", OptionTypes.HOST_PATTERNS_OR_ANY, "none")
           .help(
               "Hosts that the leader may pull from, besides those of `HTTP_SOURCE_HOSTS` "
- + "and in the same form. For a container registry, also list the hosts that "
- + "serve its tokens and blobs. `*`: any host and port.");
+                  + "and in the same form. For a container registry, also list the hosts that "
+                  + "serve its tokens and blobs. `*`: any host and port.");
 
   public static final Option<Optional<Secret>> PULL_PROXY =
       ALL.add("PULL_PROXY", OptionTypes.PROXY, "none")
@@ -42,19 +42,19 @@ public final class PullOptions {
       ALL.add("REGISTRY_AUTH_FILE", OptionTypes.PATH_OR_NONE, "none")
           .help(
               "Docker `config.json` with credentials for container registries. It is read "
- + "for each pull.");
+                  + "for each pull.");
 
   public static final Option<List<String>> REGISTRY_CREDENTIAL_HELPERS =
       ALL.add("REGISTRY_CREDENTIAL_HELPERS", OptionTypes.WORDS, "none")
           .help(
               "Credential helpers in REGISTRY_AUTH_FILE that the leader is allowed to run: "
- + "names such as `ecr-login`, or the paths of their programs.");
+                  + "names such as `ecr-login`, or the paths of their programs.");
 
   public static final Option<Map<String, String>> REGISTRY_MIRRORS =
       ALL.add("REGISTRY_MIRRORS", OptionTypes.MIRRORS, "none")
           .help(
               "Container registry mirrors to try first, such as "
- + "`docker.io=mirror.example.com:5000/hub`.");
+                  + "`docker.io=mirror.example.com:5000/hub`.");
 
   public static final Option<Builder> BUILDER =
       ALL.add("BUILDER", OptionTypes.choice(Builder.class), "builderd")
@@ -74,8 +74,8 @@ public final class PullOptions {
       ALL.add("BUILDER_BUSYBOX", OptionTypes.WORDS, "none")
           .help(
               "Channels or ids of static busybox binaries for the init, one for each "
- + "architecture. If none matches, the leader uses the one installed on its "
- + "host.");
+                  + "architecture. If none matches, the leader uses the one installed on its "
+                  + "host.");
 
   public static final Option<Duration> BUILDER_REFRESH =
       ALL.add("BUILDER_REFRESH", OptionTypes.DURATION_OR_ZERO, "0s")
@@ -86,7 +86,7 @@ public final class PullOptions {
       ALL.add("BUILDER_MAX_FILES", OptionTypes.integer(1, 20_000_000), "300000")
           .help(
               "Maximum number of files and extended attributes in a container image. Values"
- + " above the default are capped at 100,000 for each 150 MiB of heap.");
+                  + " above the default are capped at 100,000 for each 150 MiB of heap.");
 
   public static final Option<Long> BUILDER_FREE_SPACE =
       ALL.add("BUILDER_FREE_SPACE", OptionTypes.size("bytes", 0, 1L << 44), "268435456")

@@ -14,8 +14,9 @@ public final class RolloutOptions {
 
   public static final Option<Long> PREFETCH_RATE =
       ALL.add("PREFETCH_RATE", OptionTypes.BYTE_RATE, "268435456")
-          .help("Bandwidth limit for prefetches to this host. It is lifted while a call is "
- + "waiting for the asset. `0`: no limit.");
+          .help(
+              "Bandwidth limit for prefetches to this host. It is lifted while a call is "
+                  + "waiting for the asset. `0`: no limit.");
 
   public static final Option<Double> PREFETCH_CACHE_SHARE =
       ALL.add("PREFETCH_CACHE_SHARE", OptionTypes.FRACTION, "0.5")

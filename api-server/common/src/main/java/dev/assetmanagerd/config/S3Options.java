@@ -43,7 +43,7 @@ public final class S3Options {
       ALL.add("S3_ACCESS_KEY_ID", OptionTypes.SECRET)
           .help(
               "Access key for the bucket. If neither this nor its file is set, the AWS "
- + "SDK's default credential chain is used.");
+                  + "SDK's default credential chain is used.");
 
   public static final Option<Secret> S3_SECRET_ACCESS_KEY =
       ALL.add("S3_SECRET_ACCESS_KEY", OptionTypes.SECRET).help("Secret of the access key.");
@@ -77,15 +77,15 @@ public final class S3Options {
       ALL.add("S3_DIRECT_HOSTS", OptionTypes.choice(AutoSwitch.class), "auto")
           .help(
               "Whether agents transfer saves directly to and from the bucket, with requests"
- + " that a node signs. An agent that cannot reach the bucket uses the nodes. "
- + "`auto`: yes, unless the nodes use TLS and S3_ENDPOINT does not, or "
- + "S3_ENDPOINT is on a loopback address while the nodes are not.");
+                  + " that a node signs. An agent that cannot reach the bucket uses the nodes. "
+                  + "`auto`: yes, unless the nodes use TLS and S3_ENDPOINT does not, or "
+                  + "S3_ENDPOINT is on a loopback address while the nodes are not.");
 
   public static final Option<ServerEncryption> S3_SSE =
       ALL.add("S3_SSE", OptionTypes.choice(ServerEncryption.class), "bucket")
           .help(
               "Server-side encryption requested for each write, including backups. "
- + "`bucket`: none, so the bucket's default applies.");
+                  + "`bucket`: none, so the bucket's default applies.");
 
   public static final Option<String> S3_SSE_KMS_KEY =
       ALL.add("S3_SSE_KMS_KEY", OptionTypes.TEXT)

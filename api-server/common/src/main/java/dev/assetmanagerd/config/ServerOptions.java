@@ -16,7 +16,7 @@ public final class ServerOptions {
       ALL.add("SHUTDOWN_DELAY", OptionTypes.DURATION_OR_ZERO, "0s")
           .help(
               "How long a stopping node keeps accepting calls after it reports not ready, "
- + "so that proxies can redirect its clients. The systemd service sets 3s.");
+                  + "so that proxies can redirect its clients. The systemd service sets 3s.");
 
   public static final Option<Duration> SHUTDOWN_TIMEOUT =
       ALL.add("SHUTDOWN_TIMEOUT", OptionTypes.DURATION, "30s")

@@ -47,7 +47,7 @@ public final class StorageOptions {
       ALL.add("STORAGE_THREADS", OptionTypes.integer(4, 1024), "64")
           .help(
               "Maximum number of concurrent read and write operations. If a mount hangs, it"
- + " blocks at most this many threads.");
+                  + " blocks at most this many threads.");
 
   public static final Option<Path> DATABASE_PATH =
       ALL.add("DATABASE_PATH", OptionTypes.PATH, "/opt/assetmanagerd/assets.db")
@@ -58,9 +58,9 @@ public final class StorageOptions {
       ALL.add("CACHE_DIR", OptionTypes.PATH, "/opt/assetmanagerd/cache")
           .help(
               "Directory for local copies of blobs from NFS, S3 and HTTP. If it is on the "
- + "same file system as the VM directories, files can be linked instead of "
- + "copied. An agent's cache can hold the only copy of a pending save, so do not"
- + " empty it.");
+                  + "same file system as the VM directories, files can be linked instead of "
+                  + "copied. An agent's cache can hold the only copy of a pending save, so do not"
+                  + " empty it.");
 
   public static final Option<Long> MAX_CACHE_SIZE =
       ALL.add("MAX_CACHE_SIZE", OptionTypes.BYTES, "107374182400")
@@ -98,7 +98,7 @@ public final class StorageOptions {
       ALL.add("DEFAULT_KERNEL", OptionTypes.LOCATION_OR_NONE, "vmlinux")
           .help(
               "Location of a kernel in the store. The leader registers it if no kernel is "
- + "registered. `none`: no default kernel.");
+                  + "registered. `none`: no default kernel.");
 
   public static final Option<List<String>> HTTP_SOURCE_HOSTS =
       ALL.add("HTTP_SOURCE_HOSTS", OptionTypes.HOST_PATTERNS, "none")
@@ -111,8 +111,8 @@ public final class StorageOptions {
       ALL.add("HTTP_SOURCE_ALLOW_PRIVATE", OptionTypes.BOOL, "false")
           .help(
               "Whether the hosts of web assets and pulls may have private or loopback "
- + "addresses. The node never connects to link-local addresses, where clouds "
- + "serve credentials.");
+                  + "addresses. The node never connects to link-local addresses, where clouds "
+                  + "serve credentials.");
 
   public static final Option<Boolean> HTTP_SOURCE_ALLOW_PLAIN =
       ALL.add("HTTP_SOURCE_ALLOW_PLAIN", OptionTypes.BOOL, "false")

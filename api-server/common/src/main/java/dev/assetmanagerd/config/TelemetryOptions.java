@@ -28,8 +28,9 @@ public final class TelemetryOptions {
 
   public static final Option<Double> OTEL_SAMPLING_RATE =
       ALL.add("OTEL_SAMPLING_RATE", OptionTypes.FRACTION, "1.0")
-          .help("Fraction of calls that are traced, unless the caller has made a sampling "
- + "decision.");
+          .help(
+              "Fraction of calls that are traced, unless the caller has made a sampling "
+                  + "decision.");
 
   public static final Option<Boolean> OTEL_PROMETHEUS_ENABLED =
       ALL.add("OTEL_PROMETHEUS_ENABLED", OptionTypes.BOOL, "true")

@@ -41,10 +41,10 @@ public final class TlsOptions {
       ALL.add("TLS_PEER_NAMES", OptionTypes.PEER_NAMES)
           .help(
               "Certificate names that distinguish nodes from clients. Each node's "
- + "certificate has one of them among its alternative names. Set the same on all"
- + " nodes. With `file`, required if there are other nodes. With `spiffe`, "
- + "SPIFFE IDs such as `spiffe://example/node/*`; not set: all nodes have the "
- + "same SPIFFE ID.");
+                  + "certificate has one of them among its alternative names. Set the same on all"
+                  + " nodes. With `file`, required if there are other nodes. With `spiffe`, "
+                  + "SPIFFE IDs such as `spiffe://example/node/*`; not set: all nodes have the "
+                  + "same SPIFFE ID.");
 
   public static final Option<String> TLS_MIN_VERSION =
       ALL.add("TLS_MIN_VERSION", OptionTypes.TLS_VERSION, "1.3")
@@ -54,7 +54,7 @@ public final class TlsOptions {
       ALL.add("SPIFFE_SOCKET", OptionTypes.PATH, "/var/lib/spire/agent/agent.sock")
           .help(
               "Socket of the SPIFFE Workload API. If not set, SPIFFE_ENDPOINT_SOCKET takes "
- + "precedence over the default.");
+                  + "precedence over the default.");
 
   public static final Option<Duration> SPIFFE_TIMEOUT =
       ALL.add("SPIFFE_TIMEOUT", OptionTypes.DURATION, "30s")

@@ -107,8 +107,7 @@ public final class AgentCommands {
       name = "revoke",
       description = {
         "Revokes a host's access immediately, for all certificates with its name.",
-        "The host still owns its VMs until you release them with \"vm release "
- + "--force\"."
+        "The host still owns its VMs until you release them with \"vm release " + "--force\"."
       })
   static final class RevokeCommand extends ChangeCommand {
     @Parameters(index = "0", paramLabel = "HOST", description = "The id of the host.")

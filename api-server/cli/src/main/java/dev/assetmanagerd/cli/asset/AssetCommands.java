@@ -124,8 +124,7 @@ public final class AssetCommands {
         names = "--id",
         paramLabel = "ID",
         description =
-            "Id of the asset. With an id, the command is safe to retry. Default: a new "
- + "id.")
+            "Id of the asset. With an id, the command is safe to retry. Default: a new " + "id.")
     String id = "";
 
     @Option(

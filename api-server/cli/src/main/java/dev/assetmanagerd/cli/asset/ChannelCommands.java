@@ -152,7 +152,7 @@ public final class ChannelCommands {
         paramLabel = "N",
         description =
             "How many earlier targets are protected from garbage collection, 0 to 50. "
- + "Default: unchanged; 3 for a new channel.")
+                + "Default: unchanged; 3 for a new channel.")
     private @Nullable Integer keep;
 
     @ArgGroup(exclusive = false)

@@ -47,8 +47,9 @@ final class DeleteCommand extends BulkCommand {
 
   @Option(
       names = "--now",
-      description = "Deletes the assets permanently, and purges previously deleted assets with "
- + "the same ids.")
+      description =
+          "Deletes the assets permanently, and purges previously deleted assets with "
+              + "the same ids.")
   private boolean now;
 
   @Override

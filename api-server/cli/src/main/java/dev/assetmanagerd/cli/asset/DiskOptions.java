@@ -20,7 +20,7 @@ public final class DiskOptions {
       paramLabel = "NAME",
       description =
           "Shares one read-only copy of this file between all VMs on a host. May be "
- + "given several times, as may --empty and --extend.")
+              + "given several times, as may --empty and --extend.")
   private List<String> shared = new ArrayList<>();
 
   @Option(

@@ -39,9 +39,9 @@ final class DownloadCommand extends RemoteCommand {
       paramLabel = "FILE|DIR|-",
       description = {
         "The output file, which is replaced. A partial download is kept in FILE.part."
- + " Also accepts a device, a FIFO, or - for standard output.",
+            + " Also accepts a device, a FIFO, or - for standard output.",
         "If this is a directory, the file is named after the id or channel. Default: "
- + "the current directory."
+            + "the current directory."
       })
   private String to = "";
 

@@ -109,7 +109,7 @@ public final class GarbageCommand extends ChangeCommand {
         paramLabel = "DURATION",
         description =
             "How long an asset must have been unused, in whole seconds. Default: the "
- + "node's GC_MAX_AGE.")
+                + "node's GC_MAX_AGE.")
     private @Nullable Duration value;
 
     /** In a request, 0 stands for the configured age, so a header says that zero is meant. */
@@ -164,8 +164,7 @@ public final class GarbageCommand extends ChangeCommand {
         names = "--min-age",
         paramLabel = "DURATION",
         description =
-            "Keeps blobs younger than this, at least 1s. Default: the node's "
- + "GC_ORPHAN_AGE.")
+            "Keeps blobs younger than this, at least 1s. Default: the node's " + "GC_ORPHAN_AGE.")
     private @Nullable Duration minAge;
 
     @Option(

@@ -44,8 +44,8 @@ final class GetCommand extends RemoteCommand {
 
   @Option(
       names = "--ensure-local",
-      description = "Fetches the asset to the answering host if necessary, and prints its path "
- + "there.")
+      description =
+          "Fetches the asset to the answering host if necessary, and prints its path " + "there.")
   private boolean ensureLocal;
 
   @Override

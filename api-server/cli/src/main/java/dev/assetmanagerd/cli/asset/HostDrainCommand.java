@@ -28,8 +28,8 @@ import picocli.CommandLine.Parameters;
     description = {
       "Waits until a host owns no VMs and has uploaded all its saves.",
       "Your orchestrator must save and release the host's VMs, and start no others "
- + "there. Waits up to --timeout, by default 10m; after that, the exit code is "
- + "5."
+          + "there. Waits up to --timeout, by default 10m; after that, the exit code is "
+          + "5."
     })
 final class HostDrainCommand extends RemoteCommand {
   private static final Duration POLL = Duration.ofMillis(500);

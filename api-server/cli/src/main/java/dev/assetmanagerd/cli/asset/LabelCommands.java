@@ -84,10 +84,7 @@ final class LabelCommands {
     }
   }
 
-  @Command(
-      name = "move-label",
-      description =
-          "Moves a label from one asset to another atomically.")
+  @Command(name = "move-label", description = "Moves a label from one asset to another atomically.")
   static final class MoveCommand extends EditCommand {
     @Parameters(paramLabel = "KEY=VALUE", description = "The label.")
     private Values.Label label = new Values.Label("", "");

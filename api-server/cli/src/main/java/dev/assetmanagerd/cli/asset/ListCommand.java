@@ -30,8 +30,8 @@ public final class ListCommand extends PagedCommand {
       paramLabel = "WORD",
       description =
           "Only assets that have each word in their name, labels, source image, "
- + "channels or user-assigned id. A word of six or more characters also matches "
- + "a prefix of the checksum or a generated id.")
+              + "channels or user-assigned id. A word of six or more characters also matches "
+              + "a prefix of the checksum or a generated id.")
   private List<String> words = new ArrayList<>();
 
   @Option(names = "--name", paramLabel = "ASSET-NAME", description = "Only assets with this name.")
@@ -44,7 +44,7 @@ public final class ListCommand extends PagedCommand {
       completionCandidates = Values.Types.class,
       description =
           "Only this type: kernel, rootfs, initrd, disk-image, set, set-file or "
- + "snapshot-file. The last two are hidden unless you select them.")
+              + "snapshot-file. The last two are hidden unless you select them.")
   private AssetType type = AssetType.ASSET_TYPE_UNSPECIFIED;
 
   @Option(
@@ -54,7 +54,7 @@ public final class ListCommand extends PagedCommand {
       completionCandidates = Values.Statuses.class,
       description =
           "Only this status: uploading, available, error, or deleting. The last cannot "
- + "be combined with search words, --name or sorting.")
+              + "be combined with search words, --name or sorting.")
   private AssetStatus status = AssetStatus.ASSET_STATUS_UNSPECIFIED;
 
   @Option(

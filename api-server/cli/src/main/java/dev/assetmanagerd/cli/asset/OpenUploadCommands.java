@@ -53,8 +53,8 @@ public final class OpenUploadCommands {
 
   @Command(
       name = "abort",
-      description = "Ends an unfinished upload, deletes its bytes and releases its quota "
- + "reservation.")
+      description =
+          "Ends an unfinished upload, deletes its bytes and releases its quota " + "reservation.")
   static final class AbortCommand extends RemoteCommand {
     @Parameters(paramLabel = "UPLOAD", description = "Id of the upload, from \"upload list\".")
     private String id = "";

@@ -12,7 +12,7 @@ public final class OwnerOption {
       paramLabel = "UID:GID",
       description =
           "The user and group that will own the writable files. Default: the host's "
- + "PREPARE_OWNER.")
+              + "PREPARE_OWNER.")
   private String owner = "";
 
   public void check() {

@@ -50,8 +50,7 @@ final class PrefetchCommands {
   @Command(
       name = "prefetch",
       description = {
-        "Fetches an asset to nodes and agents in advance, and makes ready copies for "
- + "VMs.",
+        "Fetches an asset to nodes and agents in advance, and makes ready copies for " + "VMs.",
         "Prints progress on standard error. The exit code is 3 if a host does not have the asset in the end."
       })
   static final class PrefetchCommand extends RemoteCommand {
@@ -69,8 +68,9 @@ final class PrefetchCommands {
 
     @Option(
         names = "--no-wait",
-        description = "Returns as soon as the hosts have started fetching; \"asset where\" shows "
- + "their progress.")
+        description =
+            "Returns as soon as the hosts have started fetching; \"asset where\" shows "
+                + "their progress.")
     private boolean noWait;
 
     @Override
@@ -133,8 +133,7 @@ final class PrefetchCommands {
 
   @Command(
       name = "where",
-      description =
-          "Shows which nodes and agents have an asset, and how many ready copies.")
+      description = "Shows which nodes and agents have an asset, and how many ready copies.")
   static final class WhereCommand extends RemoteCommand {
     @Parameters(paramLabel = "ID|CHANNEL", description = "The asset.")
     private String id = "";

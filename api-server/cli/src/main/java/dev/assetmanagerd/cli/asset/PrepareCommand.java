@@ -60,8 +60,8 @@ final class PrepareCommand extends ChangeCommand {
       paramLabel = "DURATION",
       description =
           "Takes a lease of this length on each asset for the holder in --for, and "
- + "prints the leases' ids. 0s: the node's LEASE_DEFAULT_TTL. Default: no "
- + "leases.")
+              + "prints the leases' ids. 0s: the node's LEASE_DEFAULT_TTL. Default: no "
+              + "leases.")
   private @Nullable Duration leaseTtl;
 
   @Option(
@@ -69,7 +69,7 @@ final class PrepareCommand extends ChangeCommand {
       paramLabel = "COUNT",
       description =
           "How many copies of each large image the host keeps ready for further VMs. "
- + "Default: its PREPARE_AHEAD.")
+              + "Default: its PREPARE_AHEAD.")
   private @Nullable Integer ahead;
 
   @Option(

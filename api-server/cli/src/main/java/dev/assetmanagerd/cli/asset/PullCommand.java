@@ -22,9 +22,9 @@ import picocli.CommandLine.Parameters;
     name = "pull",
     description = {
       "Downloads a file or container image into the cluster as an asset. Compressed"
- + " files are unpacked. A container image becomes an ext4 file system.",
+          + " files are unpacked. A container image becomes an ext4 file system.",
       "The pull continues if this command is interrupted. Repeat the command to "
- + "wait for it again."
+          + "wait for it again."
     })
 final class PullCommand extends ImageCommand {
   @Parameters(
@@ -51,8 +51,9 @@ final class PullCommand extends ImageCommand {
   @Option(
       names = "--username",
       paramLabel = "NAME",
-      description = "Logs in to the container registry as this user, instead of using the "
- + "cluster's credentials.")
+      description =
+          "Logs in to the container registry as this user, instead of using the "
+              + "cluster's credentials.")
   private String username = "";
 
   @Option(

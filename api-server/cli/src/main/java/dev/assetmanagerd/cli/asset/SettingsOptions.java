@@ -33,8 +33,8 @@ public final class SettingsOptions {
       paramLabel = "NAME[=VALUE]",
       description =
           "Sets an environment variable for the VM's program. NAME alone copies the "
- + "value from your environment, which keeps secrets out of the process list. "
- + "May be given several times.")
+              + "value from your environment, which keeps secrets out of the process list. "
+              + "May be given several times.")
   private List<String> variables = new ArrayList<>();
 
   @Option(
@@ -49,7 +49,7 @@ public final class SettingsOptions {
       paramLabel = "DISK:PATH[:ro]",
       description =
           "Mounts a disk in the VM: the name of a prepared file, /dev/NAME, LABEL=TEXT "
- + "or UUID=TEXT. May be given several times.")
+              + "or UUID=TEXT. May be given several times.")
   private List<String> volumes = new ArrayList<>();
 
   @Option(

@@ -165,7 +165,7 @@ public final class SignatureCommands {
       name = "verify",
       description =
           "Checks the signatures of an asset against the policy of the node. The exit "
- + "code is 5 if they do not satisfy it.")
+              + "code is 5 if they do not satisfy it.")
   static final class VerifyCommand extends RemoteCommand {
     @Parameters(paramLabel = "ID|CHANNEL", description = "The asset.")
     private String id = "";

@@ -91,8 +91,9 @@ final class UndeleteCommands {
     @Option(
         names = "--number",
         paramLabel = "N",
-        description = "Selects one of several deletions of the same id, by its number in \"asset "
- + "deleted\". Default: the latest.")
+        description =
+            "Selects one of several deletions of the same id, by its number in \"asset "
+                + "deleted\". Default: the latest.")
     private long number;
 
     @Option(
@@ -100,7 +101,7 @@ final class UndeleteCommands {
         paramLabel = "last|N",
         description =
             "Instead of ids, selects all assets that one garbage collection deleted. "
- + "\"asset deleted -o wide\" shows N.")
+                + "\"asset deleted -o wide\" shows N.")
     private String collection = "";
 
     @Option(

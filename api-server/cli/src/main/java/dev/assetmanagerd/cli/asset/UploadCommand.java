@@ -38,8 +38,7 @@ import picocli.CommandLine.Parameters;
     name = "upload",
     description = {
       "Stores each file as a new asset. The exit code is 5 if the file changes meanwhile, and 8 if the stored bytes differ from it.",
-      "Zeros are skipped. If the cluster already has an identical file, no data is "
- + "sent.",
+      "Zeros are skipped. If the cluster already has an identical file, no data is " + "sent.",
       "For qcow2 and the output of \"docker save\", use \"asset import\".",
       "With --resumable, an interrupted upload continues at the next node, or when the command is"
           + " run again.",
@@ -103,7 +102,7 @@ final class UploadCommand extends BulkCommand {
       defaultValue = "${env:TMPDIR:-/var/tmp}",
       description =
           "Directory for a temporary copy, if the input must be decompressed or is not "
- + "a regular file. Default: TMPDIR, else /var/tmp.")
+              + "a regular file. Default: TMPDIR, else /var/tmp.")
   private Path temporary = Path.of("");
 
   @Override

@@ -18,7 +18,7 @@ final class WarmOptions {
       required = true,
       description =
           "Moves the channel only after the hosts have fetched the asset, even if this "
- + "command is interrupted. Agents that join or return later also fetch it.")
+              + "command is interrupted. Agents that join or return later also fetch it.")
   boolean warm;
 
   @Option(names = "--hosts", paramLabel = "SELECTOR", description = PrefetchCommands.HOSTS)

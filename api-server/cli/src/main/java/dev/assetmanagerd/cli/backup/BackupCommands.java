@@ -68,8 +68,7 @@ public final class BackupCommands {
       name = "create",
       description = {
         "Makes a backup of the registry while the cluster is in use, and reads it back to check it.",
-        "The backup is written to the cluster's BACKUP_LOCATION, or to a local file "
- + "with --to."
+        "The backup is written to the cluster's BACKUP_LOCATION, or to a local file " + "with --to."
       })
   static final class CreateCommand extends RemoteCommand {
     private final BackupFiles files;
@@ -158,8 +157,7 @@ public final class BackupCommands {
       name = "verify",
       description = {
         "Reads a whole backup, unpacks it and opens its registry, as a restore would.",
-        "A file or URL is read by this command. A backup given by id is read by a "
- + "node."
+        "A file or URL is read by this command. A backup given by id is read by a " + "node."
       })
   static final class VerifyCommand extends RemoteCommand {
     private static final Pattern ID = Pattern.compile("[0-9A-HJKMNP-TV-Z]{26}");

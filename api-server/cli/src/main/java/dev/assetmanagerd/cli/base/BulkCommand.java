@@ -26,7 +26,9 @@ public abstract class BulkCommand extends ChangeCommand {
     void run(T item) throws IOException;
   }
 
-  @Option(names = "--dry-run", description = "Lists what would be affected, without changing anything.")
+  @Option(
+      names = "--dry-run",
+      description = "Lists what would be affected, without changing anything.")
   protected boolean dryRun;
 
   private boolean hasHeader;

@@ -17,7 +17,7 @@ public abstract class ChangeCommand extends RemoteCommand {
         "Makes it safe to repeat the command: within an hour, commands with the same key make the"
             + " change once, and print the same result.",
         "With a key, the command retries at the next node even if the first attempt "
- + "may have succeeded."
+            + "may have succeeded."
       })
   private String idempotencyKey = "";
 

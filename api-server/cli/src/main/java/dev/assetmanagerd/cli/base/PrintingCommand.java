@@ -30,8 +30,9 @@ public abstract class PrintingCommand implements Callable<Integer> {
       names = {"-o", "--output"},
       paramLabel = "FORMAT",
       defaultValue = "table",
-      description = "table (the default), wide, json, yaml, csv or name. Table layouts may change"
- + " between releases.")
+      description =
+          "table (the default), wide, json, yaml, csv or name. Table layouts may change"
+              + " between releases.")
   private Output output = Output.table;
 
   /** To be thrown on wrong usage. */

@@ -22,8 +22,7 @@ public final class AuditCommands {
   @Command(
       name = "list",
       description =
-          "Lists successful and refused changes, newest first. Events must match all "
- + "options.")
+          "Lists successful and refused changes, newest first. Events must match all " + "options.")
   static final class ListCommand extends PagedCommand {
     @Option(names = "--caller", paramLabel = "NAME", description = "Only calls of this caller.")
     private String caller = "";

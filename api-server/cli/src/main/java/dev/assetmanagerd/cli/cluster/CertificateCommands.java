@@ -42,7 +42,7 @@ public final class CertificateCommands {
       name = "revoke",
       description =
           "Revokes certificates, and ends their open calls immediately. Node "
- + "certificates cannot be revoked.")
+              + "certificates cannot be revoked.")
   static final class RevokeCommand extends ChangeCommand {
     @Parameters(
         paramLabel = "FILE",
@@ -54,7 +54,7 @@ public final class CertificateCommands {
         paramLabel = "NAME",
         description =
             "Revokes all certificates with this name, including future ones: a URI, a DNS"
- + " name, or CN=NAME. May be given several times.")
+                + " name, or CN=NAME. May be given several times.")
     private List<String> names = new ArrayList<>();
 
     @Option(

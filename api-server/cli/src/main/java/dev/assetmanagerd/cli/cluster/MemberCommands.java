@@ -90,7 +90,7 @@ final class MemberCommands {
       name = "add",
       description =
           "Adds a node that was started with CLUSTER_JOIN, and waits until it has "
- + "caught up. Safe to retry.")
+              + "caught up. Safe to retry.")
   static final class AddCommand extends MemberCommand {
     @Parameters(
         paramLabel = "HOST:PORT",
@@ -152,15 +152,15 @@ final class MemberCommands {
       name = "remove",
       description =
           "Removes a member permanently, and stops its node. A leader hands over "
- + "leadership first. The exit code is 4 if there is no such member.")
+              + "leadership first. The exit code is 4 if there is no such member.")
   static final class RemoveCommand extends MemberCommand {
     @Parameters(paramLabel = "NODE", description = "Id of the member. Its node may be down.")
     private String nodeId = "";
 
     @Option(
         names = "--force",
-        description = "Removes the member even if the cluster could then tolerate no further "
- + "failure.")
+        description =
+            "Removes the member even if the cluster could then tolerate no further " + "failure.")
     private boolean force;
 
     @Option(names = "--if-member", description = "Succeeds if there is no such member.")
@@ -191,7 +191,7 @@ final class MemberCommands {
       name = "replace",
       description =
           "Adds a node that was started with CLUSTER_JOIN, waits until it has caught "
- + "up, and removes the member that it replaces. Safe to retry.")
+              + "up, and removes the member that it replaces. Safe to retry.")
   static final class ReplaceCommand extends MemberCommand {
     @Parameters(
         index = "0",

@@ -49,7 +49,7 @@ public final class ImportCommand extends RemoteCommand {
       names = "--allow-missing-blobs",
       description = {
         "Imports assets with missing blobs as ERROR. A sweep makes them available "
- + "once the blob is in the store.",
+            + "once the blob is in the store.",
         "Their leases are skipped until then."
       })
   private boolean allowMissingBlobs;

@@ -85,7 +85,7 @@ public final class LeaseCommands {
         paramLabel = "DURATION",
         description =
             "How long the lease lives, in whole seconds. Default: the node's "
- + "LEASE_DEFAULT_TTL.")
+                + "LEASE_DEFAULT_TTL.")
     public Duration ttl = Duration.ZERO;
 
     @Mixin public SessionOption session = new SessionOption();

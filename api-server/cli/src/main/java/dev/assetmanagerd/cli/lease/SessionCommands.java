@@ -33,7 +33,7 @@ import picocli.CommandLine.Parameters;
     mixinStandardHelpOptions = true,
     description =
         "Opens, renews, lists and closes sessions of hosts. Leases in a session live "
- + "as long as it does.",
+            + "as long as it does.",
     subcommands = {
       SessionCommands.OpenCommand.class,
       SessionCommands.KeepCommand.class,

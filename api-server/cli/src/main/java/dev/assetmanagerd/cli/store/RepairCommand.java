@@ -21,10 +21,8 @@ import picocli.CommandLine.Option;
 @Command(
     name = "repair",
     description = {
-      "Lists blobs that are missing from the store, and restores them from the "
- + "hosts' caches.",
-      "Assets with missing blobs get the status ERROR. The exit code is 8 if some "
- + "remain."
+      "Lists blobs that are missing from the store, and restores them from the " + "hosts' caches.",
+      "Assets with missing blobs get the status ERROR. The exit code is 8 if some " + "remain."
     })
 final class RepairCommand extends RemoteCommand {
   private static final Duration POLL = Duration.ofSeconds(1);
@@ -38,7 +36,7 @@ final class RepairCommand extends RemoteCommand {
       paramLabel = "DURATION",
       description =
           "Stops waiting after this long without progress. Hosts continue to upload "
- + "afterwards. Default: 30s.")
+              + "afterwards. Default: 30s.")
   private Duration patience = Duration.ofSeconds(30);
 
   @Override

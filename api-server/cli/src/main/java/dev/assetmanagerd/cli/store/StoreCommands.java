@@ -79,8 +79,7 @@ public final class StoreCommands {
       mixinStandardHelpOptions = true,
       description = {
         "Copies all blobs to the store in the nodes' NEXT_STORE_FILE, and switches to it.",
-        "Deletes nothing at the source. The move continues if this command is "
- + "interrupted."
+        "Deletes nothing at the source. The move continues if this command is " + "interrupted."
       })
   static final class Move extends RemoteCommand {
     private static final Duration PAUSE = Duration.ofSeconds(1);
