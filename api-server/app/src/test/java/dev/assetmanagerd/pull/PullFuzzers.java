@@ -3,7 +3,10 @@ package dev.assetmanagerd.pull;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import com.google.common.io.MoreFiles;
-import dev.assetmanagerd.rootfs.BadImageException;
+import dev.assetmanagerd.archive.BadImageException;
+import dev.assetmanagerd.oci.Manifest;
+import dev.assetmanagerd.oci.Platform;
+import dev.assetmanagerd.oci.RegistryJson;
 import dev.assetmanagerd.rootfs.FileTree;
 import dev.assetmanagerd.rootfs.Layers;
 import io.grpc.Status;

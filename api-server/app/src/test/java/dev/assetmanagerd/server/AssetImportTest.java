@@ -1,58 +1,21 @@
 package dev.assetmanagerd.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assumptions.assumeThat;
-import static org.awaitility.Awaitility.await;
 
-import com.google.gson.JsonParser;
-import dev.assetmanagerd.rootfs.Ext4Writer;
-import java.io.IOException;
 import java.nio.file.Files;
-import org.junit.jupiter.api.AfterEach;
+import java.util.List;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Images as docker, skopeo, qemu-img, tar and zip write them. */
-class AssetImportTest extends PullFixture {
+/** Disks as qemu-img, sfdisk, tar and zip write them. */
+class AssetImportTest extends ImportFixture {
   @BeforeAll
-  void makeADisk() throws Exception {
+  void makePartitionedDisks() throws Exception {
     shell(
-        "mkdir files && head -c 300000 /dev/urandom >files/data && mke2fs -q -t ext4 -d files disk.raw 20M && qemu-img convert -O qcow2 disk.raw disk.qcow2");
-  }
-
-  private String importing(String file) {
-    return "asset import --temp-dir "
-        + directory.resolve("node/cache")
-        + " "
-        + directory.resolve(file);
-  }
-
-  private String checksum(String reference) {
-    return JsonParser.parseString(run(0, "asset get -o json " + reference))
-        .getAsJsonObject()
-        .getAsJsonObject("asset")
-        .get("checksum")
-        .getAsString();
-  }
-
-  @BeforeEach
-  void makeRoomForTemporaryFiles() throws IOException {
-    Files.createDirectories(directory.resolve("node/cache"));
-  }
-
-  @AfterEach
-  void noArchiveAndNoTemporaryFileIsLeft() {
-    await()
-        .untilAsserted(
-            () ->
-                assertThat(run(0, "asset list -o name") + run(0, "asset deleted -o name"))
-                    .doesNotContain("import-"));
-    assertThat(directory.resolve("node/cache").toFile().list())
-        .noneMatch(name -> name.startsWith("assetmanagerd-upload"));
+        "for label in gpt dos; do truncate -s 4M $label.raw && echo 2048,4096 | sfdisk -q -X $label $label.raw; done");
   }
 
   @ParameterizedTest
@@ -68,6 +31,10 @@ class AssetImportTest extends PullFixture {
         "qemu-img convert -O vhdx disk.raw in",
         "qemu-img convert -O vdi disk.raw in",
         "qemu-img convert -O vpc -o force_size disk.raw in",
+        "qemu-img convert -O vpc -o subformat=fixed,force_size disk.raw in",
+        "tar -g increments -cf in files disk.raw",
+        "echo 1 >initrd.img && tar -cf in initrd.img disk.raw",
+        "echo {} >manifest.json && tar -cf in manifest.json disk.qcow2",
         "cp disk.raw in"
       })
   void diskBecomesWhatQemuImgMakesOfIt(String making) throws Exception {
@@ -89,26 +56,28 @@ class AssetImportTest extends PullFixture {
         "qemu-img create -q -f qcow2 -o data_file=data.raw in 1M | 2 | data file",
         "qemu-img create -q -f vmdk -o subformat=monolithicFlat in 1M | 2 | data file",
         "qemu-img create -q -f qed -F raw -b disk.raw in | 2 | backing file",
-        "head -c -1000 disk.qcow2 >in | 8 | cut off",
-        "head -c 200000 disk.qcow2 >in | 8 | cut off",
+        "head -c -1000 disk.qcow2 >in | 8 | truncated",
+        "head -c 200000 disk.qcow2 >in | 8 | truncated",
         "xz -1c disk.qcow2 >x && head -c 9000 x >in | 8 | cannot be unpacked",
-        "tar -cf x disk.raw && head -c 900000 x >in | 8 | cut off",
-        "python3 -m zipfile -c x disk.raw && head -c -100 x >in | 8 | cut off",
+        "tar -cf x disk.raw && head -c 900000 x >in | 8 | truncated",
+        "python3 -m zipfile -c x disk.raw && head -c -100 x >in | 8 | truncated",
         "head -c 9000000 disk.raw >in | 8 | copy it again",
         "tar -cf in disk.raw disk.qcow2 | 2 | 2 disks",
-        "echo 1 >a && echo 2 >b && tar -cf x a b disk.raw && head -c 2048 x >in | 8 | cut off",
-        "tar -cf x disk.raw && head -c 300 x >in | 8 | cut off",
+        "echo 1 >a && echo 2 >b && tar -cf x a b disk.raw && head -c 2048 x >in | 8 | truncated",
+        "tar -cf x disk.raw && head -c 300 x >in | 8 | truncated",
+        "head -c 2M gpt.raw >in | 8 | truncated",
+        "qemu-img convert -O vpc -o subformat=fixed gpt.raw x && head -c 2M x >in | 8 | truncated",
+        "qemu-img create -q -f vpc -o subformat=fixed x 2M && tail -c 1M x >in | 8 | VHD is truncated",
+        "python3 -m zipfile -c in files/data && dd if=/dev/zero of=in seek=9 count=1 conv=notrunc | 8 | wrong checksum",
+        "mkdir -p boot && cp files/data boot/initramfs-6.img && tar -cf in boot files | 2 | no file that is named like a disk",
         "echo '<html>' >in | 2 | download",
         "cp disk.qcow2 in && qemu-img resize -q in 1T | 2 | size_bytes"
       })
   void wrongFileIsRefusedAndLeavesNothing(String making, int exitCode, String words)
       throws Exception {
     shell("rm -f in && " + making);
-    String before = run(0, "asset list -o name");
 
-    assertThat(run(exitCode, importing("in"))).contains(words);
-
-    assertThat(run(0, "asset list -o name")).isEqualTo(before);
+    assertThat(rejected(exitCode, importing("in"))).contains(words);
   }
 
   @Test
@@ -125,44 +94,64 @@ class AssetImportTest extends PullFixture {
         .contains("cloud");
   }
 
-  @Test
-  void ociArchiveGivesWhatAPullGives() throws Exception {
-    assumeThat(Ext4Writer.problem()).isEmpty();
-    web.file("/v2/", new byte[0]);
-    web.index("app", "amd64");
-    shell(
-        "skopeo copy -q --insecure-policy --src-tls-verify=false --preserve-digests docker://"
-            + web.host()
-            + "/app oci-archive:oci.tar:app:1");
-    run(0, "asset pull " + web.host() + "/app --id pulled");
+  @ParameterizedTest
+  @CsvSource({
+    "whole.raw, cat gpt.raw, false",
+    "whole.raw, cat dos.raw, false",
+    "without-backup.raw, head -c 3M gpt.raw, true",
+    "short.raw, head -c 2M dos.raw, true",
+    "without-footer.vhd, cat files/data, true",
+    "without-end.tar, tar -b1 -c gpt.raw | head -c -1024, true"
+  })
+  void diskThatMayBeShortOnPurposeGetsAWarning(String file, String making, boolean warns)
+      throws Exception {
+    shell(making + " >" + file);
 
-    assertThat(run(0, importing("oci.tar") + " --channel app/stable")).contains("app:1");
+    String output = run(0, importing(file) + " --type disk-image");
 
-    assertThat(checksum("app/stable")).isEqualTo(checksum("pulled"));
+    assertThat(output.contains("may be truncated")).as(output).isEqualTo(warns);
   }
 
   @Test
-  void dockerArchiveCanBeImportedAgainButNotCutOrDamaged() throws Exception {
-    assumeThat(Ext4Writer.problem()).isEmpty();
+  void disksOfAnOvaAreListedAndEachCanBePicked() throws Exception {
     shell(
         """
-        umoci init --layout layout && umoci new --image layout:2 && umoci insert --rootless --image layout:2 files /files
-        skopeo copy -q --insecure-policy oci:layout:2 docker-archive:docker.tar:saved:2
-        gzip -k docker.tar && head -c 1500 docker.tar >cut.tar && mkdir parts && tar -xf docker.tar -C parts
-        layer=$(cd parts && echo *.tar) && tar -cf lacking.tar -C parts --exclude $layer .
-        chmod u+w parts/$layer && printf damaged-here | dd of=parts/$layer bs=1 seek=9000 conv=notrunc status=none && tar -cf damaged.tar -C parts .
+        echo '<Envelope/>' >vm.ovf
+        qemu-img convert -O vmdk -o subformat=streamOptimized disk.raw vm-disk1.vmdk
+        qemu-img convert -O vmdk -o subformat=streamOptimized gpt.raw vm-disk2.vmdk
+        tar --format=ustar -cf vm.ova vm.ovf vm-disk?.vmdk && python3 -m zipfile -c vm.zip vm.ova
         """);
-    assertThat(run(8, importing("damaged.tar"))).contains("SHA-256");
-    assertThat(run(5, importing("lacking.tar"))).contains("the archive lacks");
-    assertThat(run(8, importing("cut.tar"))).contains("cut off");
-    shell(": >empty.tar");
-    assertThat(run(2, importing("empty.tar") + " --init")).contains("has failed");
 
-    assertThat(run(0, importing("docker.tar.gz") + " --id saved")).contains("saved:2");
-    assertThat(run(0, importing("docker.tar") + " --id saved --progress none")).doesNotContain("%");
+    List<String> options = suggested("--disk", rejected(2, importing("vm.ova")));
+    run(0, importing("vm.ova") + " --id first " + options.get(0));
+    run(0, importing("vm.zip") + " --id second " + options.get(1));
 
-    assertThat(run(5, importing("docker.tar") + " --id saved --free-space 2MiB"))
-        .contains("exists");
-    assertThat(run(2, "asset pull archive://saved")).contains("import-");
+    assertThat(checksum("first")).isEqualTo(sha256("disk.raw"));
+    assertThat(checksum("second")).isEqualTo(sha256("gpt.raw"));
+    assertThat(rejected(2, importing("vm.ova") + " --disk third")).contains(options);
+    assertThat(rejected(2, importing("disk.qcow2") + " --disk third")).contains("only one disk");
+    assertThat(rejected(2, importing("disk.qcow2") + " --image app"))
+        .contains("no container images");
+  }
+
+  @Test
+  void listedNamesAreQuotedForTheShell() throws Exception {
+    shell("touch 'my disk.raw' '$HOME.raw' && tar -cf names.tar my*.raw *HOME.raw");
+
+    assertThat(suggested("--disk", rejected(2, importing("names.tar"))))
+        .containsExactly("--disk '$HOME.raw'", "--disk 'my disk.raw'");
+  }
+
+  @Test
+  void diskAboveTheLimitIsAcceptedWithTheSuggestedSettings() throws Exception {
+    shell("cp disk.qcow2 large && qemu-img resize -q large 40M");
+    String prefix = "UNKEY_ASSETMANAGERD_";
+
+    startNode(
+        suggested(prefix, rejected(2, importing("large"))).stream()
+            .map(setting -> setting.substring(prefix.length()))
+            .toArray(String[]::new));
+
+    assertThat(run(0, importing("large"))).contains("rootfs");
   }
 }

@@ -2,9 +2,13 @@ package dev.assetmanagerd.image;
 
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.packing.Decompression;
+import java.io.IOException;
+import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.regex.Pattern;
@@ -13,7 +17,8 @@ import java.util.regex.Pattern;
  * What a file is, by its first bytes.
  *
  * @param architecture of a kernel; otherwise empty
- * @param claimedBytes the size that a file system gives itself; 0 if it is unknown
+ * @param claimedBytes the size that a file system or the partitions of a disk need; 0 if it is
+ *     unknown
  */
 public record ImageContent(Format format, String architecture, long claimedBytes) {
   /** The superblock of btrfs comes last. */
@@ -119,6 +124,12 @@ public record ImageContent(Format format, String architecture, long claimedBytes
             });
   }
 
+  public static byte[] head(Path file) throws IOException {
+    try (InputStream in = Files.newInputStream(file)) {
+      return in.readNBytes(HEAD_BYTES);
+    }
+  }
+
   /** QEMU boots ELF files for arm64 that start at a physical address, such as unikernels. */
   private static Format format(ElfFile elf) {
     if (elf.program()) {
@@ -199,6 +210,9 @@ public record ImageContent(Format format, String architecture, long claimedBytes
   }
 
   private static long claimedBytes(Format format, ByteBuffer head) {
+    if (format == Format.PARTITIONED) {
+      return PartitionTable.of(head).requiredBytes();
+    }
     if (format == Format.EXT4) {
       boolean wide = (head.getInt(EXT_SUPERBLOCK + 96) & EXT_64BIT) != 0;
       long high = wide ? head.getInt(EXT_SUPERBLOCK + 336) & 0x7fff : 0;
@@ -237,7 +251,7 @@ public record ImageContent(Format format, String architecture, long claimedBytes
   public Optional<String> problem(AssetType type, long sizeBytes) {
     if (claimedBytes > sizeBytes) {
       return Optional.of(
-          "the file is %s of %d bytes, but has only %d; copy it again"
+          "the file is %s of %d bytes, but has only %d; it is truncated, so copy it again"
               .formatted(description(), claimedBytes, sizeBytes));
     }
     String role = type.name().replace("ASSET_TYPE_", "").toLowerCase(Locale.ROOT).replace('_', '-');
@@ -260,6 +274,11 @@ public record ImageContent(Format format, String architecture, long claimedBytes
       default ->
           format.kind != Kind.COMPRESSED && format.kind != Kind.VIRTUAL_DISK && !isFailedDownload();
     };
+  }
+
+  /** Whether it is a disk or a file system, in any format. */
+  public boolean isDisk() {
+    return isVirtualDisk() || fits(AssetType.ASSET_TYPE_ROOTFS);
   }
 
   /** Whether it is a disk in a format that Firecracker does not read. */

@@ -15,6 +15,7 @@ import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.PageToken;
 import dev.assetmanagerd.call.Pages;
 import dev.assetmanagerd.model.AssetCursor;
+import dev.assetmanagerd.model.AssetLimits;
 import dev.assetmanagerd.model.AssetQuery;
 import java.util.List;
 import java.util.Map;
@@ -33,7 +34,15 @@ public final class AssetRequests {
    * checksum.
    */
   public static Asset upload(UploadAssetMetadata metadata, AssetSettings settings) {
-    Fields.size("size_bytes", metadata.getSizeBytes(), settings.maxBytes());
+    long bytes = metadata.getSizeBytes();
+    if (bytes > settings.maxBytes() && bytes <= AssetLimits.MAX_BYTES) {
+      throw ApiErrors.invalid(
+          "size_bytes",
+          ("is %d; assets may have at most %d bytes, including holes. To allow it, restart the nodes with"
+                  + " `UNKEY_ASSETMANAGERD_MAX_ASSET_SIZE=%d`, and with `UNKEY_ASSETMANAGERD_MAX_CACHE_SIZE=%d` unless their cache is larger")
+              .formatted(bytes, settings.maxBytes(), bytes, bytes));
+    }
+    Fields.size("size_bytes", bytes, settings.maxBytes());
     return Asset.newBuilder()
         .setId(Fields.optionalId("id", metadata.getId()))
         .setName(Fields.requiredText("name", metadata.getName(), Fields.MAX_NAME_CHARS))

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.rootfs;
 
+import dev.assetmanagerd.archive.BadImageException;
 import java.io.IOException;
 import java.io.Writer;
 import java.util.IdentityHashMap;

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import com.google.common.base.Splitter;
 import com.google.common.collect.Lists;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.archive.BadImageException;
 import dev.assetmanagerd.rootfs.Inode.Entry;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -5,6 +5,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.gson.Gson;
 import com.google.gson.GsonBuilder;
+import dev.assetmanagerd.archive.BadImageException;
+import dev.assetmanagerd.image.ImageContent;
+import dev.assetmanagerd.oci.ContainerDisk;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -43,6 +46,17 @@ public final class GuestFiles {
   /** Returns the program that the kernel or metald would start first. */
   public Optional<String> init() {
     return INITS.stream().filter(this::isExecutable).findFirst();
+  }
+
+  /** Whether the image has a VM's disk where KubeVirt looks for one. */
+  public boolean isContainerDisk() throws IOException {
+    Inode directory = tree.resolve(names(ContainerDisk.DIRECTORY)).inode();
+    if (directory == null || directory.children.size() != 1) {
+      return false;
+    }
+    Inode only = directory.children.values().iterator().next().inode();
+    return only.is(Inode.FILE)
+        && ImageContent.of(ImageContent.head(tree.file(only.content))).isDisk();
   }
 
   boolean isExecutable(String path) {

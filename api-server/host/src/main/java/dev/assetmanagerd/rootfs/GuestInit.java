@@ -4,6 +4,7 @@ import com.google.common.base.Joiner;
 import com.google.common.base.Splitter;
 import com.google.common.base.Strings;
 import com.google.common.io.Resources;
+import dev.assetmanagerd.archive.BadImageException;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.image.ElfFile;
 import dev.assetmanagerd.text.ShellText;

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.rootfs;
 
 import com.google.common.base.Splitter;
+import dev.assetmanagerd.archive.BadImageException;
 import dev.assetmanagerd.call.ApiErrors;
 import java.util.List;
 import java.util.Optional;

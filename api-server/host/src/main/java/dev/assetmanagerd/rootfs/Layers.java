@@ -1,10 +1,12 @@
 package dev.assetmanagerd.rootfs;
 
 import com.google.common.base.CharMatcher;
+import dev.assetmanagerd.archive.BadImageException;
+import dev.assetmanagerd.archive.TarReader;
+import dev.assetmanagerd.archive.TarReader.Extent;
+import dev.assetmanagerd.archive.TarReader.Header;
 import dev.assetmanagerd.rootfs.FileTree.Resolved;
 import dev.assetmanagerd.rootfs.Inode.Entry;
-import dev.assetmanagerd.rootfs.TarReader.Extent;
-import dev.assetmanagerd.rootfs.TarReader.Header;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.RandomAccessFile;
@@ -83,7 +85,7 @@ public final class Layers {
 
   private void add(InputStream tar, boolean overlay) throws IOException {
     tree.layer++;
-    TarReader reader = new TarReader(tar);
+    TarReader reader = new TarReader(tar, TarReader.Limits.NODE);
     for (Header header = reader.next(); header != null; header = reader.next()) {
       List<String> names = names(header.path());
       if (overlay && header.type() == '5' && tree.resolve(names).is(Inode.DIRECTORY)) {

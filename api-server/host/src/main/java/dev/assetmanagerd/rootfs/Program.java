@@ -22,7 +22,7 @@ public record Program(
 
   public static final Program NONE = new Program(null, null, null, null, null, null, null, null);
 
-  List<String> arguments() {
+  public List<String> arguments() {
     return Stream.concat(entrypointWords().stream(), words(command)).toList();
   }
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 
 import com.google.common.collect.Iterables;
 import com.google.common.io.MoreFiles;
+import dev.assetmanagerd.archive.BadImageException;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -114,7 +114,8 @@ public final class AssetContents {
     if (json.has("warnings")) {
       json.getAsJsonArray("warnings").forEach(warning -> warnings.add(warning.getAsString()));
     }
-    if (!json.has("init") && !json.has("variants")) { // a set has its manifest here
+    // A set has its manifest here, with variants.
+    if (!json.has("init") && !json.has("variants") && !json.has("container_disk")) {
       warnings.add(
           "the image has no init, such as /sbin/init; add one with --init, BUILDER_INIT or an overlay");
     }

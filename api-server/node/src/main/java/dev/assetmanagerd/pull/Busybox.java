@@ -6,6 +6,7 @@ import com.google.common.base.Splitter;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.image.ElfFile;
+import dev.assetmanagerd.oci.Platform;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -42,10 +43,17 @@ public final class Busybox {
    * Returns the first that fits.
    *
    * @param orInstalled whether the one of this machine will do, too
+   * @param warnings about the image's platform, which is the likely cause if no busybox fits
    */
-  static byte[] find(Platform image, List<Asset> assets, boolean orInstalled, PullTarget cluster)
+  static byte[] find(
+      Platform image,
+      List<Asset> assets,
+      boolean orInstalled,
+      PullTarget cluster,
+      List<String> warnings)
       throws IOException {
     StringBuilder reasons = new StringBuilder();
+    warnings.forEach(warning -> reasons.append(warning).append("; "));
     for (Asset asset : assets) {
       try (InputStream in = cluster.open(asset)) {
         byte[] bytes = in.readNBytes(MAX_BYTES + 1);
@@ -61,7 +69,7 @@ public final class Busybox {
         .orElseThrow(
             () ->
                 ApiErrors.failedPrecondition(
-                    "busybox: %sthe init needs a static busybox for %s; %supload one and name it with --busybox or BUILDER_BUSYBOX"
+                    "busybox: %sthe init needs a static busybox for %s; %supload one with `assetmanagerd asset upload busybox --type disk-image --id guest-busybox`, and add `--busybox guest-busybox` or set BUILDER_BUSYBOX"
                         .formatted(
                             reasons,
                             image,

@@ -3,6 +3,7 @@ package dev.assetmanagerd.pull;
 import com.google.common.hash.Hasher;
 import com.google.common.hash.Hashing;
 import com.google.common.io.ByteStreams;
+import dev.assetmanagerd.oci.SourceErrors;
 import dev.assetmanagerd.packing.Decompression;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
@@ -64,12 +65,12 @@ final class Fetched extends ProxyInputStream {
       found = digest.hash().toString();
     }
     if (sizeBytes >= 0 && (position > sizeBytes || (bytes < 0 && position < sizeBytes))) {
-      throw PullErrors.damagedSource(
+      throw SourceErrors.damaged(
           "%s should have %d bytes, but has %s"
               .formatted(name, sizeBytes, bytes < 0 ? position : "more"));
     }
     if (bytes < 0 && !checksum.isEmpty() && !checksum.equals(found)) {
-      throw PullErrors.damagedSource(
+      throw SourceErrors.damaged(
           "%s should have the SHA-%d %s, but has %s"
               .formatted(name, checksum.length() * 4, checksum, found));
     }
@@ -111,12 +112,12 @@ final class Fetched extends ProxyInputStream {
   private StatusRuntimeException damaged(IOException failure) throws IOException {
     Optional<String> limit = Decompression.exceededLimit(failure);
     if (limit.isPresent()) {
-      return PullErrors.unusableSource(name + " is not unpacked: " + limit.get());
+      return SourceErrors.unusable(name + " is not unpacked: " + limit.get());
     }
     if (!checksum.isEmpty()) {
       ByteStreams.exhaust(this); // a wrong digest says more
     }
     String why = failure.getMessage() == null ? "it is cut off" : failure.getMessage();
-    return PullErrors.damagedSource(name + " cannot be unpacked: " + why);
+    return SourceErrors.damaged(name + " cannot be unpacked: " + why);
   }
 }

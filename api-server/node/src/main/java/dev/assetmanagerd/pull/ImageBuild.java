@@ -11,12 +11,14 @@ import com.google.gson.JsonPrimitive;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
+import dev.assetmanagerd.archive.BadImageException;
 import dev.assetmanagerd.asset.AssetContents;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.image.v1.PullAssetRequest;
-import dev.assetmanagerd.pull.Manifest.Descriptor;
-import dev.assetmanagerd.rootfs.BadImageException;
+import dev.assetmanagerd.oci.Manifest;
+import dev.assetmanagerd.oci.Manifest.Descriptor;
+import dev.assetmanagerd.oci.Platform;
 import dev.assetmanagerd.rootfs.Ext4Writer;
 import dev.assetmanagerd.rootfs.FileTree;
 import dev.assetmanagerd.rootfs.GuestFiles;
@@ -127,7 +129,8 @@ final class ImageBuild {
     checkPlatform(config.platform());
     byte[] busybox =
         request.getInit()
-            ? Busybox.find(config.platform(), busyboxes, request.getBusybox().isEmpty(), target)
+            ? Busybox.find(
+                config.platform(), busyboxes, request.getBusybox().isEmpty(), target, warnings)
             : null;
     Path directory = Files.createTempDirectory(Files.createDirectories(settings.directory()), "");
     try {
@@ -135,6 +138,10 @@ final class ImageBuild {
       GuestFiles guest = new GuestFiles(tree);
       Layers layers = new Layers(tree);
       addLayers(registry, manifest.checkedLayers(), layers, meter);
+      boolean containerDisk = guest.isContainerDisk();
+      if (containerDisk && busybox != null && config.program().arguments().isEmpty()) {
+        throw new BadImageException(containerDiskAdvice(registry));
+      }
       guest.addForMetald(config.program());
       if (overlay.isPresent()) {
         String part = "overlay " + overlay.get().getId();
@@ -148,7 +155,12 @@ final class ImageBuild {
         GuestInit.install(guest, config.program(), busybox);
       }
       warnings.addAll(layers.finish());
-      ByteString companion = metadataJson(config, guest.init(), Ext4Writer.version(directory));
+      containerDisk &= guest.init().isEmpty();
+      if (containerDisk) {
+        warnings.add(containerDiskAdvice(registry));
+      }
+      ByteString companion =
+          metadataJson(config, guest.init(), containerDisk, Ext4Writer.version(directory));
       AssetContents.builderWarning(Optional.of(companion))
           .ifPresent(warning -> log.warn("{}: {}", request.getSource(), warning));
       meter.begin("writing the file system");
@@ -170,17 +182,30 @@ final class ImageBuild {
     }
   }
 
+  /** The disk may need qemu-img, which never runs on a node. */
+  private String containerDiskAdvice(ImageSource source) {
+    return "this is a KubeVirt containerDisk, not a root file system; to get its disk, "
+        + (source instanceof ImageArchive
+            ? "import it with `--disk /disk`"
+            : "run `skopeo copy docker://%s oci-archive:disk.tar` and `assetmanagerd asset import disk.tar --disk /disk`"
+                .formatted(imageName(request.getSource())));
+  }
+
   /** A person may pull for other hosts, and sees the warning. The VM of a query would not boot. */
   private void checkPlatform(Platform offered) {
     Platform wanted = Platform.parse("platform", request.getPlatform());
     if (wanted.runs(offered)) {
       return;
     }
-    String problem = "the image is made for %s, not for %s".formatted(offered, wanted);
     boolean automatic = Pulls.isAutomatic(request);
+    String problem =
+        "the image is made for %s, not for %s; %s"
+            .formatted(
+                offered,
+                wanted,
+                automatic ? "the label arch chooses the platform" : wanted.adviceFor(offered));
     if (automatic || !request.getPlatform().isEmpty() || !"linux".equals(offered.os())) {
-      throw ApiErrors.failedPrecondition(
-          "platform: " + problem + (automatic ? "; the label arch chooses the platform" : ""));
+      throw ApiErrors.failedPrecondition("platform: " + problem);
     }
     warnings.add(problem);
   }
@@ -212,12 +237,14 @@ final class ImageBuild {
     }
   }
 
-  private ByteString metadataJson(ImageConfig config, Optional<String> init, String e2fsprogs) {
+  private ByteString metadataJson(
+      ImageConfig config, Optional<String> init, boolean containerDisk, String e2fsprogs) {
     Map<String, @Nullable Object> json = new LinkedHashMap<>();
     json.put("original_image", imageName(request.getSource()));
     json.put("image_digest", digest);
     json.put("platform", config.platform().toString());
     json.put("init", init.orElse(null));
+    json.put("container_disk", containerDisk ? true : null);
     json.put("entrypoint", config.program().entrypoint());
     json.put("command", config.program().command());
     json.put("stop_signal", config.program().stopSignal());

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.pull;
 
+import dev.assetmanagerd.oci.Platform;
 import dev.assetmanagerd.rootfs.Program;
 import org.jspecify.annotations.Nullable;
 

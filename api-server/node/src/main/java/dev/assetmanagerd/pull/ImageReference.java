@@ -1,6 +1,7 @@
 package dev.assetmanagerd.pull;
 
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.oci.Manifest;
 import java.util.Locale;
 import java.util.Set;
 import java.util.regex.Matcher;
@@ -14,7 +15,6 @@ import java.util.regex.Pattern;
 record ImageReference(String registry, String repository, String version) {
   static final String SCHEME = "oci://";
   static final String DOCKER_HUB = "docker.io";
-  static final String DIGEST = "sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128}";
 
   private static final String PART = "[a-z0-9]++((\\.|__?|-++)[a-z0-9]++)*+";
   private static final Pattern SYNTAX =
@@ -25,7 +25,7 @@ record ImageReference(String registry, String repository, String version) {
               + "(/"
               + PART
               + ")*+)(:(?<tag>\\w[\\w.-]{0,127}))?(@(?<digest>"
-              + DIGEST
+              + Manifest.DIGEST
               + "))?");
 
   /** Whether the source of a pull is meant as an image, and not as a URL. */

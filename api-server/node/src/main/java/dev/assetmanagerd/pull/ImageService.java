@@ -30,6 +30,7 @@ import dev.assetmanagerd.image.v1.PullAssetRequest;
 import dev.assetmanagerd.image.v1.PullAssetResponse;
 import dev.assetmanagerd.image.v1.PullWithLoginRequest;
 import dev.assetmanagerd.log.v1.Build;
+import dev.assetmanagerd.oci.Platform;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.storage.blob.InvalidLocationException;

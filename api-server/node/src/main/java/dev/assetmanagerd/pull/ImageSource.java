@@ -1,6 +1,10 @@
 package dev.assetmanagerd.pull;
 
 import com.google.common.hash.Hashing;
+import dev.assetmanagerd.oci.Manifest;
+import dev.assetmanagerd.oci.Platform;
+import dev.assetmanagerd.oci.RegistryJson;
+import dev.assetmanagerd.oci.SourceErrors;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.HashMap;
@@ -9,8 +13,6 @@ import java.util.Objects;
 
 /** The manifests and blobs of one image. For one thread. */
 abstract class ImageSource {
-  private static final int MAX_INDEXES = 3;
-
   private final Map<String, Manifest> manifests = new HashMap<>();
 
   /** The tag or digest of the first manifest. */
@@ -20,6 +22,10 @@ abstract class ImageSource {
 
   abstract InputStream openBlob(Manifest.Descriptor blob) throws IOException;
 
+  Manifest.Descriptor choose(Manifest index, Platform platform) {
+    return index.choose(platform);
+  }
+
   boolean hasAnswered() {
     return !manifests.isEmpty();
   }
@@ -27,17 +33,18 @@ abstract class ImageSource {
   /** Returns the digest of the manifest for a platform. If an index names it, it is not fetched. */
   String resolve(Platform platform) throws IOException {
     String digest = fetchManifest(version());
-    for (int indexes = 0; indexes <= MAX_INDEXES; indexes++) {
+    for (int indexes = 0; indexes <= Manifest.MAX_INDEXES; indexes++) {
       if (manifest(digest).manifests() == null) {
         return digest;
       }
-      Manifest.Descriptor chosen = manifest(digest).choose(platform);
+      Manifest.Descriptor chosen = choose(manifest(digest), platform);
       digest = chosen.digest();
       if (chosen.mediaType().matches(".*\\.manifest\\.v[12]\\+json")) {
         return digest;
       }
     }
-    throw PullErrors.unusableSource("more than " + MAX_INDEXES + " indexes lead to its manifest");
+    throw SourceErrors.unusable(
+        "more than " + Manifest.MAX_INDEXES + " indexes lead to its manifest");
   }
 
   Manifest manifest(String digest) throws IOException {
@@ -56,7 +63,7 @@ abstract class ImageSource {
             ? "sha512:" + Hashing.sha512().hashBytes(bytes)
             : "sha256:" + Hashing.sha256().hashBytes(bytes);
     if (version.contains(":") && !version.equals(digest)) {
-      throw PullErrors.damagedSource("the manifest " + version + " has the digest " + digest);
+      throw SourceErrors.damaged("the manifest " + version + " has the digest " + digest);
     }
     manifests.put(digest, RegistryJson.parse(bytes, Manifest.class));
     return digest;

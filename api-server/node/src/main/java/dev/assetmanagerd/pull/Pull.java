@@ -8,8 +8,11 @@ import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.image.ImageContent;
 import dev.assetmanagerd.image.v1.PullAssetRequest;
+import dev.assetmanagerd.oci.Manifest;
+import dev.assetmanagerd.oci.Manifest.Descriptor;
+import dev.assetmanagerd.oci.Platform;
+import dev.assetmanagerd.oci.SourceErrors;
 import dev.assetmanagerd.packing.Decompression;
-import dev.assetmanagerd.pull.Manifest.Descriptor;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.http.WebClient;
 import dev.assetmanagerd.storage.http.WebResponse;
@@ -111,7 +114,7 @@ record Pull(
 
   private void requireAllowed(long bytes) {
     if (bytes > settings.maxBytes()) {
-      throw PullErrors.unusableSource(
+      throw SourceErrors.unusable(
           "has %d bytes; MAX_ASSET_SIZE is %d".formatted(bytes, settings.maxBytes()));
     }
   }
@@ -168,8 +171,7 @@ record Pull(
       throw ApiErrors.invalid("init", "is for container images, but the source is a file");
     }
     if (layers.size() > 1 || !layers.get(0).annotation("io.deis.oras.content.unpack").isEmpty()) {
-      throw PullErrors.unusableSource(
-          "is an artifact of several files or a directory; push one file");
+      throw SourceErrors.unusable("is an artifact of several files or a directory; push one file");
     }
     String origin = image.withDigest(digest).toString();
     for (Asset asset : target.earlier(origin)) {

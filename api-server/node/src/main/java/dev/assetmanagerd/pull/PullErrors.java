@@ -15,14 +15,6 @@ import java.nio.file.NoSuchFileException;
 final class PullErrors {
   private PullErrors() {}
 
-  static StatusRuntimeException unusableSource(String why) {
-    return ErrorReason.SOURCE_FAILED.addTo(ApiErrors.failedPrecondition("source: " + why));
-  }
-
-  static StatusRuntimeException damagedSource(String why) {
-    return ErrorReason.SOURCE_FAILED.addTo(ApiErrors.dataLoss("source: " + why));
-  }
-
   static StatusRuntimeException of(IOException failure) {
     return of("source", failure);
   }

@@ -1,6 +1,8 @@
 package dev.assetmanagerd.pull;
 
 import dev.assetmanagerd.client.ErrorReason;
+import dev.assetmanagerd.oci.Manifest;
+import dev.assetmanagerd.oci.SourceErrors;
 import dev.assetmanagerd.storage.http.WebClient;
 import dev.assetmanagerd.storage.http.WebProxy;
 import dev.assetmanagerd.storage.http.WebResponse;
@@ -99,7 +101,7 @@ final class RegistryClient extends ImageSource {
         throw e;
       }
       if (!settings.web().allowPlain()) {
-        throw PullErrors.unusableSource(
+        throw SourceErrors.unusable(
             image.host() + " has no TLS; that needs HTTP_SOURCE_ALLOW_PLAIN");
       }
       scheme = "http";

@@ -6,6 +6,8 @@ import com.google.common.base.Splitter;
 import com.google.gson.annotations.SerializedName;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.client.ErrorReason;
+import dev.assetmanagerd.oci.RegistryJson;
+import dev.assetmanagerd.oci.SourceErrors;
 import dev.assetmanagerd.storage.http.WebClient;
 import dev.assetmanagerd.storage.http.WebResponse;
 import java.io.IOException;
@@ -108,7 +110,7 @@ final class RegistryLogins implements WebClient.Logins {
       throws IOException {
     String realm = challenge.get("realm");
     if (target.getScheme().equals("https") && !realm.startsWith("https:")) {
-      throw PullErrors.unusableSource(target.getAuthority() + " wants a login without TLS");
+      throw SourceErrors.unusable(target.getAuthority() + " wants a login without TLS");
     }
     List<String> scopes =
         Splitter.on(' ')
@@ -151,7 +153,7 @@ final class RegistryLogins implements WebClient.Logins {
           .findFirst()
           .orElseThrow(
               () ->
-                  PullErrors.unusableSource(
+                  SourceErrors.unusable(
                       response.server() + " has accepted the login, but sent no token"));
     }
   }

@@ -34,15 +34,16 @@ import picocli.CommandLine.Parameters;
     name = "import",
     description = {
       "Makes an asset of an image that no VM can use as it is. It may be compressed.",
-      "The output of \"docker save\", or an OCI archive, becomes an ext4 file system, as with \"asset pull\".",
-      "qcow2, VMDK, VHD, VHDX, VDI, or a tar or zip archive with one disk, becomes a sparse raw disk. That runs qemu-img on this machine."
+      "The output of \"docker save\", an OCI archive or directory, or a tar archive of a root file system becomes an ext4 file system, as with \"asset pull\".",
+      "qcow2, VMDK, VHD, VHDX, VDI, or the disk in an OVA, a tar or zip archive or a KubeVirt containerDisk, becomes a sparse raw disk. That runs qemu-img on this machine."
     })
 final class AssetImportCommand extends ImageCommand {
   private static final int CHUNK_BYTES = 256 << 10;
 
   @Parameters(
       paramLabel = "SOURCE",
-      description = "A file, a URL that curl on this machine fetches, or - for standard input.")
+      description =
+          "A file, an OCI directory, a URL that curl on this machine fetches, or - for standard input.")
   private String source = "";
 
   @Option(
@@ -50,6 +51,18 @@ final class AssetImportCommand extends ImageCommand {
       paramLabel = "HEX",
       description = "SHA-256 or SHA-512 of the source, before it is unpacked.")
   private String checksum = "";
+
+  @Option(
+      names = "--image",
+      paramLabel = "NAME",
+      description = "The container image to import, if the source has several.")
+  private String imageName = "";
+
+  @Option(
+      names = "--disk",
+      paramLabel = "PATH",
+      description = "The disk to import, by its path in the archive or in the container image.")
+  private String diskPath = "";
 
   @Option(
       names = "--temp-dir",
@@ -70,9 +83,13 @@ final class AssetImportCommand extends ImageCommand {
     if (!channel.isEmpty()) {
       Fields.channel("--channel", channel);
     }
-    try (ImportedFile file = new ImportedFile(temporary)) {
+    try (ImportedFile file =
+        new ImportedFile(temporary, imageName, diskPath, request("").getPlatform())) {
       file.fetch(source);
       if (!wanted.isEmpty()) {
+        require(
+            !Files.isDirectory(file.path()),
+            "--checksum is for a file, but the source is a directory");
         String found =
             MoreFiles.asByteSource(file.path())
                 .hash(wanted.length() == 64 ? Hashing.sha256() : Hashing.sha512())
@@ -85,7 +102,7 @@ final class AssetImportCommand extends ImageCommand {
       ImageContent content = file.convert();
       return file.isContainerImage()
           ? importContainer(client, file.path())
-          : importDisk(client, file.path(), content);
+          : importDisk(client, file, content);
     }
   }
 
@@ -131,7 +148,9 @@ final class AssetImportCommand extends ImageCommand {
     }
   }
 
-  private int importDisk(NodeClient client, Path disk, ImageContent content) throws IOException {
+  private int importDisk(NodeClient client, ImportedFile file, ImageContent content)
+      throws IOException {
+    Path disk = file.path();
     require(
         !content.isFailedDownload(),
         "source: the file is %s; check whether its download or export has failed",
@@ -140,11 +159,13 @@ final class AssetImportCommand extends ImageCommand {
     require(
         !init
             && options.getBusybox().isEmpty()
-            && options.getPlatform().isEmpty()
+            && (options.getPlatform().isEmpty() || file.isContainerDisk())
             && options.getOverlay().isEmpty()
             && !options.hasFreeBytes(),
         "--init, --busybox, --platform, --overlay and --free-space are for container images, but the file is %s",
-        content.description());
+        file.isContainerDisk()
+            ? "a KubeVirt containerDisk; leave them out to get its disk"
+            : content.description());
 
     UploadAssetMetadata.Builder metadata =
         options.getMetadata().toBuilder()
@@ -157,8 +178,10 @@ final class AssetImportCommand extends ImageCommand {
       throw ImportedFile.damaged(
           content.problem(metadata.getType(), Files.size(disk)).orElseThrow());
     }
+    warn(file.warnings());
     if (metadata.getName().isEmpty()) {
-      String name = ImportedFile.nameOf(source);
+      String name =
+          ImportedFile.nameOf(diskPath.isEmpty() || file.isContainerDisk() ? source : diskPath);
       metadata.setName(name.matches("-?") ? "disk" : name);
     }
     UploadAssetResponse stored = upload(client, disk, metadata);

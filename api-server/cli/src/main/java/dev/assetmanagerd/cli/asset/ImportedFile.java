@@ -3,29 +3,42 @@ package dev.assetmanagerd.cli.asset;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.google.common.io.ByteSource;
+import com.google.common.io.ByteStreams;
 import com.google.common.io.MoreFiles;
+import dev.assetmanagerd.archive.Archive;
+import dev.assetmanagerd.archive.BadImageException;
+import dev.assetmanagerd.archive.TarIndex;
+import dev.assetmanagerd.archive.TarReader;
 import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.image.ImageContent;
+import dev.assetmanagerd.image.PartitionTable;
+import dev.assetmanagerd.oci.ContainerDisk;
+import dev.assetmanagerd.oci.ImageLayout;
+import dev.assetmanagerd.oci.Platform;
+import dev.assetmanagerd.oci.SavedImage;
+import dev.assetmanagerd.packing.Decompression;
 import io.grpc.Status;
 import java.io.Closeable;
 import java.io.EOFException;
 import java.io.FileInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Arrays;
+import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
-import java.util.function.Function;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
 import java.util.regex.Pattern;
-import java.util.zip.CRC32;
-import java.util.zip.CheckedInputStream;
-import java.util.zip.ZipEntry;
+import java.util.stream.Stream;
 import java.util.zip.ZipException;
 import java.util.zip.ZipFile;
-import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
-import org.apache.commons.compress.archivers.tar.TarFile;
 
 /**
  * Unpacks and converts a file on this machine, until it is a raw disk or the archive of a container
@@ -33,26 +46,36 @@ import org.apache.commons.compress.archivers.tar.TarFile;
  */
 final class ImportedFile implements Closeable {
   private static final int MAX_STEPS = 6;
-  private static final int TAR_BLOCK = 512;
-  private static final String CUT_TAR = "the tar archive is cut off or damaged";
-  private static final Pattern DISK =
-      Pattern.compile(
-          "(?i)(.*/)?(?!\\._)[^/]*\\.(raw|img|ext4|qcow2?|vmdk|vhdx?|vdi)(\\.(gz|xz|zst|bz2))?");
+  private static final String NO_END_MARKER = "the tar archive has no end marker";
   private static final Pattern SUFFIXES =
       Pattern.compile(
           "(?i)(?<=.)(\\.(gz|xz|zst|zstd|bz2|tar|tgz|zip|ova|qcow2?|vmdk|vhdx?|vdi))+$");
 
   private final Path directory;
+  private final String platform;
+  private final List<String> warnings = new ArrayList<>();
+
+  // Each of these two becomes empty when the archive that it applies to has been unpacked.
+  private String wantedImage;
+  private String wantedDisk;
+
   private Path file;
+  private String fileName = "";
   private boolean temporary;
   private boolean container;
+  private boolean containerDisk;
 
   /**
+   * The image, the disk and the platform pick one of several, and may be empty.
+   *
    * @param directory for the temporary files
    */
-  ImportedFile(Path directory) {
+  ImportedFile(Path directory, String image, String disk, String platform) {
     this.directory = directory;
     this.file = directory;
+    this.wantedImage = image;
+    this.wantedDisk = disk;
+    this.platform = platform;
   }
 
   static CallFailedException refused(String why) {
@@ -77,15 +100,18 @@ final class ImportedFile implements Closeable {
   }
 
   static String nameOf(String source) {
-    return SUFFIXES
-        .matcher(source.replaceFirst("^(https?://[^?#]*).*", "$1").replaceFirst(".*/", ""))
-        .replaceFirst("");
+    return SUFFIXES.matcher(fileNameOf(source)).replaceFirst("");
+  }
+
+  private static String fileNameOf(String source) {
+    return source.replaceFirst("^(https?://[^?#]*).*", "$1").replaceFirst(".*/", "");
   }
 
   /**
    * @param source a path, a URL, or "-" for standard input
    */
   void fetch(String source) throws IOException {
+    fileName = fileNameOf(source);
     if (source.matches("(?i)https?://.*")) {
       // curl knows this machine's proxies, authorities and logins.
       Process curl =
@@ -110,14 +136,14 @@ final class ImportedFile implements Closeable {
       }
     } else if (source.equals("-")) {
       replaceBy(TemporaryCopy.of(System.in, false, directory));
-    } else if (Files.isRegularFile(Path.of(source))) {
+    } else if (Files.isRegularFile(Path.of(source)) || Files.isDirectory(Path.of(source))) {
       file = Path.of(source);
-    } else if (Files.isReadable(Path.of(source)) && !Files.isDirectory(Path.of(source))) {
+    } else if (Files.isReadable(Path.of(source))) {
       replaceBy(TemporaryCopy.of(new FileInputStream(source), false, directory));
     } else {
       throw refused(
           Table.shown(source)
-              + " is not a readable file; pack an OCI directory with tar, and use \"asset pull\" for an image in a registry");
+              + " is not a readable file; use \"asset pull\" for an image in a container registry");
     }
   }
 
@@ -129,114 +155,191 @@ final class ImportedFile implements Closeable {
     return container;
   }
 
+  /** Whether the disk was taken from a container image. */
+  boolean isContainerDisk() {
+    return containerDisk;
+  }
+
+  List<String> warnings() {
+    return warnings;
+  }
+
   /** Returns what the result is. */
   ImageContent convert() throws IOException {
-    for (int step = 0; step < MAX_STEPS; step++) {
-      ImageContent content = content();
-      if (content.isVirtualDisk()) {
-        convertDisk(content.format());
-        return content(); // the guest has written these bytes, so they must not be converted again
-      }
-      switch (content.format()) {
-        case GZIP, XZ, ZSTD, BZIP2 ->
-            replaceBy(TemporaryCopy.of(Files.newInputStream(file), true, directory));
-        case TAR -> unpackTar();
-        case ZIP -> unpackZip();
-        default -> {
-          return content;
+    try {
+      for (int step = 1; unpack(); step++) {
+        if (step == MAX_STEPS) {
+          throw refused("the file is packed more than " + MAX_STEPS + " times");
         }
       }
-      if (container) {
-        return content;
+    } catch (BadImageException | ZipException | EOFException e) {
+      throw damaged(
+          "the archive is truncated or damaged: "
+              + Objects.requireNonNullElse(e.getMessage(), "it ends too early"));
+    }
+    if (!wantedImage.isEmpty()) {
+      throw CallFailedException.invalid(
+          "--image", wantedImage, "is not in the source, which has no container images");
+    }
+    if (!wantedDisk.isEmpty()) {
+      throw CallFailedException.invalid(
+          "--disk",
+          wantedDisk,
+          "is not in the source, which has only one disk; leave the option out");
+    }
+    byte[] head = ImageContent.head(file);
+    long expected = PartitionTable.of(ByteBuffer.wrap(head)).expectedBytes();
+    if (expected > Files.size(file)) {
+      warnings.add(
+          "the disk may be truncated: it has %d bytes, but its partition table is for %d"
+              .formatted(Files.size(file), expected));
+    }
+    return ImageContent.of(head);
+  }
+
+  /**
+   * Removes one level of packing, and returns whether there may be another. A guest has written the
+   * contents of a virtual disk, so those are never unpacked, whatever they look like.
+   */
+  private boolean unpack() throws IOException {
+    if (Files.isDirectory(file)) {
+      unpackDirectory();
+      return !container;
+    }
+    OptionalLong vhdBytes = FixedVhd.diskBytes(file);
+    long beforeFooter = Files.size(file) - FixedVhd.FOOTER_BYTES;
+    if (vhdBytes.equals(OptionalLong.of(beforeFooter))) {
+      extract(fileName, ByteStreams.limit(Files.newInputStream(file), beforeFooter));
+      return false;
+    }
+    ImageContent content = ImageContent.of(ImageContent.head(file));
+    if (content.isVirtualDisk()) {
+      rewrite(new QemuImage(file, content.format())::convertTo);
+      return false;
+    }
+    switch (content.format()) {
+      case GZIP, XZ, ZSTD, BZIP2 ->
+          replaceBy(TemporaryCopy.of(Files.newInputStream(file), true, directory));
+      case TAR -> unpackTar();
+      case ZIP -> unpackZip();
+      default -> {
+        if (vhdBytes.isPresent() && vhdBytes.getAsLong() > beforeFooter) {
+          throw damaged(
+              "the VHD is truncated: its disk has %d of %d bytes"
+                  .formatted(beforeFooter, vhdBytes.getAsLong()));
+        }
+        if (Decompression.nameWithoutSuffix(fileName).matches("(?i).*\\.vhd")) {
+          warnings.add(
+              "the disk may be truncated: it is named like a VHD, but has no matching footer");
+        }
+        return false;
       }
     }
-    throw refused("the file is packed more than " + MAX_STEPS + " times");
+    return !container;
   }
 
-  private ImageContent content() throws IOException {
-    try (InputStream in = Files.newInputStream(file)) {
-      return ImageContent.of(in.readNBytes(ImageContent.HEAD_BYTES));
+  private void unpackDirectory() throws IOException {
+    if (Stream.of("index.json", "manifest.json").map(file::resolve).noneMatch(Files::exists)) {
+      throw refused(
+          "the directory has no index.json, so it is not an OCI layout; if it is a root file system, run "
+              + ArchiveContents.packingCommand(file.toString()));
     }
-  }
-
-  private void convertDisk(ImageContent.Format format) throws IOException {
-    Path raw = TemporaryCopy.of(InputStream.nullInputStream(), false, directory);
-    try {
-      new QemuImage(file, format).convertTo(raw);
-    } finally {
-      replaceBy(raw);
-    }
+    takeImage(new ImageLayout(Archive.ofDirectory(file), ""), /* leaderReadsIt= */ false);
   }
 
   private void unpackTar() throws IOException {
-    try (TarFile tar = openTar()) {
-      List<TarArchiveEntry> files =
-          tar.getEntries().stream()
-              .filter(
-                  entry ->
-                      entry.isCheckSumOK()
-                          && !entry.isDirectory()
-                          && !entry.isLink()
-                          && !entry.isSymbolicLink())
-              .toList();
-      container =
-          files.stream()
-                  .anyMatch(entry -> entry.getName().matches("(\\./)?(oci-layout|manifest\\.json)"))
-              && files.stream().noneMatch(entry -> DISK.matcher(entry.getName()).matches());
-      if (!container) {
-        // An archive that is cut between two files looks whole.
-        if (files.stream().noneMatch(entry -> DISK.matcher(entry.getName()).matches())
-            && !endsLikeATar()) {
-          throw damaged(CUT_TAR);
-        }
-        replaceBy(
-            TemporaryCopy.of(
-                tar.getInputStream(diskAmong(files, TarArchiveEntry::getName)), false, directory));
+    // A root file system may have too many files for an index.
+    Set<String> roots = new HashSet<>();
+    boolean ended =
+        TarIndex.scan(
+            file,
+            TarReader.Limits.COMMAND_LINE,
+            (entry, content) -> ArchiveContents.rootOf(entry.name()).ifPresent(roots::add));
+    if (roots.contains("") && wantedDisk.isEmpty()) {
+      if (!ended) {
+        throw new BadImageException(NO_END_MARKER);
       }
+      rewrite(
+          SavedImage.ofRoot("localhost/" + nameOf(fileName), MoreFiles.asByteSource(file))
+              ::writeTo);
+      container = true;
+      return;
     }
-  }
-
-  private boolean endsLikeATar() throws IOException {
-    long size = Files.size(file);
-    return size % TAR_BLOCK == 0
-        && Arrays.equals(
-            MoreFiles.asByteSource(file).slice(size - TAR_BLOCK, TAR_BLOCK).read(),
-            new byte[TAR_BLOCK]);
-  }
-
-  private TarFile openTar() {
-    try {
-      return new TarFile(file);
-    } catch (IOException | IllegalArgumentException e) {
-      throw damaged(CUT_TAR);
+    ArchiveContents contents =
+        new ArchiveContents(TarIndex.of(file, TarReader.Limits.COMMAND_LINE));
+    // Some programs write no marker, so its absence is an error only if something else is missing.
+    if (!ended && contents.layout().isEmpty()) {
+      if (contents.disks().isEmpty()) {
+        throw new BadImageException(NO_END_MARKER);
+      }
+      warnings.add(NO_END_MARKER + ", so it may be truncated after this disk");
     }
+    take(contents, /* isTar= */ true);
   }
 
   private void unpackZip() throws IOException {
     try (ZipFile zip = new ZipFile(file.toFile(), ISO_8859_1)) {
-      ZipEntry disk =
-          diskAmong(zip.stream().filter(entry -> !entry.isDirectory()).toList(), ZipEntry::getName);
-      CheckedInputStream in = new CheckedInputStream(zip.getInputStream(disk), new CRC32());
-      replaceBy(TemporaryCopy.of(in, false, directory));
-      if (in.getChecksum().getValue() != disk.getCrc()) {
-        throw damaged("the disk in the zip archive has a wrong checksum");
-      }
-    } catch (ZipException | EOFException e) {
-      throw damaged("the zip archive is cut off or damaged: " + e.getMessage());
+      take(new ArchiveContents(Archive.ofZip(zip)), /* isTar= */ false);
     }
   }
 
-  private static <T> T diskAmong(List<? extends T> files, Function<T, String> name) {
-    List<? extends T> disks =
-        files.size() == 1
-            ? files
-            : files.stream().filter(one -> DISK.matcher(name.apply(one)).matches()).toList();
-    if (disks.size() != 1) {
-      throw refused(
-          "the archive has %d disks and no container image. It needs one file such as disk.raw, or must come whole from \"docker save\", not \"docker export\""
-              .formatted(disks.size()));
+  private void take(ArchiveContents contents, boolean isTar) throws IOException {
+    Archive archive = contents.archive();
+    Optional<ByteSource> wanted = archive.find(wantedDisk);
+    if (wanted.isPresent()) {
+      extract(wantedDisk, wanted.get().openStream());
+      wantedDisk = "";
+      return;
     }
-    return disks.get(0);
+    Optional<ImageLayout> layout = contents.layout();
+    if (layout.isPresent()) {
+      takeImage(layout.get(), isTar && layout.get().directory().isEmpty() && wantedImage.isEmpty());
+    } else if (!wantedDisk.isEmpty() && archive.files().size() > 1) {
+      throw CallFailedException.invalid(
+          "--disk", wantedDisk, "is not in the archive" + contents.choices());
+    } else {
+      String disk = contents.onlyDisk();
+      extract(disk, Objects.requireNonNull(archive.files().get(disk)).openStream());
+    }
+  }
+
+  /**
+   * @param leaderReadsIt whether the leader would find the same image in the file as it is
+   */
+  private void takeImage(ImageLayout layout, boolean leaderReadsIt) throws IOException {
+    SavedImage image = layout.choose(wantedImage);
+    Platform wanted = Platform.parse("--platform", platform);
+    Optional<ContainerDisk> disk =
+        wantedDisk.isEmpty()
+            ? ContainerDisk.recognize(image, wanted)
+            : Optional.of(ContainerDisk.at(wantedDisk, image, wanted));
+    wantedImage = "";
+    wantedDisk = "";
+    containerDisk = disk.isPresent();
+    container = disk.isEmpty();
+    if (disk.isPresent()) {
+      extract(disk.get().name(), disk.get().open());
+    } else if (!leaderReadsIt) {
+      rewrite(image::writeTo);
+    }
+  }
+
+  private void extract(String name, InputStream bytes) throws IOException {
+    replaceBy(TemporaryCopy.of(bytes, false, directory));
+    fileName = name;
+  }
+
+  private interface Conversion {
+    void writeTo(Path result) throws IOException;
+  }
+
+  private void rewrite(Conversion conversion) throws IOException {
+    Path result = TemporaryCopy.of(InputStream.nullInputStream(), false, directory);
+    try {
+      conversion.writeTo(result);
+    } finally {
+      replaceBy(result);
+    }
   }
 
   private void replaceBy(Path next) throws IOException {

@@ -40,7 +40,7 @@ record QemuImage(Path file, Format format) {
             .results()
             .anyMatch(
                 part -> Long.parseLong(part.group(1)) + Long.parseLong(part.group(2)) > size)) {
-      throw ImportedFile.damaged("the disk is cut off or damaged");
+      throw ImportedFile.damaged("the disk is truncated or damaged");
     }
     var unused =
         run(

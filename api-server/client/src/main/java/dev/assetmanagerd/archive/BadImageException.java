@@ -1,25 +1,25 @@
-package dev.assetmanagerd.rootfs;
+package dev.assetmanagerd.archive;
 
 import dev.assetmanagerd.call.ApiErrors;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 
-/** A layer breaks a rule, which the message names. */
+/** An archive or a layer breaks a rule, which the message names. */
 public final class BadImageException extends IOException {
   private static final long serialVersionUID = 1L;
 
-  BadImageException(String message) {
+  public BadImageException(String message) {
     super(message);
   }
 
   /**
    * @param path has one character for each byte
    */
-  BadImageException(String path, String rule) {
+  public BadImageException(String path, String rule) {
     super(quoted(path) + " " + rule);
   }
 
-  static String quoted(String path) {
+  public static String quoted(String path) {
     return ApiErrors.quoted(
         new String(path.getBytes(StandardCharsets.ISO_8859_1), StandardCharsets.UTF_8));
   }

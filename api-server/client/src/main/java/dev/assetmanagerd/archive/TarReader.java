@@ -1,6 +1,7 @@
-package dev.assetmanagerd.rootfs;
+package dev.assetmanagerd.archive;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.common.base.Splitter;
 import com.google.common.collect.Lists;
@@ -22,22 +23,30 @@ import org.jspecify.annotations.Nullable;
  * Reads ustar, GNU and PAX archives. Texts have one character for each byte: commons-compress
  * decodes them, which damages file capabilities and names that are not UTF-8. For one thread.
  */
-final class TarReader {
+public final class TarReader {
   private static final int BLOCK_BYTES = 512;
-  private static final int MAX_EXTENSION_BYTES = 1 << 20;
   private static final String ATTRIBUTE = "SCHILY.xattr.";
   private static final String SPARSE = "GNU.sparse.";
-  private static final int MAX_EXTENTS = 100_000;
   private static final long MAX_FILE_BYTES = 1L << 43;
 
+  /** Bounds the memory that an archive can take. */
+  public record Limits(int indexEntries, int pathBytes, int extents, int headerBytes) {
+    public static final Limits NODE = new Limits(10_000, 1000, 100_000, 1 << 20);
+
+    /** A large disk has many more holes than a file of a container image. */
+    public static final Limits COMMAND_LINE = new Limits(200_000, 8192, 1_000_000, 16 << 20);
+  }
+
   /** A part of a file that is not a hole. */
-  record Extent(long offset, long length) {}
+  public record Extent(long offset, long length) {}
 
   /**
+   * Describes one entry.
+   *
    * @param type as in the archive: '0' for a file, '1' for a hard link, and so on
    * @param data where the bytes of the entry belong in its file
    */
-  record Header(
+  public record Header(
       String path,
       char type,
       int mode,
@@ -49,23 +58,50 @@ final class TarReader {
       String link,
       long major,
       long minor,
-      Map<String, String> attributes) {}
+      Map<String, String> attributes) {
+    /** The path as UTF-8, without "./" or "/" at its start. */
+    public String name() {
+      return decoded(path);
+    }
+
+    /** The name of the entry that a hard or symbolic link points to. */
+    String target() {
+      return decoded(type == '1' ? link : path + "/../" + link);
+    }
+
+    private static String decoded(String bytes) {
+      return Archive.normalized(new String(bytes.getBytes(ISO_8859_1), UTF_8));
+    }
+
+    /** Returns the whole file, given the bytes that the archive stores for it. */
+    public InputStream withHoles(InputStream stored) {
+      return new SparseEntryStream(stored, data, size);
+    }
+  }
 
   private final InputStream in;
+  private final Limits limits;
   private InputStream content = InputStream.nullInputStream();
   private long padding;
+  private boolean sawEndMarker;
 
-  TarReader(InputStream in) {
+  public TarReader(InputStream in, Limits limits) {
     this.in = in;
+    this.limits = limits;
+  }
+
+  /** Without the marker, the archive may have been truncated between two entries. */
+  boolean sawEndMarker() {
+    return sawEndMarker;
   }
 
   /** The bytes of the last entry. They end early if the archive is cut off. */
-  InputStream content() {
+  public InputStream content() {
     return content;
   }
 
   /** Returns null at the end. */
-  @Nullable Header next() throws IOException {
+  public @Nullable Header next() throws IOException {
     Map<String, String> extended = new HashMap<>();
     try {
       for (int extensions = 0; extensions < 8; extensions++) {
@@ -73,6 +109,7 @@ final class TarReader {
         var unused = in.readNBytes((int) padding); // some programs end an archive without it
         byte[] block = in.readNBytes(BLOCK_BYTES);
         if (new String(block, ISO_8859_1).chars().allMatch(c -> c == 0)) {
+          sawEndMarker = block.length == BLOCK_BYTES;
           return null;
         }
         if (block.length < BLOCK_BYTES || !TarUtils.verifyCheckSum(block)) {
@@ -96,9 +133,9 @@ final class TarReader {
   }
 
   private void extend(char type, long size, Map<String, String> extended) throws IOException {
-    if (size > MAX_EXTENSION_BYTES) {
+    if (size > limits.headerBytes()) {
       throw new BadImageException(
-          "a header has " + size + " bytes; at most " + MAX_EXTENSION_BYTES + " are allowed");
+          "a header has " + size + " bytes; at most " + limits.headerBytes() + " are allowed");
     }
     begin(size);
     byte[] bytes = content.readAllBytes();
@@ -140,7 +177,8 @@ final class TarReader {
         });
     boolean device = type == '3' || type == '4';
     boolean file = type == '0' || type == 'S';
-    long stored = file ? number(extended, "size", block, 124, 12) : 0;
+    // An incremental archive stores a listing with each directory, which has the type D.
+    long stored = file || type == 'D' ? number(extended, "size", block, 124, 12) : 0;
     begin(stored);
     long size = stored;
     List<Extent> data = List.of(new Extent(0, size));
@@ -180,7 +218,7 @@ final class TarReader {
       for (int at = 0; at < end && block[at] != 0; at += 24) {
         data.add(new Extent(number(block, at, 12), number(block, at + 12, 12)));
       }
-      if (block[end] == 0 || data.size() > MAX_EXTENTS) {
+      if (block[end] == 0 || data.size() > limits.extents()) {
         return data;
       }
       block = in.readNBytes(BLOCK_BYTES);
@@ -198,7 +236,7 @@ final class TarReader {
   private List<Extent> readMapInContent() throws IOException {
     CountingInputStream map = new CountingInputStream(content);
     List<Extent> data = new ArrayList<>();
-    for (long left = readLine(map); left > 0 && data.size() <= MAX_EXTENTS; left--) {
+    for (long left = readLine(map); left > 0 && data.size() <= limits.extents(); left--) {
       data.add(new Extent(readLine(map), readLine(map)));
     }
     var unused = content.readNBytes(Math.floorMod(-map.getCount(), BLOCK_BYTES));
@@ -213,13 +251,12 @@ final class TarReader {
     return Long.parseLong(digits.toString());
   }
 
-  private static void checkExtents(String path, List<Extent> data, long size)
-      throws BadImageException {
-    if (size < 0 || size > MAX_FILE_BYTES || data.size() > MAX_EXTENTS) {
+  private void checkExtents(String path, List<Extent> data, long size) throws BadImageException {
+    if (size < 0 || size > MAX_FILE_BYTES || data.size() > limits.extents()) {
       throw new BadImageException(
           path,
           "has more than %d TiB or more than %d holes"
-              .formatted(MAX_FILE_BYTES >> 40, MAX_EXTENTS));
+              .formatted(MAX_FILE_BYTES >> 40, limits.extents()));
     }
     long end = 0;
     for (Extent extent : data) {
