@@ -33,6 +33,7 @@ public final class Logging {
   public static void configure(String level) {
     SLF4JBridgeHandler.removeHandlersForRootLogger();
     SLF4JBridgeHandler.install();
+    UnresolvedHosts.install();
     new LevelRules((LoggerContext) LoggerFactory.getILoggerFactory()).apply(level);
   }
 
