@@ -21,6 +21,11 @@ public final class VmText {
 
   private VmText() {}
 
+  public static String diverged(String name) {
+    return ("the VM \"%1$s\" has two histories; the other one ends in a checkpoint named \"diverged\" and a time."
+        + " List the saves with \"vm get %1$s\", and choose one with \"vm restore %1$s ID\"").formatted(name);
+  }
+
   public static String unknown(String name) {
     return "no VM has the name \"" + name + '"';
   }

@@ -2,6 +2,7 @@ package dev.assetmanagerd.registry;
 
 import static java.util.Objects.requireNonNull;
 
+import dev.assetmanagerd.registry.table.AncestryRows;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.LogEntry;
 import dev.assetmanagerd.log.v1.Outcome;
@@ -46,6 +47,9 @@ final class Applier {
   private final Tally tally = new Tally();
   private int formatLevel;
 
+/** A term that is known to have its epoch, so that further entries need no query. */
+private long epochTerm;
+
   Applier(Sql sql) {
     this.sql = sql;
     this.changes = new ChangeCapture(sql);
@@ -63,6 +67,7 @@ final class Applier {
    */
   void reload() {
     formatLevel = migrations.level();
+epochTerm = 0;
     audit.reload(formatLevel);
     changes.forgetAssets();
   }
@@ -122,6 +127,7 @@ final class Applier {
     long wallSeconds = Math.floorDiv(entry.getWallTimeMillis(), 1000L);
     List<Outcome> outcomes = new ArrayList<>(entry.getCommandsCount());
     changes.beginEntry();
+beginEpoch(entry);
     for (Command command : entry.getCommandsList()) {
       // A new one for each command: the one before may have raised the level.
       EntryTime time =
@@ -138,9 +144,17 @@ final class Applier {
       }
       changes.endCommand(index, entry.getWallTimeMillis());
       outcomes.add(outcome);
+beginEpoch(entry); // the command may have raised the level
     }
     audit.end(entry, clockMillis, index);
     return outcomes;
+  }
+
+  private void beginEpoch(LogEntry entry) {
+    if (entry.getTerm() > epochTerm && Feature.RECONCILIATION.isIn(formatLevel)) {
+      new AncestryRows(sql, formatLevel).beginEpoch(entry);
+      epochTerm = entry.getTerm();
+    }
   }
 
   /** Audit events not yet saved in the progress row, or null. */

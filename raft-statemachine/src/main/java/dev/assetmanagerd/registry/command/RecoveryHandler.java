@@ -92,6 +92,9 @@ final class RecoveryHandler {
   }
 
   private Outcome recover(RecoverVm command, EntryTime time) {
+if (time.has(Feature.RECONCILIATION)) {
+ return Outcomes.rejected(Rule.RULE_CHANGED, "note", "the format level was raised meanwhile");
+}
     VmRows vms = new VmRows(sql, time);
     VmNote note = command.getNote();
     String name = note.getName();
@@ -102,19 +105,8 @@ final class RecoveryHandler {
     if (malformed != null) {
       return malformed;
     }
-    SnapshotRows snapshots = vms.snapshots();
-    if (command.getFirst()) {
-      snapshots.expire(name);
-    }
-    Map<String, String> ids = new HashMap<>();
-    note.getMembersList().forEach(member -> ids.put(member.getAsset().getId(), add(member, time)));
-    for (DeletedRecord save : note.getSavesList()) {
-      DeletedRecord.Builder set = save.toBuilder();
-      set.getMembersBuilderList()
-          .forEach(
-              member -> member.setAssetId(Objects.requireNonNull(ids.get(member.getAssetId()))));
-      snapshots.recover(add(set.build(), time), save.getSnapshot());
-    }
+if (command.getFirst()) { vms.snapshots().expire(name); }
+addSaves(note, time);
     if (command.getLast()) {
       VmRecord.Builder vm = note.getRecord().toBuilder();
       if (vm.getDeleted()) {
@@ -130,10 +122,27 @@ final class RecoveryHandler {
     return DONE;
   }
 
-  private static @Nullable Outcome malformed(VmNote note, EntryTime time) {
+  /** Registers the saves of a recovery record, with their files. */
+  void addSaves(VmNote record, EntryTime time) {
+    Map<String, String> ids = new HashMap<>();
+    record.getMembersList().forEach(member -> ids.put(key(member.getAsset().getId(), member.getAsset().getChecksum(), time), add(member, time)));
+    for (DeletedRecord save : record.getSavesList()) {
+      DeletedRecord.Builder set = save.toBuilder();
+      set.getMembersBuilderList()
+          .forEach(member -> member.setAssetId(Objects.requireNonNull(ids.get(key(member.getAssetId(), member.getChecksum(), time)))));
+      new SnapshotRows(sql, time).recover(add(set.build(), time), save.getSnapshot());
+    }
+  }
+
+  /** Two merged histories may use the same id for different files. */
+  private static String key(String id, String checksum, EntryTime time) {
+    return time.has(Feature.RECONCILIATION) ? id + "@" + checksum : id;
+  }
+
+  static @Nullable Outcome malformed(VmNote note, EntryTime time) {
     Set<String> members =
         note.getMembersList().stream()
-            .map(member -> member.getAsset().getId())
+            .map(member -> key(member.getAsset().getId(), member.getAsset().getChecksum(), time))
             .collect(Collectors.toSet());
     boolean whole =
         note.getMembersList().stream()
@@ -144,7 +153,7 @@ final class RecoveryHandler {
                         save.getAsset().getType() == AssetType.ASSET_TYPE_SET
                             && save.getSnapshot().getVm().equals(note.getName())
                             && save.getMembersList().stream()
-                                .allMatch(member -> members.contains(member.getAssetId())));
+                                .allMatch(member -> members.contains(key(member.getAssetId(), member.getChecksum(), time))));
     if (note.getName().isEmpty()
         || note.getSequence() < 1
         || !note.getRecord().hasOptions()
@@ -203,7 +212,7 @@ final class RecoveryHandler {
             asset.getLocation(),
             id);
         availability.regain(id);
-      }
+      } else if (time.has(Feature.RECONCILIATION)) { availability.regain(id); }
     } else if (holder.get().getLocation().equals(asset.getLocation())) {
       availability.lose(id);
     }

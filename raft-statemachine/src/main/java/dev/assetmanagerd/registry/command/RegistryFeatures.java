@@ -37,6 +37,7 @@ public final class RegistryFeatures {
           VmHandler.FEATURE,
           OwnerHandler.FEATURE,
           RecoveryHandler.FEATURE,
+MergeHandler.FEATURE,
           ErasureHandler.FEATURE,
           RevocationHandler.FEATURE);
 

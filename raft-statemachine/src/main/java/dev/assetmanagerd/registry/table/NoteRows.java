@@ -1,5 +1,7 @@
 package dev.assetmanagerd.registry.table;
 
+import dev.assetmanagerd.registry.model.Ancestry;
+import dev.assetmanagerd.log.v1.VmVersion;
 import dev.assetmanagerd.log.v1.StoreOwner;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.registry.model.Feature;
@@ -77,7 +79,27 @@ public record NoteRows(Sql sql, int formatLevel, long clockMillis) {
     if (exist()) {
       sql.update(
           "UPDATE vms SET sequence = max(sequence + 1, ?) WHERE name = ?", leastSequence(), name);
+      ancestry().advance(name);
     }
+  }
+
+  public AncestryRows ancestry() {
+    return new AncestryRows(sql, formatLevel);
+  }
+
+  /** A version that the VM's next state includes, and no earlier one. */
+  VmVersion nextVersion(String name) {
+    return Ancestry.version(ancestry().epoch(), Math.max(state(name).map(State::sequence).orElse(0L) + 1, leastSequence()));
+  }
+
+  /** The number of clusters that had owned the store when a sequence number was given out. */
+  public static long generationOf(long sequence) {
+    return sequence >>> CLOCK_BITS;
+  }
+
+  /** The names of all VMs, including deleted ones. */
+  public List<String> all(int limit) {
+    return names("SELECT name FROM vms ORDER BY name LIMIT ?", limit);
   }
 
   public Optional<State> state(String name) {

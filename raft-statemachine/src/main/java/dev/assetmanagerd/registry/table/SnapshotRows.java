@@ -112,6 +112,7 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
         .setKeep(vm.getOptions().getKeep())
         .setTtlSeconds(vm.getOptions().getTtlSeconds());
     if (newest(snapshot.getVm()).equals(Optional.of(id))) {
+if (vm.getDiverged()) { info.addWarnings(VmText.diverged(snapshot.getVm())); }
       VmRows.pending(vm)
           .forEach(save -> info.addWarnings("this passes over a pause: " + VmText.pending(save)));
     }
@@ -298,7 +299,11 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
             clockMillis,
             sql.integer(
                 "SELECT coalesce(max(number), 0) + 1 FROM snapshots WHERE vm = ?", record.getVm()));
-    insert(id, record.toBuilder().setNumber(number).build());
+    SnapshotRecord.Builder numbered = record.toBuilder().setNumber(number);
+    if (Feature.RECONCILIATION.isIn(formatLevel) && !record.getVm().isEmpty()) {
+      numbered.setOrigin(vms().notes().nextVersion(record.getVm()));
+    }
+    insert(id, numbered.build());
     return number;
   }
 

@@ -1,0 +1,126 @@
+package dev.assetmanagerd.registry.command;
+
+import static dev.assetmanagerd.registry.command.CommandType.command;
+
+import dev.assetmanagerd.registry.model.Ancestry;
+import dev.assetmanagerd.registry.table.AncestryRows;
+import dev.assetmanagerd.registry.audit.Audit;
+import com.google.protobuf.ByteString;
+import dev.assetmanagerd.registry.model.EntryTime;
+import dev.assetmanagerd.registry.model.Feature;
+import com.google.common.hash.Hashing;
+import com.google.protobuf.InvalidProtocolBufferException;
+import java.util.List;
+import dev.assetmanagerd.log.v1.MergeVm;
+import dev.assetmanagerd.registry.table.NoteRows;
+import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.StoreRows;
+import dev.assetmanagerd.registry.table.Table;
+import dev.assetmanagerd.log.v1.VmNote;
+import dev.assetmanagerd.log.v1.VmRecord;
+import dev.assetmanagerd.registry.table.VmRows;
+
+/**
+ * Gives a VM the state that a node has merged from the registry and the store. A large state
+ * arrives in pieces, and takes effect all at once with the last one.
+ */
+final class MergeHandler {
+  static final RegistryFeature<MergeHandler> FEATURE =
+      new RegistryFeature<>(
+          MergeHandler::new,
+          List.of(command(MergeVm.class, Feature.RECONCILIATION, Audit.never(), MergeHandler::merge)),
+          List.of(
+              AncestryRows.EPOCH,
+              AncestryRows.TABLE,
+              Table.table(
+                  Feature.RECONCILIATION,
+                  "vm_merges",
+                  "SELECT name, number, piece FROM vm_merges ORDER BY name, number",
+                  "TIB",
+                  "CREATE TABLE vm_merges (name TEXT NOT NULL, number INTEGER NOT NULL, piece BLOB NOT NULL, PRIMARY KEY (name, number)) STRICT")));
+
+  private final Sql sql;
+  private final RecoveryHandler recovery;
+
+  MergeHandler(HandlerContext context) {
+    this.sql = context.sql();
+    this.recovery = new RecoveryHandler(context);
+  }
+
+  private Outcome merge(MergeVm command, EntryTime time) {
+    VmRows vms = new VmRows(sql, time);
+    String name = command.getName();
+    if (!new StoreRows(sql, time).state().getStoreId().equals(command.getStoreId())) {
+      return Outcomes.rejected(Rule.RULE_STORE_LEFT, "store_id", "the cluster has moved to another store");
+    }
+    if (vms.notes().state(name).map(NoteRows.State::sequence).orElse(0L) != command.getExpectedSequence()) {
+      return Outcomes.rejected(Rule.RULE_CHANGED, "expected_sequence", "the VM \"" + name + "\" has changed meanwhile");
+    }
+    if (command.getSha256().isEmpty()) {
+      sql.update("INSERT OR REPLACE INTO vm_merges VALUES (?, ?, ?)", name, command.getNumber(), command.getPiece().toByteArray());
+      return VmHandler.changed(List.of());
+    }
+    byte[] bytes = assemble(command);
+    if (!Hashing.sha256().hashBytes(bytes).toString().equals(command.getSha256())) {
+      return Outcomes.rejected(Rule.RULE_CHANGED, "sha256", "another node is merging the VM \"" + name + "\"");
+    }
+    VmNote record;
+    try {
+      record = VmNote.parseFrom(bytes);
+    } catch (InvalidProtocolBufferException e) {
+      return Outcomes.invalid("piece", "the pieces are not a recovery record");
+    }
+    if (!record.getName().equals(name)
+        || record.getSequence() < command.getExpectedSequence()
+        || record.getSequence() != Ancestry.of(record).latest().getSequence()) {
+      return Outcomes.invalid("piece", "the record must have the VM's name and its latest sequence number");
+    }
+    Outcome malformed = RecoveryHandler.malformed(record, time);
+    if (malformed != null) {
+      return malformed;
+    }
+    sql.update("DELETE FROM vm_merges WHERE name = ?", name);
+    replace(vms, record, time);
+    if (command.getChanged()) {
+      vms.notes().changed(name);
+    }
+    return VmHandler.changed(List.of());
+  }
+
+  private byte[] assemble(MergeVm last) {
+    List<ByteString> earlier =
+        sql.list(
+            "SELECT piece FROM vm_merges WHERE name = ? AND number < ? ORDER BY number",
+            row -> ByteString.copyFrom(row.bytes(1)),
+            last.getName(),
+            last.getNumber());
+    return ByteString.copyFrom(earlier).concat(last.getPiece()).toByteArray();
+  }
+
+  private void replace(VmRows vms, VmNote record, EntryTime time) {
+    String name = record.getName();
+    VmRecord old = vms.get(name);
+    VmRecord.Builder vm = record.getRecord().toBuilder();
+    // If both sides know the same deletion, its saves can still be undeleted.
+    if (!(old.getDeleted() && vm.getDeleted() && old.getRevision() == vm.getRevision())) {
+      vms.snapshots().expire(name);
+    }
+    recovery.addSaves(record, time);
+    if (vm.getDeleted()) {
+      vms.put(name, vm.setEndsAt(time.clockMillis()));
+    } else {
+      // Recovery records leave out what hosts report. That still holds if the run is the same.
+      if (old.getClaim() == vm.getClaim() && old.getLastList().equals(vm.getLastList())) {
+        vm.addAllPending(old.getPendingList());
+        if (old.hasOwner()) {
+          vm.setOwner(old.getOwner());
+        }
+      }
+      vms.renew(name, vm);
+    }
+    vms.notes().ancestry().replace(name, Ancestry.of(record));
+  }
+}

@@ -1,0 +1,73 @@
+package dev.assetmanagerd.registry.table;
+
+import dev.assetmanagerd.registry.model.Ancestry;
+import dev.assetmanagerd.registry.model.Feature;
+import com.google.common.hash.Hashing;
+import com.google.common.collect.Iterables;
+import dev.assetmanagerd.log.v1.LogEntry;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.log.v1.VmVersion;
+
+/** The {@link Ancestry} of each VM, and the current epoch. */
+public record AncestryRows(Sql sql, int formatLevel) {
+  public static final Table EPOCH =
+      Table.table(
+          Feature.RECONCILIATION,
+          "vm_epoch",
+          "SELECT id, term, epoch FROM vm_epoch",
+          "III",
+          "CREATE TABLE vm_epoch (id INTEGER PRIMARY KEY CHECK (id = 1), term INTEGER NOT NULL, epoch INTEGER NOT NULL) STRICT",
+          "INSERT INTO vm_epoch VALUES (1, 0, 0)");
+
+  public static final Table TABLE =
+      Table.table(
+          Feature.RECONCILIATION,
+          "vm_ancestry",
+          "SELECT name, epoch, sequence FROM vm_ancestry ORDER BY name, epoch",
+          "TII",
+          "CREATE TABLE vm_ancestry (name TEXT NOT NULL REFERENCES vms (name) ON DELETE CASCADE, epoch INTEGER NOT NULL, sequence INTEGER NOT NULL, PRIMARY KEY (name, epoch)) STRICT, WITHOUT ROWID",
+          "INSERT INTO vm_ancestry SELECT name, 0, sequence FROM vms");
+
+  /**
+   * Begins an epoch if this is the first entry of its term. A copy of the registry may reach the same term, but
+   * not with the same entry, which has the leader's wall clock and random request ids.
+   */
+  public void beginEpoch(LogEntry entry) {
+    var hash = Hashing.sha256().newHasher().putLong(entry.getTerm()).putLong(entry.getWallTimeMillis());
+    entry.getCommandsList().forEach(command -> hash.putUnencodedChars(command.getRequestId()));
+    sql.update("UPDATE vm_epoch SET term = ?1, epoch = ?2 WHERE id = 1 AND term < ?1", entry.getTerm(), hash.hash().asLong() | 1);
+  }
+
+  long epoch() {
+    return sql.integer("SELECT epoch FROM vm_epoch WHERE id = 1");
+  }
+
+  public Ancestry of(String name) {
+    return new Ancestry(
+        sql.list(
+            Feature.RECONCILIATION.isIn(formatLevel)
+                ? "SELECT epoch, sequence FROM vm_ancestry WHERE name = ? ORDER BY sequence DESC, epoch"
+                : "SELECT 0, sequence FROM vms WHERE name = ?",
+            row -> Ancestry.version(row.integer(1), row.integer(2)),
+            name));
+  }
+
+  /** Records that a VM has reached its present sequence number in the current epoch. */
+  void advance(String name) {
+    if (Feature.RECONCILIATION.isIn(formatLevel)) {
+      sql.update("INSERT OR REPLACE INTO vm_ancestry SELECT name, ?, sequence FROM vms WHERE name = ?", epoch(), name);
+      for (VmVersion old : Iterables.skip(of(name).versions(), Ancestry.MAX_EPOCHS)) {
+        sql.update("DELETE FROM vm_ancestry WHERE name = ? AND epoch = ?", name, old.getEpoch());
+      }
+    }
+  }
+
+  /** Gives a VM the ancestry and the sequence number of a recovery record. */
+  public void replace(String name, Ancestry ancestry) {
+    sql.update("UPDATE vms SET sequence = ? WHERE name = ?", ancestry.latest().getSequence(), name);
+    sql.update("DELETE FROM vm_ancestry WHERE name = ?", name);
+    for (VmVersion version : ancestry.versions()) {
+      sql.update("INSERT OR IGNORE INTO vm_ancestry VALUES (?, ?, ?)", name, version.getEpoch(), version.getSequence());
+    }
+  }
+}
