@@ -22,7 +22,7 @@ public final class VmText {
   private VmText() {}
 
   public static String diverged(String name) {
-    return ("the VM \"%1$s\" has two histories; the other one ends in a checkpoint named \"diverged\" and a time."
+    return ("the VM \"%1$s\" has two histories; the saves of both are kept."
         + " List the saves with \"vm get %1$s\", and choose one with \"vm restore %1$s ID\"").formatted(name);
   }
 

@@ -126,7 +126,7 @@ final class NodeCommand implements Runnable {
       out()
           .println(
               marker.isPresent()
-                  ? "the store belongs to " + notes.describe(marker.get())
+                  ? "the store belongs to " + marker.get()
                   : "no cluster has marked the store");
       out().flush();
       return marker.isPresent() ? ExitCodes.CONFLICT : ExitCodes.OK;

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.garbage;
 
+import java.util.List;
 import com.google.common.util.concurrent.RateLimiter;
 import dev.assetmanagerd.api.v1.GarbageCollectRequest;
 import dev.assetmanagerd.api.v1.GarbageCollectResponse;
@@ -46,7 +47,7 @@ public final class GarbageFeature {
       BlobParts parts,
       StoredContent content,
       VmNotes notes) {
-    StoreOwnership ownership = notes.ownership();
+    
     Executor threads = node.threads(Threads.pool("blob-delete-%d", Reaper.S3_AT_ONCE));
     RegistryAccess registry = node.registry();
     this.reaper = node.leaderJob("asset-reaper", Schedule.every(REAPER_INTERVAL));
@@ -55,7 +56,7 @@ public final class GarbageFeature {
             node,
             backend,
             blobs,
-            notes::deletable,
+            (term, condemned) -> notes.deletable(condemned),
             RateLimiter.create(options.rateLimit()),
             threads,
             REAPER_INTERVAL,
@@ -73,13 +74,12 @@ public final class GarbageFeature {
             missing,
             blobs,
             partSweep,
-            new IndexSweep(registry, blobs),
-            ownership);
+            new IndexSweep(registry, blobs), notes);
     node.serve(
         RecoveryServiceGrpc.bindService(
             new RecoveryService(
-                new VmRecovery(registry, notes, blobs, backend),
-                new StoreCheck(node, backend, blobs, missing, ownership, threads)::run)));
+                new VmRecovery(registry, notes, List::of),
+                new StoreCheck(node, backend, blobs, missing, notes, threads)::run)));
     node.serve(
         GarbageServiceGrpc.bindService(
             new GarbageService(
@@ -91,7 +91,7 @@ public final class GarbageFeature {
       UnaryOperator<LeaderJob> asOwner =
           job ->
               term -> {
-                if (ownership.refusal().isEmpty()) {
+                if (notes.reconciler().isCurrent()) {
                   job.run(term);
                 }
               };

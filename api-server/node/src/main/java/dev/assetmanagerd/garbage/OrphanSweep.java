@@ -1,5 +1,7 @@
 package dev.assetmanagerd.garbage;
 
+import dev.assetmanagerd.recovery.Reconciler;
+import dev.assetmanagerd.recovery.VmNotes;
 import com.google.rpc.Code;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
@@ -45,6 +47,7 @@ final class OrphanSweep {
   private final PartSweep parts;
   private final IndexSweep indexes;
   private final StoreOwnership ownership;
+private final Reconciler reconciler;
   private final Counter condemned;
   private final Counter refused;
   private final AtomicBoolean running = new AtomicBoolean();
@@ -57,8 +60,7 @@ final class OrphanSweep {
       BlobCleaner cleaner,
       PartSweep parts,
       IndexSweep indexes,
-      StoreOwnership ownership) {
-    this.ownership = ownership;
+      VmNotes records) { this.ownership = records.ownership(); this.reconciler = records.reconciler();
     this.indexes = indexes;
     this.registry = node.registry();
     this.leader = node.leader();
@@ -189,6 +191,8 @@ final class OrphanSweep {
 
   private void lookForOrphans(Plan plan, SweepReport report, Runnable check) throws IOException {
     OrphanBlobs.Found found = orphans.find(plan.minAge(), check);
+// After the listing, so that a record which arrives meanwhile still protects its blobs.
+found.orphans().keySet().removeAll(reconciler.reconcileAll(plan.dryRun()).neededLocations());
     if (plan.dryRun()) {
       found.orphans().forEach(report::orphan);
     } else if (!found.orphans().isEmpty() && !plan.allowEmpty() && isRegistryEmpty()) {

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.garbage;
 
+import dev.assetmanagerd.recovery.VmNotes;
 import com.google.common.collect.Iterables;
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
@@ -37,7 +38,7 @@ record StoreCheck(
     Supplier<StorageBackend> backend,
     BlobStore store,
     MissingBlobs missing,
-    StoreOwnership ownership,
+    VmNotes vms,
     Executor threads) {
   private static final int PAGE = 512;
   private static final int ASSETS_PER_TASK = 16;
@@ -50,9 +51,9 @@ record StoreCheck(
     String after = Fields.optionalId("page_token", request.getPageToken());
     RegistryAccess registry = node.registry();
     boolean records = !request.getDryRun() && !request.getOnlyDamaged();
-    if (records && after.isEmpty()) {
-      ownership.look();
-    } // an empty store needs its marker and its notes again
+    if (records && after.isEmpty() && vms.ownership().look().isEmpty()) {
+      vms.reconciler().reconcileAll(false).requireWritten();
+    }
     List<Asset> page =
         registry.readLinearizableAndWait(
             registry.deadline(),

@@ -91,7 +91,7 @@ public record VmGuard(RegistryAccess registry, StoreOwnership ownership, boolean
   private static boolean needsRecovery(String method, Message request) {
     return !method.equals("CheckSnapshot")
         && !(request instanceof GetVmRequest)
-        && (request instanceof BeginMoveRequest || References.of(request).isAboutVms());
+        && References.of(request).isAboutVms();
   }
 
   private final class GuardedCall<Q, S> extends CutOffCall<Q, S> {

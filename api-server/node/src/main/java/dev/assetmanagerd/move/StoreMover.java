@@ -1,5 +1,7 @@
 package dev.assetmanagerd.move;
 
+import dev.assetmanagerd.recovery.Handover;
+import dev.assetmanagerd.recovery.VmNotes;
 import com.google.common.base.Ticker;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.RegistryAccess;
@@ -29,7 +31,11 @@ final class StoreMover implements LeaderJob {
   private static final int PAGE = 256;
   private static final Duration RETRY = Duration.ofSeconds(30);
 
-  private final NodeContext node;
+/** Stands for the recovery records among the locations that have failed. */
+private static final String RECORDS = ".notes";
+
+  final Handover handover;
+private final NodeContext node;
   private final RegistryAccess registry;
   private final Stores stores;
   private final MemberStatuses members;
@@ -39,7 +45,8 @@ final class StoreMover implements LeaderJob {
   /** Blobs rest while they are here. */
   private final RecentFailures failures = new RecentFailures(RETRY, Ticker.systemTicker());
 
-  StoreMover(NodeContext node, Stores stores, Store target, MemberStatuses members) {
+  StoreMover(NodeContext node, Stores stores, Store target, MemberStatuses members, VmNotes records) {
+this.handover = new Handover(records, stores.configured.blobs(), target.blobs(), target.name());
     this.node = node;
     this.registry = node.registry();
     this.stores = stores;
@@ -82,12 +89,27 @@ final class StoreMover implements LeaderJob {
   }
 
   private void finish(long term, String id) {
-    if (members.ask(false).join().stream().allMatch(member -> member.getStoreMoveId().equals(id))
-        && registry.readLocal(view -> view.store().canFinish())) {
-      registry.proposeInTerm(
-          term,
-          Command.newBuilder().setMoveStore(MoveStore.newBuilder().setId(id).setFinish(true)));
+    if (!members.ask(false).join().stream().allMatch(member -> member.getStoreMoveId().equals(id)) || !canFinish() || failures.has(RECORDS)) {
+      return;
     }
+    try {
+      handover.copyRecords(threads);
+    } catch (IOException | StatusRuntimeException e) {
+      String failure = "the recovery records could not be copied: " + e.getMessage();
+      log.warn("{}", failure);
+      failures.put(RECORDS, failure);
+      return;
+    }
+    synchronized (stores.ending) {
+      if (node.leader().holds(term) && runs(id) && canFinish()) {
+        handover.leavePointer(id);
+        registry.proposeInTerm(term, Command.newBuilder().setMoveStore(MoveStore.newBuilder().setId(id).setFinish(true)));
+      }
+    }
+  }
+
+  private boolean canFinish() {
+    return registry.readLocal(view -> view.store().canFinish());
   }
 
   private void copyLeft(long term, String id, StoreRows.Blob blob) {

@@ -1,5 +1,7 @@
 package dev.assetmanagerd.move;
 
+import dev.assetmanagerd.recovery.Handover;
+import dev.assetmanagerd.recovery.VmNotes;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
@@ -37,12 +39,12 @@ public final class StoreService implements StoreServiceGrpc.AsyncService {
   private final Optional<StoreMover> mover;
 
   /** Also starts the leader's job, if the node has a next store. */
-  public StoreService(NodeContext node, Stores stores, CurrentStore blobs, MemberStatuses members) {
+  public StoreService(NodeContext node, Stores stores, CurrentStore blobs, MemberStatuses members, VmNotes records) {
     this.nodeId = node.nodeId();
     this.registry = node.registry();
     this.stores = stores;
     this.members = members;
-    this.mover = stores.next.map(target -> new StoreMover(node, stores, target, members));
+    this.mover = stores.next.map(target -> new StoreMover(node, stores, target, members, records));
     if (mover.isPresent()) {
       blobs.copyNewBlobsWith(mover.get());
       node.leaderJob("store-mover", Schedule.every(Duration.ofSeconds(1)))
@@ -69,7 +71,8 @@ public final class StoreService implements StoreServiceGrpc.AsyncService {
     Store target = stores.next.get();
     String id = state.hasRunning() ? state.getMoveId() : UUID.randomUUID().toString();
     if (!state.hasRunning()) {
-      checkSizes(target);
+      mover.orElseThrow().handover.checkBegin();
+checkSizes(target);
       target.mark(id, nodeId);
       if (stores.configured.isTargetOf(id)) {
         throw ApiErrors.failedPrecondition(
@@ -113,10 +116,10 @@ public final class StoreService implements StoreServiceGrpc.AsyncService {
     Answers.answerBlocking(
         response,
         () -> {
-          StoreState state = state();
-          if (state.hasRunning()) {
-            propose(MoveStore.newBuilder().setId(state.getMoveId()).setAbort(true));
-          }
+          synchronized (stores.ending) {
+StoreState state = state(); if (state.hasRunning()) {
+Handover.removePointer(stores.configured.blobs(), state.getMoveId());
+propose(MoveStore.newBuilder().setId(state.getMoveId()).setAbort(true)); } }
           return status();
         });
   }

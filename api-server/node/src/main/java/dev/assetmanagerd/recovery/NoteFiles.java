@@ -2,6 +2,8 @@ package dev.assetmanagerd.recovery;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.assetmanagerd.registry.model.Ancestry;
+import dev.assetmanagerd.log.v1.VmVersion;
 import com.google.common.collect.Iterables;
 import com.google.common.hash.Hashing;
 import com.google.common.primitives.Longs;
@@ -24,66 +26,51 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.LongPredicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.zip.GZIPInputStream;
 import java.util.zip.GZIPOutputStream;
 
 /**
- * The notes of a store, below {@code .notes/}. A name ends in a number that only grows, and no file
- * changes. So a late writer cannot hide a newer note, even in a store without conditional writes.
- * This is stored format.
+ * The recovery records of a store, below {@code .notes/}. A record is named {@code
+ * VM@EPOCH@SEQUENCE}, or {@code VM@SEQUENCE} below format level 9. Different states have different
+ * names, so a late writer overwrites nothing, even without conditional writes. This is stored format.
  */
 public record NoteFiles(StoreFiles files) {
-  /** A recovery takes the notes of VMs in so many parts. */
+  /** The records of VMs are spread over this many directories. */
   static final int PARTS = 256;
 
-  private static final String OWNERS = ".notes/owner/";
+  static final String DIRECTORY = ".notes/";
+
   private static final String VMS = ".notes/vms/";
   private static final String ERASED = ".notes/erased/";
   private static final String REVOKED = ".notes/revoked/all@";
-  private static final Pattern NOTE = Pattern.compile("([^/]+)@(\\d{19})$");
+  private static final Pattern NAME = Pattern.compile("([^/]+?)(?:@([0-9a-f]{16}))?@(\\d{19})$");
 
-  /** The file of a note. */
-  record Name(String file, String vm, long sequence) {}
-
-  static String marker(int generation, String token) {
-    return "%06d-%s".formatted(generation, token);
+  /** The file of a record. */
+  record Name(String file, String vm, VmVersion version) {
+    long sequence() {
+      return version.getSequence();
+    }
   }
 
-  static int generationOf(String marker) {
-    return Integer.parseInt(marker.substring(0, marker.indexOf('-')));
-  }
-
-  /** The marker that counts; empty if the store has none. */
+  /** Names the cluster that owns the store, for people; empty if none does. */
   public Optional<String> owner() throws IOException {
-    return files.list(OWNERS).stream()
-        .map(name -> name.substring(OWNERS.length()))
-        .filter(name -> name.matches("\\d{6}-.+"))
-        .max(Comparator.naturalOrder());
-  }
-
-  /** Names the cluster of a marker, for people. */
-  public String describe(String marker) throws IOException {
-    return new String(files.read(OWNERS + marker), UTF_8).lines().findFirst().orElse("")
-        + " (generation "
-        + generationOf(marker)
-        + ")";
-  }
-
-  void mark(String marker, String cluster) throws IOException {
-    files.put(
-        OWNERS + marker,
-        (cluster + "\nThe last file here names the cluster that owns this store. Keep it.\n")
-            .getBytes(UTF_8));
+    Markers markers = Markers.read(files);
+    return markers.owner().isEmpty() ? Optional.empty() : Optional.of(markers.describe(markers.owner().get()));
   }
 
   boolean hasVms() throws IOException {
     return !files.list(VMS, 1).isEmpty();
   }
 
+  static int partOf(String vm) {
+    return Byte.toUnsignedInt(Hashing.sha256().hashString(vm, UTF_8).asBytes()[0]);
+  }
+
   private static String prefixOf(String vm) {
-    return VMS + Hashing.sha256().hashString(vm, UTF_8).toString().substring(0, 2) + "/" + vm + "@";
+    return VMS + "%02x/%s@".formatted(partOf(vm), vm);
   }
 
   private static String numbered(String prefix, long sequence) {
@@ -94,59 +81,61 @@ public record NoteFiles(StoreFiles files) {
     return list(prefixOf(vm));
   }
 
-  /** The newest note of each VM in a part. */
-  List<Name> newestIn(int part) throws IOException {
-    Map<String, Name> newest = new TreeMap<>();
-    list(VMS + "%02x/".formatted(part)).forEach(name -> newest.put(name.vm(), name));
-    return List.copyOf(newest.values());
+  List<Name> inPart(int part) throws IOException {
+    return list(VMS + "%02x/".formatted(part));
   }
 
-  /** The oldest first. */
+  Optional<List<Name>> allIfFewerThan(int limit) throws IOException {
+    return Optional.of(files.list(VMS, limit)).filter(all -> all.size() < limit).map(NoteFiles::parse);
+  }
+
   private List<Name> list(String prefix) throws IOException {
+    return parse(files.list(prefix));
+  }
+
+  /** Returns the oldest first. */
+  private static List<Name> parse(List<String> files) {
     List<Name> names = new ArrayList<>();
-    for (String file : files.list(prefix)) {
-      Matcher note = NOTE.matcher(file);
-      Long sequence = note.find() ? Longs.tryParse(note.group(2)) : null;
+    for (String file : files) {
+      Matcher name = NAME.matcher(file);
+      Long sequence = name.find() ? Longs.tryParse(name.group(3)) : null;
       if (sequence != null) {
-        names.add(new Name(file, note.group(1), sequence));
+        long epoch = name.group(2) == null ? 0 : Long.parseUnsignedLong(name.group(2), 16);
+        names.add(new Name(file, name.group(1), Ancestry.version(epoch, sequence)));
       }
     }
     names.sort(Comparator.comparingLong(Name::sequence));
     return names;
   }
 
-  void put(VmNote note) throws IOException {
-    put(numbered(prefixOf(note.getName()), note.getSequence()), note);
+  void put(VmNote record) throws IOException {
+    long epoch = Ancestry.of(record).latest().getEpoch();
+    put(numbered(prefixOf(record.getName()) + (epoch == 0 ? "" : "%016x@".formatted(epoch)), record.getSequence()), record);
   }
 
   /** Empty if the file is damaged. */
   Optional<VmNote> read(Name name) throws IOException {
     return read(name, VmNote.parser())
-        .filter(note -> note.getName().equals(name.vm()) && note.getSequence() == name.sequence());
+        .filter(record -> record.getName().equals(name.vm()) && Ancestry.of(record).latest().equals(name.version()));
   }
 
-  /** A damaged note would hide all later ones of its VM that have a lower sequence. */
-  void setAside(Name name) throws IOException {
+  /** Renames a damaged record, so that listings ignore it. */
+  void quarantine(Name name) throws IOException {
     files.put(name.file() + ".damaged", files.read(name.file()));
-    deleteBefore(of(name.vm()), name.sequence() + 1);
+    files.delete(name.file());
   }
 
-  /** Deletes a VM's notes up to a sequence, with its lists of erased blobs. */
-  void forget(String vm, long sequence) throws IOException {
-    for (Name name : Iterables.concat(list(ERASED + vm + "@"), of(vm))) {
-      if (name.sequence() <= sequence) {
+  /** Deletes the records that a VM descends from, with its lists of erased blobs. */
+  void forget(String vm, Ancestry ancestry) throws IOException {
+    deleteBefore(list(ERASED + vm + "@"), ancestry.latest().getSequence() + 1);
+    for (Name name : of(vm)) {
+      if (ancestry.includes(name.version())) {
         files.delete(name.file());
       }
     }
   }
 
   /** Explains to the check of an older backup why these blobs are missing. */
-  public void put(Erasure erasure, long sequence) throws IOException {
-    put(
-        numbered(ERASED + erasure.getName() + "@", sequence),
-        Erasure.newBuilder().addAllLocations(erasure.getLocationsList()).build());
-  }
-
   public Set<String> erasedLocations() throws IOException {
     Set<String> locations = new HashSet<>();
     for (Name name : list(ERASED)) {
@@ -179,6 +168,17 @@ public record NoteFiles(StoreFiles files) {
     return names.isEmpty()
         ? Optional.of(Revocations.getDefaultInstance())
         : read(names.get(names.size() - 1), Revocations.parser());
+  }
+
+  /** The readable lists that have such a sequence number. */
+  List<Revocations> revocations(LongPredicate wanted) throws IOException {
+    List<Revocations> lists = new ArrayList<>();
+    for (Name name : list(REVOKED)) {
+      if (wanted.test(name.sequence())) {
+        read(name, Revocations.parser()).ifPresent(lists::add);
+      }
+    }
+    return lists;
   }
 
   /** The checksum of gzip finds damage. */

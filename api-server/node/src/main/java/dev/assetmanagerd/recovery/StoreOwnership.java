@@ -1,66 +1,70 @@
 package dev.assetmanagerd.recovery;
 
-import com.google.errorprone.annotations.CanIgnoreReturnValue;
-import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.Deadlines;
-import dev.assetmanagerd.call.RegistryAccess;
-import dev.assetmanagerd.feature.NodeContext;
-import dev.assetmanagerd.log.v1.Command;
-import dev.assetmanagerd.log.v1.SetStoreOwner;
-import dev.assetmanagerd.log.v1.StoreOwner;
-import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.model.RegistryException;
 import dev.assetmanagerd.storage.blob.BlobStore;
-import java.io.IOException;
+import dev.assetmanagerd.call.CallScope;
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.call.Deadlines;
 import java.time.Duration;
-import java.util.Optional;
-import java.util.UUID;
+import dev.assetmanagerd.registry.model.Feature;
+import java.io.IOException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import dev.assetmanagerd.feature.NodeContext;
+import org.jspecify.annotations.Nullable;
+import java.util.Optional;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.registry.model.RegistryException;
+import dev.assetmanagerd.log.v1.SetStoreOwner;
+import io.grpc.StatusRuntimeException;
+import com.google.common.base.Stopwatch;
+import dev.assetmanagerd.log.v1.StoreOwner;
+import dev.assetmanagerd.base.Threads;
 
 /**
  * Decides whether this cluster owns its store. If it does not, the store may have newer VMs than
  * the registry. Then the cluster deletes no blob, and neither resumes nor changes a VM.
  *
- * <p>The leader compares the store's marker with the registry, and records what it finds. So other
- * nodes need not ask the store. Thread-safe.
+ * <p>The decision is recorded in the registry. Each node also polls the {@link Markers}, to answer a
+ * {@link Takeover}, and confirms saves only for a short time after its last poll. Thread-safe.
  */
 public final class StoreOwnership {
   private static final Logger log = LoggerFactory.getLogger(StoreOwnership.class);
 
-  private static final String CURE = "; run \"assetmanagerd vm recover\"";
-  private static final String RESTORED =
-      "the cluster was restored, and its store may have newer VMs" + CURE;
-  private static final Duration POLL = Duration.ofMillis(250);
+  private static final String FIX = "run \"assetmanagerd vm recover\"";
+  private static final String RESTORED = "the cluster was restored, and its store may have newer VMs; " + FIX;
+  private static final Duration HINT_INTERVAL = Duration.ofMillis(250);
 
-  /** Below the format level of markers, the registry cannot record what the leader finds. */
-  private static final Duration OWN_LOOK_INTERVAL = Duration.ofMinutes(1);
+  /** When the markers of a store last agreed with the registry. */
+  private record Reading(String storeId, Stopwatch age) {}
+
+  /** All clusters must agree on it, so it is not an option. Tests shorten it. */
+  private final Duration pollInterval = Duration.ofMillis(Long.getLong("assetmanagerd.store-poll-millis", 10_000));
 
   private final RegistryAccess registry;
   private final BlobStore store;
   private final String clusterId;
   private final String lineage;
 
-  /** Counts while the registry has no decision. */
+  /** Counts while the registry has no decision, as below format level 8. */
   private volatile String ownFinding = "";
 
   private volatile boolean mayRefuse;
+  private volatile boolean displaced;
+  private volatile @Nullable Reading reading;
 
   public StoreOwnership(NodeContext node, BlobStore store, String clusterId, String lineage) {
     this.registry = node.registry();
     this.store = store;
     this.clusterId = clusterId;
     this.lineage = lineage;
-    lookWhileUndecided();
-    poll();
-    Threads.repeat(node.threads(Threads.timer("store-owner")), POLL, POLL, this::poll);
-    Threads.repeat(
-        node.threads(Threads.timer("store-marker")),
-        OWN_LOOK_INTERVAL,
-        OWN_LOOK_INTERVAL,
-        this::lookWhileUndecided);
+    if (recorded().isEmpty()) {
+      poll();
+    }
+    updateHint();
+    Threads.repeat(node.threads(Threads.timer("store-owner")), HINT_INTERVAL, HINT_INTERVAL, this::updateHint);
+    Threads.repeat(node.threads(Threads.timer("store-marker")), pollInterval, pollInterval, this::poll);
     node.meters()
         .gauge(
             "assetmanager_store_owned",
@@ -68,7 +72,7 @@ public final class StoreOwnership {
             () -> mayRefuse ? 0 : 1);
   }
 
-  private void poll() {
+  private void updateHint() {
     try {
       mayRefuse = refusal().isPresent();
     } catch (RegistryException e) {
@@ -76,22 +80,76 @@ public final class StoreOwnership {
     }
   }
 
-  private void lookWhileUndecided() {
+  /** Records nothing. If the markers are not as expected, the next caller has to {@link #look}. */
+  private void poll() {
     try {
-      if (recorded().isEmpty()) {
-        ownFinding = foreign(notes());
+      Reading begun = new Reading(storeId(), Stopwatch.createStarted());
+      Markers markers = markers();
+      StoreOwner state = recorded().orElse(null);
+      if (state == null) {
+        ownFinding = foreign(markers);
+      } else if (hasMarker(state) && markers.isOwner(state.getMarker()) && moved(markers).isEmpty()) {
+        if (!markers.startingWith(Markers.TAKEOVER).isEmpty()) {
+          registry.awaitLinearizable(); // the survivors of a lost majority are not a running cluster
+          answer(markers, state);
+        }
+        reading = state.getRefusal().isEmpty() ? begun : null;
+      } else {
+        reading = null;
       }
-    } catch (IOException | RegistryException e) {
+    } catch (IOException | RegistryException | StatusRuntimeException e) {
       log.debug("cannot read the marker of the store", e);
     }
+  }
+
+  private static void answer(Markers markers, StoreOwner state) throws IOException {
+    if (!markers.startingWith(Markers.TAKEOVER).isEmpty() && !state.getRecovering()) {
+      log.warn("another cluster has asked to take the store over, and is refused");
+    }
+    markers.delete(Markers.TAKEOVER);
+  }
+
+  Duration pollInterval() {
+    return pollInterval;
+  }
+
+  /** How long a node relies on a reading of the markers. */
+  Duration lease() {
+    return pollInterval.multipliedBy(2);
+  }
+
+  String cluster() {
+    return "the cluster \"%s\" of lineage \"%s\"".formatted(clusterId, lineage);
   }
 
   public NoteFiles notes() throws IOException {
     return new NoteFiles(store.files());
   }
 
+  Markers markers() throws IOException {
+    return Markers.read(store.files());
+  }
+
   Optional<StoreOwner> recorded() {
     return registry.readLocal(view -> view.notes().owner());
+  }
+
+  String storeId() {
+    return registry.readLocal(view -> view.store().state().getStoreId());
+  }
+
+  /** Changes with each move and each takeover. */
+  String tenure() {
+    return storeId() + "/" + recorded().map(StoreOwner::getMarker).orElse("");
+  }
+
+  boolean isRecovering() {
+    return recorded().filter(this::hasMarker).filter(StoreOwner::getRecovering).isPresent();
+  }
+
+  /** Whether a recovery takes the store back from a cluster that took it from this one. */
+  boolean isTakingBack() {
+    return refusal().isPresent() && (displaced || recorded().filter(StoreOwner::getTakingBack).isPresent());
   }
 
   /** A hint for calls that must not wait for the registry. */
@@ -108,63 +166,105 @@ public final class StoreOwnership {
         .filter(text -> !text.isEmpty());
   }
 
-  /** Throws unless the cluster owns its store. Blocks if that is not decided yet. */
+  /** The {@link #refusal}, by a reading of the markers that is at most this old. May block. */
+  Optional<String> refusal(Duration maxAge) throws IOException {
+    Reading last = reading;
+    boolean fresh = last != null && last.age().elapsed().compareTo(maxAge) < 0 && last.storeId().equals(storeId());
+    boolean decided = registry.readLocal(view -> view.notes().owner().isPresent() || !view.has(Feature.VMS));
+    return fresh && decided ? refusal() : look();
+  }
+
+  /** Throws unless the cluster owns its store. Asks the store only if the polls have failed. */
   public void require() throws IOException {
-    Optional<String> refusal = recorded().isEmpty() ? look() : refusal();
+    Optional<String> refusal = refusal(lease());
     if (refusal.isPresent()) {
       throw ApiErrors.failedPrecondition(refusal.get());
     }
   }
 
-  /** For a cluster without a marker of its own; empty if nobody else has used the store. */
-  private static String foreign(NoteFiles notes) throws IOException {
-    Optional<String> marker = notes.owner();
-    if (marker.isPresent()) {
-      return "the store belongs to "
-          + notes.describe(marker.get())
-          + ", and may have newer VMs. If that cluster is gone"
-          + CURE.replace(';', ',');
+  /** Says where the cluster has gone, if it has left this store. */
+  Optional<String> moved(Markers markers) throws IOException {
+    for (String pointer : markers.startingWith(Markers.MOVED)) {
+      // The pointer is written just before a move finishes.
+      boolean finishing =
+          recorded().filter(this::hasMarker).isPresent()
+              && pointer.equals(Markers.MOVED + registry.readLocal(view -> view.store().state().getMoveId()));
+      if (!finishing) {
+        return Optional.of(
+            "the store was moved to " + markers.subject(pointer)
+                + ", which may have newer VMs. Name that store in NEXT_STORE_FILE, run \"assetmanagerd store move\", and then " + FIX);
+      }
     }
-    return notes.hasVms() ? "the store has the VMs of an earlier cluster" + CURE : "";
+    return Optional.empty();
   }
 
-  /** Reads the marker, and marks a store that has none. Returns the {@link #refusal}. Blocks. */
+  /** For a cluster whose marker does not count; empty if nobody else has used the store. */
+  private String foreign(Markers markers) throws IOException {
+    Optional<String> moved = moved(markers);
+    if (moved.isPresent()) {
+      return moved.get();
+    }
+    if (markers.owner().isPresent()) {
+      return "the store belongs to " + markers.describe(markers.owner().get()) + ", and may have newer VMs. If that cluster is gone, " + FIX;
+    }
+    return new NoteFiles(markers.files()).hasVms() ? "the store has the VMs of an earlier cluster; " + FIX : "";
+  }
+
+  /** Reads the markers, and marks a store that has none. Returns the {@link #refusal}. Blocks. */
   @CanIgnoreReturnValue
   public synchronized Optional<String> look() throws IOException {
     registry.awaitLinearizable();
-    NoteFiles notes = notes();
+    Reading begun = new Reading(storeId(), Stopwatch.createStarted());
+    StoreOwner state = recorded().orElse(StoreOwner.getDefaultInstance());
+    Markers markers = markers();
+    if (!begun.storeId().equals(storeId())) {
+      return look();
+    }
     if (!registry.<Boolean>readLocal(view -> view.has(Feature.VMS))) {
-      ownFinding = foreign(notes);
-      return refusal();
-    }
-    StoreOwner old = recorded().orElse(StoreOwner.getDefaultInstance());
-    if (!hasMarker(old)) {
-      String why = foreign(notes);
-      StoreOwner.Builder next =
-          why.isEmpty()
-              ? following(old, Optional.empty())
-              : StoreOwner.newBuilder()
-                  .setLineage(lineage)
-                  .setGeneration(old.getGeneration())
-                  .setRefusal(why);
-      old = record(old, next, false);
-    }
-    if (hasMarker(old)) {
-      Optional<String> marker = notes.owner();
-      if (marker.isEmpty() || marker.get().equals(old.getFormerMarker())) {
-        // The store is new, has been emptied, or was moved.
-        old = record(old, old.toBuilder(), marker.isEmpty() && !old.getRecovering());
-        notes.mark(
-            old.getMarker(), "the cluster \"%s\" of lineage \"%s\"".formatted(clusterId, lineage));
-        marker = notes.owner();
-      }
-      boolean own = marker.orElse(old.getMarker()).equals(old.getMarker());
-      if (!own || !old.getRecovering()) {
-        record(old, old.toBuilder().clearRecovering().setRefusal(own ? "" : foreign(notes)), false);
+      ownFinding = foreign(markers);
+    } else {
+      state = hasMarker(state) ? state : adoptIfUnused(state, markers);
+      if (hasMarker(state)) {
+        compare(state, markers);
       }
     }
-    poll();
+    reading = begun;
+    updateHint();
     return refusal();
+  }
+
+  private StoreOwner adoptIfUnused(StoreOwner old, Markers markers) throws IOException {
+    String why = foreign(markers);
+    if (why.isEmpty() && old.getGeneration() > 0 && !registry.<Boolean>readLocal(view -> view.notes().all(1).isEmpty())) {
+      why = "the cluster was restored, but its store has no recovery records. Check the store's path, bucket and prefix. If they are right, " + FIX;
+    }
+    return record(
+        old,
+        why.isEmpty()
+            ? following(old, Optional.empty())
+            : StoreOwner.newBuilder().setLineage(lineage).setGeneration(old.getGeneration()).setRefusal(why),
+        false);
+  }
+
+  private void compare(StoreOwner recorded, Markers found) throws IOException {
+    StoreOwner state = recorded;
+    Markers markers = found;
+    if (markers.owner().isEmpty() || (state.getRecovering() && markers.isOwner(state.getFormerMarker()))) {
+      // The store is new, has been emptied, or is being taken over.
+      state = record(state, state.toBuilder(), !state.getRecovering());
+      markers.put(state.getMarker(), cluster(), "The file with the highest number names the cluster that owns this store. Keep it.");
+      markers = Markers.read(markers.files());
+    }
+    if (markers.owner().isPresent() && !markers.isOwner(state.getMarker())) {
+      displaced = markers.names().contains(state.getMarker());
+      record(state, state.toBuilder().clearRecovering().setRefusal(foreign(markers)), false);
+      return;
+    }
+    answer(markers, state);
+    if (!state.getRecovering()) {
+      displaced = false;
+      record(state, state.toBuilder().setRefusal(moved(markers).orElse("")), false);
+    }
   }
 
   /** Whether blobs without a record must wait for a sweep that somebody requests. */
@@ -176,17 +276,16 @@ public final class StoreOwnership {
     recorded().ifPresent(old -> record(old, old.toBuilder().clearKeepsOrphans(), false));
   }
 
-  private boolean hasMarker(StoreOwner owner) {
+  boolean hasMarker(StoreOwner owner) {
     return owner.getLineage().equals(lineage) && !owner.getMarker().isEmpty();
   }
 
   private StoreOwner.Builder following(StoreOwner old, Optional<String> marker) {
-    int generation =
-        1 + Math.max(old.getGeneration(), marker.map(NoteFiles::generationOf).orElse(0));
+    int generation = 1 + Math.max(old.getGeneration(), marker.map(Markers::generationOf).orElse(0));
     return StoreOwner.newBuilder()
         .setLineage(lineage)
         .setGeneration(generation)
-        .setMarker(NoteFiles.marker(generation, UUID.randomUUID().toString()))
+        .setMarker(Markers.newMarker(generation))
         .setFormerMarker(marker.orElse(""));
   }
 
@@ -195,18 +294,27 @@ public final class StoreOwnership {
     StoreOwner old = recorded().orElse(StoreOwner.getDefaultInstance());
     record(
         old,
-        following(old, notes().owner())
+        following(old, markers().owner())
             .setKeepsOrphans(true)
             .setRecovering(true)
-            .setRefusal(why + CURE),
+            .setTakingBack(isTakingBack() && registry.<Boolean>readLocal(view -> view.has(Feature.RECONCILIATION)))
+            .setRefusal(why + "; " + FIX),
         true);
     look();
   }
 
+  /** At format level 8, only a recovery can merge a record. Returns the error for the caller. */
+  synchronized StatusRuntimeException demandRecovery(String why) throws IOException {
+    if (look().isEmpty()) {
+      takeOver(why);
+    }
+    return ApiErrors.failedPrecondition(refusal().orElse(why));
+  }
+
   /** Returns the state that holds afterwards. Another node may have been first. */
   @CanIgnoreReturnValue
-  StoreOwner record(StoreOwner old, StoreOwner.Builder next, boolean notesUnknown) {
-    if (!notesUnknown && old.equals(next.build())) {
+  StoreOwner record(StoreOwner old, StoreOwner.Builder next, boolean rewriteRecords) {
+    if (!rewriteRecords && old.equals(next.build())) {
       return old;
     }
     var unused =
@@ -217,14 +325,14 @@ public final class StoreOwnership {
                     SetStoreOwner.newBuilder()
                         .setExpected(old)
                         .setNext(next)
-                        .setNotesUnknown(notesUnknown)),
+                        .setNotesUnknown(rewriteRecords)),
             Deadlines.after(RegistryAccess.STEP_TIMEOUT));
     registry.awaitLinearizable();
     StoreOwner now = recorded().orElseThrow();
     if (!now.getRefusal().isEmpty() && !now.getRefusal().equals(old.getRefusal())) {
       log.warn("no blob is deleted, and no VM is resumed: {}", now.getRefusal());
     }
-    poll();
+    updateHint();
     return now;
   }
 }

@@ -1,5 +1,11 @@
 package dev.assetmanagerd.recovery;
 
+import dev.assetmanagerd.registry.model.Ancestry;
+import dev.assetmanagerd.storage.blob.BlobStore;
+import com.google.common.util.concurrent.Futures;
+import dev.assetmanagerd.api.v1.StorageBackend;
+import java.util.function.Supplier;
+import dev.assetmanagerd.model.VmText;
 import com.google.common.collect.Iterables;
 import com.google.common.collect.Maps;
 import com.google.rpc.Code;
@@ -37,41 +43,37 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps a note of each VM in the store. The node that has changed a VM writes the note before it
- * answers. The leader writes those that are missing, and deletes older ones. Thread-safe; blocks.
+ * Keeps a recovery record of each VM in the store. The node that has changed a VM writes the record
+ * before it answers. The leader writes those that are missing, and deletes older ones. Thread-safe; blocks.
  */
 public final class VmNotes implements LeaderJob {
   private static final Logger log = LoggerFactory.getLogger(VmNotes.class);
 
-  private static final Duration INTERVAL = Duration.ofSeconds(2);
-  private static final Duration LOOK_INTERVAL = Duration.ofSeconds(30);
+  private static final int RUNS_PER_POLL = 5;
   private static final Duration LOOK_BEFORE_DELETIONS = Duration.ofSeconds(1);
 
   /** Moving a VM between hosts must not wait long for the store. */
   private static final Duration SHORT_WAIT = Duration.ofSeconds(1);
 
   private static final int PAGE = 256;
-  private static final int THREADS = 16;
   private static final int CALL_THREADS = 64;
 
   private final NodeContext node;
   private final RegistryAccess registry;
   private final StoreOwnership ownership;
-  private final Executor background;
+  private final Reconciler reconciler;
   private final Executor forCalls;
 
-  private volatile Deadline lastLook = Deadlines.after(LOOK_INTERVAL.negated());
-
   // For the job's thread.
-  private String lookedAtStore = "";
-  private long notedRevocations;
+  private long writtenRevocations;
+  private Deadline nextRevocationCheck = Deadlines.after(Duration.ZERO);
   private String lastFailure = "";
 
-  public VmNotes(NodeContext node, StoreOwnership ownership) {
+  public VmNotes(NodeContext node, StoreOwnership ownership, BlobStore store, Supplier<StorageBackend> backend) {
     this.node = node;
     this.registry = node.registry();
     this.ownership = ownership;
-    this.background = node.threads(Threads.pool("vm-notes-%d", THREADS));
+    this.reconciler = new Reconciler(node, ownership, store, backend);
     this.forCalls = node.threads(Threads.pool("vm-note-%d", CALL_THREADS));
     node.meters()
         .gauge(
@@ -81,15 +83,39 @@ public final class VmNotes implements LeaderJob {
   }
 
   public void start() {
-    node.leaderJob("vm-notes", Schedule.every(INTERVAL)).start(this);
+    Schedule schedule = Schedule.every(ownership.pollInterval().dividedBy(RUNS_PER_POLL));
+node.leaderJob("vm-notes", schedule).start(this);
+node.leaderJob("vm-reconciler", schedule).interruptAtClose().start(reconciler);
   }
 
   public StoreOwnership ownership() {
     return ownership;
   }
 
-  Executor threads() {
-    return background;
+  public Reconciler reconciler() { return reconciler; }
+
+  /**
+   * Merges any newer state of a VM from the store, before a decision that depends on it. If the
+   * store does not answer promptly, the registry decides alone, and a later merge keeps both histories.
+   */
+  public void refresh(String name) throws IOException {
+    if (ownership.recorded().isEmpty() || ownership.refusal().isPresent()) {
+      return;
+    }
+    Future<List<NoteFiles.Name>> listing = Threads.submit(forCalls, () -> ownership.notes().of(name));
+    if (Await.failure(listing, SHORT_WAIT).isPresent()) {
+      listing.cancel(false);
+      return;
+    }
+    reconciler.begin(Reconciliation.Options.ROUTINE).merge(name, Futures.getUnchecked(listing)).requireReadable();
+  }
+
+  /** Does a {@link #refresh}, and throws if somebody must first choose between two histories. */
+  public void requireResumable(String name) throws IOException {
+    refresh(name);
+    if (registry.readLinearizableAndWait(registry.deadline(), view -> view.snapshots().vms().live(name)).filter(vm -> vm.getDiverged() && !vm.hasOwner()).isPresent()) {
+      throw ApiErrors.failedPrecondition(VmText.diverged(name));
+    }
   }
 
   /** Returns when the store has the VM's present state. Does nothing without a name. */
@@ -104,7 +130,7 @@ public final class VmNotes implements LeaderJob {
     }
   }
 
-  /** Waits only a moment. Returns a warning if the store lacks the note then. */
+  /** Waits only a moment. Returns a warning if the store lacks the record then. */
   public Optional<String> awaitBriefly(String name) {
     return failure(name, SHORT_WAIT);
   }
@@ -115,10 +141,9 @@ public final class VmNotes implements LeaderJob {
             forCalls,
             () -> {
               registry.awaitLinearizable();
-              Optional<VmNote> note = unconfirmed(name);
-              if (note.isPresent()) {
-                ownership.require();
-                ownership.notes().put(note.get());
+              Optional<VmNote> record = unconfirmed(name);
+if (record.isPresent()) { ownership.require(); ownership.notes().put(record.get());
+ownership.require(); // a slow write may have outlasted a takeover
               }
               return name;
             });
@@ -155,22 +180,21 @@ public final class VmNotes implements LeaderJob {
    * Returns those of the condemned blobs that the leader may delete now. A recovery may need the
    * others.
    */
-  public List<BlobRef> deletable(long term, List<BlobRef> blobs)
+  public List<BlobRef> deletable( List<BlobRef> blobs)
       throws BlobStoreUnavailableException {
+    Map<BlobRef, List<String>> naming;
+    Set<String> failed;
     try {
-      if (!owns(LOOK_BEFORE_DELETIONS)) {
+      if (ownership.refusal(LOOK_BEFORE_DELETIONS).isPresent()) {
         return List.of();
       }
+      reconciler.reconcileOnce();
+      naming = registry.readLocal(view -> Maps.toMap(blobs, blob -> view.notes().stillNaming(blob.location())));
+      failed = write(naming.values().stream().flatMap(List::stream).distinct().toList()).keySet();
     } catch (IOException e) {
-      throw new BlobStoreUnavailableException(
-          "the store", "its marker cannot be read: " + e.getMessage(), e);
+      throw new BlobStoreUnavailableException("the store", "its marker or its recovery records cannot be read: " + e.getMessage(), e);
     }
-    Map<BlobRef, List<String>> naming =
-        registry.readLocal(
-            view -> Maps.toMap(blobs, blob -> view.notes().stillNaming(blob.location())));
-    Set<String> failed =
-        write(term, naming.values().stream().flatMap(List::stream).distinct().toList()).keySet();
-    // A full store takes no note, and deleting a VM must still make room.
+    // A full store accepts no record, and deleting a VM must still free space.
     return registry.readLocal(
         view ->
             blobs.stream()
@@ -184,14 +208,6 @@ public final class VmNotes implements LeaderJob {
                 .toList());
   }
 
-  private boolean owns(Duration maxAge) throws IOException {
-    if (lastLook.offset(maxAge.toNanos(), TimeUnit.NANOSECONDS).isExpired()) {
-      ownership.look();
-      lastLook = Deadlines.after(Duration.ZERO);
-    }
-    return ownership.refusal().isEmpty();
-  }
-
   @Override
   public void run(long term) {
     if (!registry.<Boolean>readLocal(view -> view.has(Feature.VMS))) {
@@ -203,33 +219,29 @@ public final class VmNotes implements LeaderJob {
     } catch (IOException e) {
       failure = String.valueOf(e.getMessage());
       if (lastFailure.isEmpty()) {
-        log.warn("the store lacks the notes of some VMs; trying again: {}", failure);
+        log.warn("the store lacks the recovery records of some VMs; trying again: {}", failure);
       }
     }
     lastFailure = failure;
   }
 
   private void tend(long term) throws IOException {
-    String store = storeId();
-    Deadline before = lastLook;
-    if (!owns(
-        store.equals(lookedAtStore) && ownership.recorded().isPresent()
-            ? LOOK_INTERVAL
-            : Duration.ZERO)) {
+    if (ownership.refusal(ownership.lease()).isPresent()) {
       return;
     }
-    lookedAtStore = store;
     long revocations = registry.readLocal(view -> RevocationHandler.sequence(view.context()));
-    if (revocations != 0 && (revocations != notedRevocations || !before.equals(lastLook))) {
+    if (revocations != 0 && (revocations != writtenRevocations || nextRevocationCheck.isExpired())) {
+      reconciler.mergeRevocations(ownership.notes());
       putRevocations();
-      notedRevocations = revocations;
+      writtenRevocations = revocations;
+      nextRevocationCheck = Deadlines.after(ownership.pollInterval().multipliedBy(3));
     }
     IOException failure = null;
-    List<String> page = unnoted("");
-    while (!page.isEmpty() && node.leader().holds(term) && ownership.refusal().isEmpty()) {
-      Map<String, IOException> failed = write(term, page);
+    List<String> page = unwritten("");
+    while (!page.isEmpty() && node.leader().holds(term) && ownership.refusal(ownership.lease()).isEmpty()) {
+      Map<String, IOException> failed = write(page);
       failure = Iterables.getFirst(failed.values(), failure);
-      page = failed.size() == page.size() ? List.of() : unnoted(page.get(page.size() - 1));
+      page = failed.size() == page.size() ? List.of() : unwritten(page.get(page.size() - 1));
     }
     if (failure != null) {
       throw failure;
@@ -237,88 +249,24 @@ public final class VmNotes implements LeaderJob {
     forget(term);
   }
 
-  private List<String> unnoted(String after) {
+  private List<String> unwritten(String after) {
     return registry.readLocal(view -> view.notes().unnoted(after, PAGE));
   }
 
-  private String storeId() {
-    return registry.readLocal(view -> view.store().state().getStoreId());
-  }
-
   /** Returns the failures by the names of their VMs. */
-  private Map<String, IOException> write(long term, List<String> names) {
-    ConfirmNotes.Builder confirmed = ConfirmNotes.newBuilder().setStoreId(storeId());
-    Map<String, IOException> failed = new HashMap<>();
-    Maps.toMap(names, name -> Threads.submit(background, () -> write(name)))
-        .forEach(
-            (name, task) -> {
-              try {
-                Await.result(task, Await.FOREVER, Await::asIoOrThrow)
-                    .ifPresent(sequence -> confirmed.putSequences(name, sequence));
-              } catch (IOException e) {
-                failed.put(name, e);
-              }
-            });
-    if (confirmed.getSequencesCount() > 0) {
-      registry.proposeInTerm(term, Command.newBuilder().setConfirmNotes(confirmed));
-    }
-    return failed;
-  }
-
-  /** Returns the sequence that the store has now. */
-  private Optional<Long> write(String name) throws IOException {
-    NoteFiles notes = ownership.notes();
-    List<NoteFiles.Name> stored = notes.of(name);
-    long newest = stored.isEmpty() ? 0 : stored.get(stored.size() - 1).sequence();
-    if (newest > sequence(name)) {
-      registry.awaitLinearizable();
-      if (newest > sequence(name)) {
-        setBack(name);
-        throw new IOException("the store has a newer state of the VM " + ApiErrors.quoted(name));
-      }
-    }
-    if (newest < sequence(name)) {
-      VmNote note =
-          registry.readLocal(view -> new AssetRecords(view.context()).noteOf(name)).orElse(null);
-      if (note == null) {
-        return Optional.empty();
-      }
-      notes.put(note);
-      newest = note.getSequence();
-    }
-    notes.deleteBefore(stored, newest);
-    return Optional.of(newest);
-  }
-
-  private long sequence(String name) {
-    return registry.readLocal(
-        view -> view.notes().state(name).map(NoteRows.State::sequence).orElse(Long.MAX_VALUE));
-  }
-
-  /**
-   * The disks of all nodes were put back to an earlier time, or notes have come late from a
-   * replica.
-   */
-  private synchronized void setBack(String name) throws IOException {
-    if (ownership.look().isEmpty()) {
-      ownership.takeOver(
-          "the store has a newer state of the VM " + ApiErrors.quoted(name) + " than the registry");
-    }
+  private Map<String, IOException> write(List<String> names) throws IOException {
+    Reconciliation run = reconciler.begin(Reconciliation.Options.ROUTINE);
+    return reconciler.reconcile(run, names, run.files::of).unwritten();
   }
 
   private void forget(long term) throws IOException {
-    ConfirmNotes.Builder forgotten = ConfirmNotes.newBuilder().setStoreId(storeId());
-    registry
-        .readLocal(
-            view ->
-                Maps.toMap(
-                    view.notes().forgettable(PAGE),
-                    name -> view.notes().state(name).orElseThrow().sequence()))
-        .forEach(forgotten::putForgotten);
-    for (var vm : forgotten.getForgottenMap().entrySet()) {
+    ConfirmNotes.Builder forgotten = ConfirmNotes.newBuilder().setStoreId(ownership.storeId());
+    Map<String, Ancestry> vms = registry.readLocal(view -> Maps.toMap(view.notes().forgettable(PAGE), view.notes().ancestry()::of));
+    for (var vm : vms.entrySet()) {
       ownership.notes().forget(vm.getKey(), vm.getValue());
+      forgotten.putForgotten(vm.getKey(), vm.getValue().latest().getSequence());
     }
-    if (forgotten.getForgottenCount() > 0) {
+    if (!vms.isEmpty()) {
       registry.proposeInTerm(term, Command.newBuilder().setConfirmNotes(forgotten));
     }
   }

@@ -1,281 +1,187 @@
 package dev.assetmanagerd.recovery;
 
-import com.google.common.cache.CacheBuilder;
-import com.google.common.collect.Iterables;
-import com.google.common.collect.Lists;
-import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.api.v1.AssetStatus;
-import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.base.Await;
-import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.Deadlines;
-import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.log.v1.ClusterOperation;
 import dev.assetmanagerd.log.v1.Command;
-import dev.assetmanagerd.log.v1.DeletedRecord;
-import dev.assetmanagerd.log.v1.RecoverVm;
-import dev.assetmanagerd.log.v1.Revoke;
-import dev.assetmanagerd.log.v1.SetMember;
-import dev.assetmanagerd.log.v1.StoreOwner;
-import dev.assetmanagerd.log.v1.VmNote;
-import dev.assetmanagerd.log.v1.VmNoteOrBuilder;
-import dev.assetmanagerd.log.v1.VmRecord;
+import com.google.common.collect.Comparators;
+import io.grpc.Deadline;
+import dev.assetmanagerd.call.Deadlines;
+import java.time.Duration;
+import dev.assetmanagerd.registry.model.Feature;
+import java.io.IOException;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import java.util.Optional;
 import dev.assetmanagerd.recovery.v1.RecoverVmsRequest;
 import dev.assetmanagerd.recovery.v1.RecoverVmsResponse;
 import dev.assetmanagerd.recovery.v1.RecoveredVm;
-import dev.assetmanagerd.registry.command.AssetRecords;
-import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.table.VmRows;
-import dev.assetmanagerd.revocation.v1.Revocations;
-import dev.assetmanagerd.storage.blob.BlobReader;
-import io.grpc.Deadline;
+import dev.assetmanagerd.call.RegistryAccess;
 import io.grpc.StatusRuntimeException;
-import java.io.IOException;
-import java.time.Duration;
-import java.util.ArrayList;
-import java.util.List;
-import java.util.Map;
-import java.util.Optional;
-import java.util.Set;
-import java.util.concurrent.Future;
+import dev.assetmanagerd.log.v1.StoreOwner;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
-import java.util.stream.IntStream;
-import java.util.stream.Stream;
+import com.google.common.util.concurrent.Uninterruptibles;
+import dev.assetmanagerd.log.v1.VmNote;
 
-/** Rebuilds VMs from their notes, a few parts in each call. Thread-safe; blocks. */
+/**
+ * Runs {@code vm recover}: takes the store over if necessary, and reconciles all VMs thoroughly, a
+ * few parts in each call. Thread-safe; blocks.
+ */
 public final class VmRecovery {
   private static final Duration CALL_TIME = Duration.ofSeconds(2);
-
-  /** Keeps a command far below the size of a log entry. */
-  private static final int SAVES_PER_COMMAND = 100;
-
-  private static final int PARTS_AT_ONCE = 4;
-  private static final int MAX_SEEN = 10_000;
+  private static final Duration ANSWER_POLL = Duration.ofSeconds(1);
 
   private final RegistryAccess registry;
-  private final VmNotes vmNotes;
   private final StoreOwnership ownership;
-  private final BlobReader blobs;
-  private final Supplier<StorageBackend> backend;
+  private final Reconciler reconciler;
+  private final Takeover takeover;
+  private final Supplier<List<String>> hostClaims;
 
-  public VmRecovery(
-      RegistryAccess registry,
-      VmNotes vmNotes,
-      BlobReader blobs,
-      Supplier<StorageBackend> backend) {
+  /** Kept between calls, so that the names in the registry are read once. */
+  private @Nullable StoreScan lastScan;
+
+  /** The progress of a recovery that needs no takeover, for callers that do not send theirs. */
+  private int partsRepeated;
+
+  /**
+   * @param hostClaims restores the claims that only hosts know, and returns warnings
+   */
+  public VmRecovery(RegistryAccess registry, VmNotes records, Supplier<List<String>> hostClaims) {
     this.registry = registry;
-    this.vmNotes = vmNotes;
-    this.ownership = vmNotes.ownership();
-    this.blobs = blobs;
-    this.backend = backend;
+    this.ownership = records.ownership();
+    this.reconciler = records.reconciler();
+    this.takeover = new Takeover(ownership);
+    this.hostClaims = hostClaims;
   }
 
-  synchronized RecoverVmsResponse run(CallScope scope, RecoverVmsRequest request)
-      throws IOException {
+  synchronized RecoverVmsResponse run(CallScope scope, RecoverVmsRequest request) throws IOException {
     if (request.getPartsDone() < 0 || request.getPartsDone() > NoteFiles.PARTS) {
-      throw ApiErrors.invalid(
-          "parts_done", "is " + request.getPartsDone() + "; must be from 0 to " + NoteFiles.PARTS);
+      throw ApiErrors.invalid("parts_done", "is " + request.getPartsDone() + "; must be from 0 to " + NoteFiles.PARTS);
     }
-    RecoverVmsResponse.Builder response =
-        RecoverVmsResponse.newBuilder().setParts(NoteFiles.PARTS).setPartsDone(NoteFiles.PARTS);
     Optional<String> reason = ownership.look();
-    if (reason.isEmpty()) {
-      return response.build();
-    }
-    StoreOwner state =
-        ownership
-            .recorded()
-            .orElseThrow(
-                () ->
-                    ApiErrors.failedPrecondition(
-                        "a recovery needs format level "
-                            + Feature.VMS.level()
-                            + "; run `cluster upgrade`"));
-    if (!request.getDryRun() && !state.getRecovering()) {
-      ownership.takeOver("a recovery has begun, and has not ended");
-      audit(scope);
-      state =
-          ownership
-              .recorded()
-              .filter(StoreOwner::getRecovering)
-              .orElseThrow(
-                  () ->
-                      ApiErrors.failedPrecondition(
-                          "another cluster has taken the store at the same time"));
-    }
-    int done = request.getDryRun() ? request.getPartsDone() : state.getPartsDone();
-    NoteFiles notes = ownership.notes();
-    if (done == 0) {
-      recoverRevocations(notes, request);
-    }
-    Map<String, Boolean> seen =
-        CacheBuilder.newBuilder().maximumSize(MAX_SEEN).<String, Boolean>build().asMap();
-    for (Deadline end = Deadlines.after(CALL_TIME); done < NoteFiles.PARTS && !end.isExpired(); ) {
-      List<Integer> parts =
-          IntStream.range(done, Math.min(NoteFiles.PARTS, done + PARTS_AT_ONCE)).boxed().toList();
-      List<NoteFiles.Name> names =
-          all(parts, notes::newestIn).stream().flatMap(List::stream).toList();
-      response.addAllVms(all(names, name -> recover(notes, name, request, seen)));
-      done += parts.size();
-    }
-    if (!request.getDryRun()) {
-      StoreOwner.Builder next = state.toBuilder().setPartsDone(done);
-      if (done == NoteFiles.PARTS) {
-        next.clearRecovering().clearRefusal().clearPartsDone();
+    RecoverVmsResponse.Builder response = RecoverVmsResponse.newBuilder().setParts(NoteFiles.PARTS).setReason(reason.orElse(""));
+    if (ownership.recorded().isEmpty()) {
+      if (reason.isPresent()) {
+        throw ApiErrors.failedPrecondition("a recovery needs format level " + Feature.VMS.level() + "; run `cluster upgrade`");
       }
-      if (!ownership.record(state, next, false).equals(next.build())) {
-        throw ApiErrors.failedPrecondition("another cluster has taken the store meanwhile");
+      return response.setPartsDone(NoteFiles.PARTS).build();
+    }
+    if (reason.isPresent() && !ownership.isRecovering()) {
+      Optional<String> moved = ownership.moved(ownership.markers());
+      if (moved.isPresent() && !request.getIgnoreMove()) {
+        throw ApiErrors.failedPrecondition(moved.get() + ". If that store is lost, add --ignore-move");
+      }
+      Duration wait = request.getDryRun() || request.getForce() ? Duration.ZERO : takeover.ask();
+      if (!wait.isZero()) {
+        Uninterruptibles.sleepUninterruptibly(Comparators.min(wait, ANSWER_POLL));
+        return response.setWaitingSeconds((int) Math.max(1, wait.toSeconds())).build();
+      }
+      if (!request.getDryRun()) {
+        takeOver(scope);
       }
     }
-    return response.setReason(reason.get()).setPartsDone(done).build();
+    if (request.getDryRun()) {
+      reconcile(request, request.getPartsDone(), response);
+    } else if (reason.isPresent()) {
+      continueRecovery(request, response);
+    } else {
+      repeat(request, response);
+    }
+    return response.build();
   }
 
-  private void audit(CallScope scope) {
+  private void takeOver(CallScope scope) throws IOException {
+    ownership.markers().delete(Markers.MOVED);
+    ownership.takeOver("a recovery has begun, and has not ended");
     var unused =
         registry.proposeAndWait(
             scope,
-            scope.withOrigin(
-                Command.newBuilder().setClusterOperation(ClusterOperation.getDefaultInstance())),
+            scope.withOrigin(Command.newBuilder().setClusterOperation(ClusterOperation.getDefaultInstance())),
             registry.deadline());
   }
 
-  private interface Work<A, R> {
-    R run(A argument) throws IOException;
-  }
-
-  private <A, R> List<R> all(List<A> arguments, Work<A, R> work) throws IOException {
-    List<Future<R>> tasks =
-        arguments.stream()
-            .map(one -> Threads.submit(vmNotes.threads(), () -> work.run(one)))
-            .toList();
-    tasks.forEach(task -> Await.failure(task, Await.FOREVER)); // none may overlap the next call
-    List<R> results = new ArrayList<>();
-    for (Future<R> task : tasks) {
-      results.add(Await.result(task, Await.FOREVER, Await::asIoOrThrow));
-    }
-    return results;
-  }
-
-  private void recoverRevocations(NoteFiles notes, RecoverVmsRequest request) throws IOException {
-    Optional<Revocations> stored = notes.revocations();
-    if (stored.isEmpty() && !request.getSkipDamaged()) {
-      throw damaged("the list of revoked certificates");
-    }
-    if (!request.getDryRun() && stored.isPresent() && stored.get().getSequence() != 0) {
-      registry.proposeInTerm(
-          0, Command.newBuilder().setRevoke(Revoke.newBuilder().setRecovered(stored.get())));
-    }
-  }
-
-  private static StatusRuntimeException damaged(String what) {
-    return ApiErrors.dataLoss(
-        what
-            + " is damaged in the store; restore that file, or go on without it by --skip-damaged");
-  }
-
-  private RecoveredVm recover(
-      NoteFiles notes, NoteFiles.Name name, RecoverVmsRequest request, Map<String, Boolean> seen)
-      throws IOException {
-    RecoveredVm.Builder result = RecoveredVm.newBuilder().setName(name.vm());
-    VmNote.Builder note = notes.read(name).map(VmNote::toBuilder).orElse(null);
-    if (note == null) {
-      if (!request.getSkipDamaged() && !request.getDryRun()) {
-        throw damaged("the note " + name.file());
+  private void continueRecovery(RecoverVmsRequest request, RecoverVmsResponse.Builder response) throws IOException {
+    StoreOwner state = ownership.recorded().filter(StoreOwner::getRecovering).orElseThrow(VmRecovery::overtaken);
+    reconcile(request, state.getPartsDone(), response);
+    StoreOwner.Builder next = state.toBuilder().setPartsDone(response.getPartsDone());
+    if (response.getPartsDone() == NoteFiles.PARTS) {
+      if (!request.getRelease()) {
+        response.addAllWarnings(hostClaims.get());
       }
-      if (!request.getDryRun()) {
-        notes.setAside(name);
+      if (!registry.<Boolean>readLocal(view -> view.has(Feature.RECONCILIATION))) {
+        response.addWarnings("at this format level, diverged histories may go unnoticed; run \"cluster upgrade\" before you resume VMs");
       }
-      return result.setResult("skipped").build();
+      next.clearRecovering().clearRefusal().clearPartsDone().clearTakingBack();
     }
-    Optional<VmNote> known =
-        registry.readLocal(view -> new AssetRecords(view.context()).noteOf(name.vm()));
-    boolean same = known.filter(own -> own.getSequence() == name.sequence()).isPresent();
-    // A replica of the store may be older than the backup.
-    if (known.isPresent()
-        && known.get().getSequence() > name.sequence()
-        && known.get().getRecord().getRevision() > note.getRecord().getRevision()) {
-      note = known.get().toBuilder();
-      same = true;
+    if (!ownership.record(state, next, false).equals(next.build())) {
+      throw overtaken();
     }
-    VmRecord.Builder record = note.getRecordBuilder();
-    boolean frees = request.getRelease() && record.hasOwner();
-    boolean changed = frees || note.getSequence() != name.sequence();
-    if (frees) {
-      VmRows.endClaim(record, record.getClaim());
+  }
+
+  private static StatusRuntimeException overtaken() {
+    return ApiErrors.failedPrecondition("another cluster has taken the store meanwhile");
+  }
+
+  /** The cluster owns its store, and VMs keep running. */
+  private void repeat(RecoverVmsRequest request, RecoverVmsResponse.Builder response) throws IOException {
+    try {
+      reconcile(request, request.getPartsDone() > 0 || request.getRestart() ? request.getPartsDone() : partsRepeated, response);
+      partsRepeated = response.getPartsDone() % NoteFiles.PARTS;
+    } catch (StatusRuntimeException e) {
+      // At format level 8, a newer record begins a recovery, in which --release would free running VMs.
+if (!ownership.isRecovering() || request.getRelease()) {
+        throw e;
+      }
+      continueRecovery(request, response.clearVms().setReason(ownership.refusal().orElse("")));
     }
-    for (DeletedRecord.Builder part :
-        Iterables.concat(note.getSavesBuilderList(), note.getMembersBuilderList())) {
-      check(part.getAssetBuilder(), seen);
+  }
+
+  private void reconcile(RecoverVmsRequest request, int partsDone, RecoverVmsResponse.Builder response) throws IOException {
+    Reconciliation run = reconciler.begin(new Reconciliation.Options(request.getDryRun(), true, request.getRelease(), request.getSkipDamaged()));
+    if (partsDone == 0) {
+      reconciler.prepare(run);
     }
-    if (!request.getDryRun() && !(same && record.getDeleted())) {
-      register(note.build(), changed);
+    StoreScan scan = partsDone > 0 && lastScan != null && lastScan.partsDone() == partsDone ? lastScan : new StoreScan(registry, partsDone);
+    Deadline end = Deadlines.after(CALL_TIME);
+    while (!scan.isDone() && !end.isExpired()) {
+      Reconciler.Batch batch = reconciler.reconcileNext(run, scan);
+      for (Reconciliation.Result result : batch.results()) {
+        if (!request.getDryRun() && !request.getSkipDamaged()) {
+          result.requireReadable();
+        }
+        response.addVms(describe(result));
+      }
+      if (!batch.unwritten().isEmpty()) {
+        response.addWarnings("some recovery records could not be written; the leader keeps trying, and logs the reason");
+      }
     }
-    note.getSavesList().stream()
-        .findFirst()
-        .ifPresent(head -> result.setHead(head.getAsset().getId()));
-    return result
-        .setOwner(record.getOwner().getHost())
-        .setResult(
-            record.getDeleted()
-                ? "deleted"
-                : isDamaged(note) ? "damaged" : same ? "unchanged" : "recovered")
+    lastScan = scan.isDone() ? null : scan;
+    response.setPartsDone(scan.partsDone());
+  }
+
+  private static RecoveredVm describe(Reconciliation.Result result) {
+    VmNote state = result.state().orElse(VmNote.getDefaultInstance());
+    return RecoveredVm.newBuilder()
+        .setName(result.name())
+        .setHead(state.getSavesCount() == 0 ? "" : state.getSaves(0).getAsset().getId())
+        .setOwner(state.getRecord().getOwner().getHost())
+        .setResult(verdict(result, state))
         .build();
   }
 
-  /** The store may be a copy, also of another kind. */
-  private void check(Asset.Builder asset, Map<String, Boolean> seen) throws IOException {
-    if (asset.getBackend() != StorageBackend.STORAGE_BACKEND_HTTP) {
-      Boolean there = seen.get(asset.getLocation());
-      if (there == null) {
-        there = blobs.has(asset.getLocation(), asset.getSizeBytes());
-        seen.put(asset.getLocation(), there);
-      }
-      asset
-          .setBackend(backend.get())
-          .setStatus(there ? AssetStatus.ASSET_STATUS_AVAILABLE : AssetStatus.ASSET_STATUS_ERROR);
+  private static String verdict(Reconciliation.Result result, VmNote state) {
+    if (!result.unreadable().isEmpty()) {
+      return "skipped";
     }
-  }
-
-  private static boolean isDamaged(VmNoteOrBuilder note) {
-    List<DeletedRecord> head = note.getSavesList().stream().limit(1).toList();
-    return Stream.concat(head.stream(), membersOf(note, head).stream())
-        .anyMatch(part -> part.getAsset().getStatus() == AssetStatus.ASSET_STATUS_ERROR);
-  }
-
-  private static List<DeletedRecord> membersOf(VmNoteOrBuilder note, List<DeletedRecord> saves) {
-    Set<String> ids =
-        saves.stream()
-            .flatMap(save -> save.getMembersList().stream())
-            .map(SetMember::getAssetId)
-            .collect(Collectors.toSet());
-    return note.getMembersList().stream()
-        .filter(member -> ids.contains(member.getAsset().getId()))
-        .toList();
-  }
-
-  private void register(VmNote note, boolean changed) {
-    List<List<DeletedRecord>> pages =
-        note.getSavesCount() == 0
-            ? List.of(List.of())
-            : Lists.partition(note.getSavesList(), SAVES_PER_COMMAND);
-    for (int i = 0; i < pages.size(); i++) {
-      registry.proposeInTerm(
-          0,
-          Command.newBuilder()
-              .setRecoverVm(
-                  RecoverVm.newBuilder()
-                      .setNote(
-                          note.toBuilder()
-                              .clearSaves()
-                              .clearMembers()
-                              .addAllSaves(pages.get(i))
-                              .addAllMembers(membersOf(note, pages.get(i))))
-                      .setFirst(i == 0)
-                      .setLast(i == pages.size() - 1)
-                      .setChanged(changed)));
+    if (state.getRecord().getDeleted() || result.state().isEmpty()) {
+      return "deleted";
     }
+    if (SaveFiles.hasDamagedHead(state)) {
+      return "damaged";
+    }
+    if (state.getRecord().getDiverged()) {
+      return "diverged";
+    }
+    return result.advanced() ? "recovered" : "unchanged";
   }
 }

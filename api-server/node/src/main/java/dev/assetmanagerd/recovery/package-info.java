@@ -1,5 +1,5 @@
 /**
- * Notes in the store, from which VMs can be rebuilt, and the marker of the cluster that owns the
+ * The recovery records of VMs, their reconciliation with the registry, and the marker of the cluster that owns the
  * store.
  */
 @NullMarked

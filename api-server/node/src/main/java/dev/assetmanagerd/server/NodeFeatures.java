@@ -142,7 +142,6 @@ record NodeFeatures(
     CurrentStore blobs = resources.store();
     AssetSettings assets = config.storage().assets().following(stores::inUse);
     var members = new MemberStatuses(node.nodeId(), raft::peers, member.local(), member.links());
-    node.serve(StoreServiceGrpc.bindService(new StoreService(node, stores, blobs, members)));
     NodeCache cache = NodeCache.open(config, raft, node.meters(), parts);
     LocalCopies copies =
         stores.addTo(cache.copies(new PeerBlobs(member.links(), System::nanoTime)));
@@ -170,7 +169,8 @@ record NodeFeatures(
             signatures,
             raft.lineage());
     ForAssets forAssets = startForAssets(node, inputs, member.links());
-    Prefetcher prefetcher = forAssets.prefetch().prefetcher();
+    node.serve(StoreServiceGrpc.bindService(new StoreService(node, stores, blobs, members, forAssets.assets().notes())));
+Prefetcher prefetcher = forAssets.prefetch().prefetcher();
     AgentDirectory agents = forAssets.prefetch().agents();
     StoreOwnership ownership = forAssets.assets().notes().ownership();
     boolean confinesVms = config.values().get(AccessOptions.CONFINE_VMS);

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.vm;
 
+import dev.assetmanagerd.model.VmText;
 import com.google.common.collect.Comparators;
 import com.google.common.util.concurrent.Uninterruptibles;
 import com.google.protobuf.Message;
@@ -98,7 +99,9 @@ public record VmService(
           if (request.getFrom().isEmpty() && !request.getDirectory().isEmpty()) {
             throw notAnAgent();
           }
-          Fields.vmOf(request.getFrom()).ifPresent(this::awaitRelease);
+          Optional<String> original = Fields.vmOf(request.getFrom());
+original.ifPresent(this::awaitRelease);
+if (original.isPresent() && request.getCheckpoint().isEmpty()) { notes.requireResumable(Fields.id("from", original.get())); }
           return addHead(scope, plans -> plans.create(request));
         });
   }
@@ -127,7 +130,8 @@ public record VmService(
             return propose(scope, Command.newBuilder().setEditVm(edit));
           }
           awaitRelease(name);
-          GetSetResponse head = read(vms -> SetService.describe(vms.view(), "name", "vm:" + name));
+          notes.requireResumable(name);
+GetSetResponse head = read(vms -> SetService.describe(vms.view(), "name", "vm:" + name));
           FileUses disks =
               request.getImage().isEmpty()
                   ? FileUses.getDefaultInstance()
@@ -265,10 +269,10 @@ public record VmService(
                 scope,
                 registry.deadline(),
                 view -> {
-                  var unused = views(view).live("name", Fields.id("name", asked.getName()));
+                  VmRecord vm = views(view).live("name", Fields.id("name", asked.getName()));
                   return VmResponse.newBuilder()
                       .setVm(views(view).describe(asked.getName()))
-                      .addAllWarnings(doubts)
+                      .addAllWarnings(doubts).addAllWarnings(vm.getDiverged() ? List.of(VmText.diverged(asked.getName())) : List.of())
                       .build();
                 }));
   }
@@ -332,7 +336,8 @@ public record VmService(
           if (state.getStep() == HostState.Step.STEP_CLAIM
               || state.getStep() == HostState.Step.STEP_ADOPT) {
             awaitRelease(name);
-            sync.setOfHead(this.<VmOptions>read(vms -> vms.ofHead(name)));
+notes.requireResumable(name);
+sync.setOfHead(this.<VmOptions>read(vms -> vms.ofHead(name)));
           }
           CallScope scope = CallScope.current();
           var unused =
@@ -357,6 +362,7 @@ public record VmService(
           CallScope scope = CallScope.current();
           Fields.id("name", name);
           scope.asksFor(request);
+notes.refresh(name);
           Optional<Outcome> before = registry.replayed(scope, registry.deadline());
           List<String> warnings =
               new ArrayList<>(

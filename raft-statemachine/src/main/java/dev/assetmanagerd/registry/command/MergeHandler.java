@@ -2,6 +2,7 @@ package dev.assetmanagerd.registry.command;
 
 import static dev.assetmanagerd.registry.command.CommandType.command;
 
+import dev.assetmanagerd.registry.table.ErasureRows;
 import dev.assetmanagerd.registry.model.Ancestry;
 import dev.assetmanagerd.registry.table.AncestryRows;
 import dev.assetmanagerd.registry.audit.Audit;
@@ -82,7 +83,12 @@ final class MergeHandler {
     if (malformed != null) {
       return malformed;
     }
-    sql.update("DELETE FROM vm_merges WHERE name = ?", name);
+    ErasureRows erasures = new ErasureRows(sql, time);
+if (record.getSavesCount() > 0 && erasures.covers(name, record.getRecord())) {
+  return Outcomes.rejected(Rule.RULE_CHANGED, "name", "the VM \"" + name + "\" was erased");
+}
+record.getFormerLocationsList().forEach(location -> erasures.addFormer(name, location));
+sql.update("DELETE FROM vm_merges WHERE name = ?", name);
     replace(vms, record, time);
     if (command.getChanged()) {
       vms.notes().changed(name);

@@ -23,8 +23,8 @@ import picocli.CommandLine.Option;
 @Command(
     name = "recover",
     description = {
-      "Rebuilds all VMs from the store, on a restored or an empty cluster.",
-      "Stop the store's former cluster first: this one takes the store over. If the command is interrupted, run it again. The exit code is 8 if a VM is damaged."
+      "Reconciles all VMs with their recovery records in the store.",
+      "A restored or empty cluster first takes the store over, unless its owner is still running. The command is safe to repeat. The exit code is 8 if a VM is damaged or has diverged."
     })
 final class RecoverCommand extends RemoteCommand {
   private static final Duration FAILOVER = Duration.ofMinutes(1);
@@ -40,9 +40,14 @@ final class RecoverCommand extends RemoteCommand {
 
   @Option(
       names = "--skip-damaged",
-      description =
-          "Goes on without unreadable notes. Their VMs stay as the registry has them, which may be older.")
+      description = "Continues without unreadable recovery records. Their VMs may then have an older state.")
   private boolean skipDamaged;
+
+  @Option(names = "--force", description = "Takes the store over without asking whether its owner is still running.")
+  private boolean force;
+
+  @Option(names = "--ignore-move", description = "Recovers from a store that the cluster has moved away from. Saves made after the move are lost.")
+  private boolean ignoreMove;
 
   @Override
   public Duration defaultTimeout() {
@@ -55,19 +60,24 @@ final class RecoverCommand extends RemoteCommand {
         RecoverVmsRequest.newBuilder()
             .setDryRun(dryRun)
             .setRelease(release)
-            .setSkipDamaged(skipDamaged);
-    RecoverVmsResponse.Builder all = next(client, request.build()).toBuilder();
-    if (all.getReason().isEmpty()) {
-      return print(all.build(), "the cluster owns its store, so there is nothing to recover");
-    }
-    if (dryRun) {
+.setSkipDamaged(skipDamaged).setForce(force).setIgnoreMove(ignoreMove);
+    RecoverVmsResponse.Builder all = next(client, request.clone().setRestart(true).build()).toBuilder();
+    if (dryRun && !all.getReason().isEmpty()) {
       err().println(Table.shown(all.getReason()));
     }
+    if (all.getWaitingSeconds() > 0) {
+      err().printf("waiting %ds to see whether the store's owner is still running%n", all.getWaitingSeconds());
+    }
     while (all.getPartsDone() < all.getParts()) {
-      err().printf("%3d%% %d VMs%n", 100 * all.getPartsDone() / all.getParts(), all.getVmsCount());
+      if (all.getWaitingSeconds() == 0) {
+        err().printf("%3d%% %d VMs%n", 100 * all.getPartsDone() / all.getParts(), all.getVmsCount());
+      }
       err().flush();
       RecoverVmsResponse part = next(client, request.setPartsDone(all.getPartsDone()).build());
-      all.setPartsDone(part.getPartsDone()).addAllVms(part.getVmsList());
+      all.setPartsDone(part.getPartsDone()).setWaitingSeconds(part.getWaitingSeconds()).addAllVms(part.getVmsList()).addAllWarnings(part.getWarningsList());
+    }
+    if (all.getReason().isEmpty() && all.getWarningsCount() == 0 && all.getVmsList().stream().map(RecoveredVm::getResult).allMatch(Set.of("unchanged", "deleted")::contains)) {
+      return print(all.clearVms().build(), "the cluster owns its store, so there is nothing to recover");
     }
     List<RecoveredVm> vms =
         all.getVmsList().stream().sorted(Comparator.comparing(RecoveredVm::getName)).toList();
@@ -75,7 +85,8 @@ final class RecoverCommand extends RemoteCommand {
     vms.forEach(vm -> table.add(vm.getName(), vm.getResult(), vm.getHead(), vm.getOwner()));
     var unused = print(all.clearVms().addAllVms(vms).build(), table);
     out().flush();
-    return sumUp(vms);
+    all.getWarningsList().stream().distinct().forEach(warning -> err().println("warning: " + Table.shown(warning)));
+return sumUp(vms);
   }
 
   private RecoverVmsResponse next(NodeClient client, RecoverVmsRequest request) {
@@ -115,7 +126,10 @@ final class RecoverCommand extends RemoteCommand {
           .println(
               "error: the store lacks bytes of the damaged VMs; \"store repair\" gets them from hosts, and finds those that have come since");
     }
-    return counts.containsKey("damaged") || (dryRun && counts.containsKey("skipped"))
+    if (counts.containsKey("diverged")) {
+ err().println("error: the diverged VMs have two histories; list their saves with \"vm get\", and choose one with \"vm restore\"");
+}
+return counts.containsKey("damaged") || counts.containsKey("diverged") || (dryRun && counts.containsKey("skipped"))
         ? ExitCodes.INTEGRITY
         : ExitCodes.OK;
   }

@@ -1,0 +1,89 @@
+package dev.assetmanagerd.recovery;
+
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.storage.blob.BlobStore;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
+import java.io.IOException;
+import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import java.nio.file.NoSuchFileException;
+import java.util.Optional;
+import java.util.Set;
+import dev.assetmanagerd.base.Threads;
+
+/**
+ * The part of a store move that concerns recovery. The target gets the recovery records before the
+ * cluster switches to it, and the source keeps a pointer to the target. Blocks.
+ */
+public record Handover(VmNotes records, BlobStore source, BlobStore target, String targetName) {
+  private static final Logger log = LoggerFactory.getLogger(Handover.class);
+
+  /** The second round is short, and copies what has changed during the first. */
+  private static final int ROUNDS = 2;
+
+  /**
+   * Throws if the move would leave VMs behind. A cluster that has yet to recover may only move to a
+   * store with records, where it then has to recover.
+   */
+  public void checkBegin() throws IOException {
+    Optional<String> refusal = records.ownership().refusal();
+    if (refusal.isPresent() && Markers.read(target.files()).owner().isEmpty()) {
+      throw ApiErrors.failedPrecondition(refusal.get());
+    }
+  }
+
+  /** Copies the records. This may find VMs whose blobs the move has yet to copy. */
+  public void copyRecords(Executor threads) throws IOException {
+    if (records.ownership().look().isPresent()) {
+      checkBegin();
+      return;
+    }
+    records.reconciler().reconcileAll(false);
+    Markers there = Markers.read(target.files());
+    if (there.owner().isPresent() && !Markers.read(source.files()).names().contains(there.owner().get())) {
+      return; // it has another owner, so a recovery will follow
+    }
+    there.delete(Markers.MOVED); // the cluster may be returning to an earlier store
+    for (int round = 0; round < ROUNDS; round++) {
+      Set<String> present = Set.copyOf(target.files().list(NoteFiles.DIRECTORY));
+      List<Future<Boolean>> copies =
+          source.files().list(NoteFiles.DIRECTORY).stream()
+              .filter(file -> !present.contains(file) && !file.startsWith(Markers.DIRECTORY + Markers.MOVED))
+              .map(file -> Threads.submit(threads, () -> copy(file)))
+              .toList();
+      for (Future<Boolean> copy : copies) {
+        var unused = Await.result(copy, Await.FOREVER, Await::asIoOrThrow);
+      }
+    }
+  }
+
+  private boolean copy(String file) throws IOException {
+    byte[] bytes;
+    try {
+      bytes = source.files().read(file);
+    } catch (NoSuchFileException replaced) {
+      return false;
+    }
+    target.files().put(file, bytes);
+    return true;
+  }
+
+  /** Call it just before the switch. A full or read-only source must not prevent the move away from it. */
+  public void leavePointer(String moveId) {
+    try {
+      if (records.ownership().recorded().isPresent() && records.ownership().refusal().isEmpty()) {
+        Markers.read(source.files()).put(Markers.MOVED + moveId, targetName, "The cluster has moved to that store. Keep this file.");
+      }
+    } catch (IOException e) {
+      log.warn("the former store cannot be marked as moved; never recover VMs from it: {}", e.getMessage());
+    }
+  }
+
+  /** Call it before a move is aborted. */
+  public static void removePointer(BlobStore source, String moveId) throws IOException {
+    Markers.read(source.files()).delete(Markers.MOVED + moveId);
+  }
+}

@@ -1,0 +1,69 @@
+package dev.assetmanagerd.recovery;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.util.Comparator;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import dev.assetmanagerd.storage.blob.StoreFiles;
+
+/**
+ * One listing of {@code .notes/owner/}, whose files say who may use a store. This is stored format:
+ *
+ * <ul>
+ *   <li>{@code GENERATION-TOKEN} is the marker of an owner. The highest one counts.
+ *   <li>{@code takeover-TOKEN} asks whether the owner is running. The owner answers by deleting it,
+ *       which also works in a full store.
+ *   <li>{@code moved-ID} says that the cluster has moved to another store.
+ * </ul>
+ */
+record Markers(StoreFiles files, List<String> names) {
+  static final String DIRECTORY = ".notes/owner/";
+  static final String TAKEOVER = "takeover-";
+  static final String MOVED = "moved-";
+
+  static Markers read(StoreFiles files) throws IOException {
+    return new Markers(files, files.list(DIRECTORY).stream().map(name -> name.substring(DIRECTORY.length())).toList());
+  }
+
+  static String newMarker(int generation) {
+    return "%06d-%s".formatted(generation, UUID.randomUUID());
+  }
+
+  static int generationOf(String marker) {
+    return Integer.parseInt(marker.substring(0, marker.indexOf('-')));
+  }
+
+  /** The marker that counts; empty if the store has none. */
+  Optional<String> owner() {
+    return names.stream().filter(name -> name.matches("\\d{6}-.+")).max(Comparator.naturalOrder());
+  }
+
+  boolean isOwner(String marker) {
+    return owner().equals(Optional.of(marker));
+  }
+
+  List<String> startingWith(String prefix) {
+    return names.stream().filter(name -> name.startsWith(prefix)).toList();
+  }
+
+  /** The cluster or the store that a file names, for people. */
+  String subject(String name) throws IOException {
+    return new String(files.read(DIRECTORY + name), UTF_8).lines().findFirst().orElse("");
+  }
+
+  String describe(String marker) throws IOException {
+    return subject(marker) + " (generation " + generationOf(marker) + ")";
+  }
+
+  void put(String name, String subject, String explanation) throws IOException {
+    files.put(DIRECTORY + name, (subject + "\n" + explanation + "\n").getBytes(UTF_8));
+  }
+
+  void delete(String prefix) throws IOException {
+    for (String name : startingWith(prefix)) {
+      files.delete(DIRECTORY + name);
+    }
+  }
+}

@@ -1,0 +1,304 @@
+package dev.assetmanagerd.recovery;
+
+import java.util.Set;
+import java.util.TreeSet;
+import dev.assetmanagerd.registry.model.Ancestry;
+import dev.assetmanagerd.call.ApiErrors;
+import java.util.ArrayList;
+import dev.assetmanagerd.registry.command.AssetRecords;
+import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.log.v1.Command;
+import java.time.Duration;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.FormatLevels;
+import java.io.IOException;
+import com.google.common.collect.Iterables;
+import java.util.List;
+import com.google.common.collect.Lists;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import java.nio.file.NoSuchFileException;
+import dev.assetmanagerd.registry.table.NoteRows;
+import java.util.Optional;
+import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.RecoverVm;
+import dev.assetmanagerd.call.RegistryAccess;
+import io.grpc.StatusRuntimeException;
+import com.google.common.util.concurrent.Uninterruptibles;
+import dev.assetmanagerd.log.v1.VmNote;
+import dev.assetmanagerd.registry.table.VmRows;
+import dev.assetmanagerd.model.VmText;
+import dev.assetmanagerd.log.v1.VmVersion;
+import io.grpc.Status;
+/**
+ * Compares VMs with their recovery records, and brings both up to date. Everything that reads or
+ * deletes records does so here, so a record is only deleted after the registry has absorbed it.
+ *
+ * <p>Normally the names of the files show that the registry descends from all of them, and nothing
+ * is read. An instance remembers which blobs it has found, so use it for one task. Thread-safe; blocks.
+ */
+final class Reconciliation {
+  private static final Logger log = LoggerFactory.getLogger(Reconciliation.class);
+
+  private static final int ATTEMPTS = 5;
+
+  /** How long the node that registered a save usually needs to write its record. */
+  private static final Duration WRITE_TIME = Duration.ofMillis(250);
+
+  /**
+   * @param thorough whether to read every record and look for every blob
+   * @param release whether to free VMs whose owner comes from before the recovery
+   * @param skipDamaged whether to quarantine unreadable records
+   */
+  record Options(boolean dryRun, boolean thorough, boolean release, boolean skipDamaged) {
+    static final Options ROUTINE = new Options(false, false, false, false);
+    static final Options PREVIEW = new Options(true, false, false, false);
+  }
+
+  /**
+   * @param absorbed the records that the registry descends from now
+   * @param unreadable damaged records that may be newer than the registry
+   * @param state of the VM, if its records had to be read
+   * @param advanced whether the records had something that the registry lacked
+   */
+  record Result(String name, List<NoteFiles.Name> absorbed, List<NoteFiles.Name> unreadable, Optional<VmNote> state, boolean advanced) {
+    void requireReadable() {
+      if (!unreadable.isEmpty()) {
+        throw damaged("the recovery record " + unreadable.get(0).file());
+      }
+    }
+  }
+
+  final String storeId;
+  final NoteFiles files;
+  final Options options;
+  private final RegistryAccess registry;
+  private final StoreOwnership ownership;
+  private final SaveFiles saves;
+
+  Reconciliation(RegistryAccess registry, StoreOwnership ownership, SaveFiles saves, Options options) throws IOException {
+    this.registry = registry;
+    this.ownership = ownership;
+    this.saves = saves;
+    this.options = options;
+    this.storeId = ownership.storeId();
+    this.files = ownership.notes();
+  }
+
+  static StatusRuntimeException damaged(String what) {
+    return ApiErrors.dataLoss(what + " is damaged in the store; restore that file, or continue without it with \"vm recover --skip-damaged\"");
+  }
+
+  /** Merges what these records of a VM have, and the registry lacks, into the registry. */
+  Result merge(String name, List<NoteFiles.Name> listed) throws IOException {
+    List<NoteFiles.Name> stored = listed;
+    if (!options.thorough() && lacksLastSave(name, stored)) {
+      Uninterruptibles.sleepUninterruptibly(WRITE_TIME);
+      stored = files.of(name);
+    }
+    for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
+      if (!options.thorough()) {
+        if (!isSettled(name, stored)) {
+          registry.awaitLinearizable(); // this node may simply lag
+        }
+        if (isSettled(name, stored)) {
+          return new Result(name, stored, List.of(), Optional.empty(), false);
+        }
+        // The records may be those of a cluster that has just taken the store.
+        Optional<String> refusal = options.dryRun() ? Optional.empty() : ownership.look();
+        if (refusal.isPresent()) {
+          throw ApiErrors.failedPrecondition(refusal.get());
+        }
+      }
+      try {
+        return readAndMerge(name, stored);
+      } catch (NoSuchFileException e) {
+        log.debug("a recovery record of {} was replaced meanwhile", name, e);
+      } catch (StatusRuntimeException e) {
+        if (e.getStatus().getCode() != Status.Code.ABORTED) {
+          throw e;
+        }
+      }
+      stored = files.of(name);
+      registry.awaitLinearizable();
+    }
+    throw ApiErrors.unavailable("the VM " + ApiErrors.quoted(name) + " keeps changing while it is compared with the store; try again");
+  }
+
+  /** Whether the registry descends from all these records, and needs none of their saves. */
+  private boolean isSettled(String name, List<NoteFiles.Name> stored) {
+    return !lacksLastSave(name, stored)
+        && registry.<Boolean>readLocal(
+            view -> {
+              Ancestry ancestry = view.notes().ancestry().of(name);
+              NoteRows.State state = view.notes().state(name).orElse(new NoteRows.State(0, 0));
+              boolean damaged = view.snapshots().newest(name).flatMap(view::asset).filter(head -> head.getStatus() == AssetStatus.ASSET_STATUS_ERROR).isPresent();
+              // Records before the confirmed one were deleted. If one is back, the store was
+              // restored from a copy, and may lack the blobs of later saves.
+              long oldest = damaged ? state.sequence() : state.noted();
+              return stored.stream().allMatch(file -> ancestry.includes(file.version()) && file.sequence() >= oldest);
+            });
+  }
+
+  /** Either the record of the head is just being written, or the store has lost it. */
+  private boolean lacksLastSave(String name, List<NoteFiles.Name> stored) {
+    return !stored.isEmpty()
+        && registry.<Boolean>readLocal(
+            view ->
+                view.snapshots().newest(name).flatMap(view.snapshots()::find).map(head -> head.getOrigin().getSequence()).orElse(0L)
+                    > Math.max(Iterables.getLast(stored).sequence(), view.notes().state(name).map(NoteRows.State::noted).orElse(0L)));
+  }
+
+  private Result readAndMerge(String name, List<NoteFiles.Name> stored) throws IOException {
+    Optional<VmNote> ours = stateOf(name);
+    List<VmNote> states = new ArrayList<>(ours.stream().toList());
+    List<NoteFiles.Name> absorbed = new ArrayList<>();
+    List<NoteFiles.Name> damaged = new ArrayList<>();
+    for (NoteFiles.Name file : Lists.reverse(stored)) {
+      Optional<VmNote> record = files.read(file);
+      record.map(this::understood).map(this::unlessErased).ifPresent(states::add);
+      (record.isPresent() ? absorbed : damaged).add(file);
+    }
+    if (states.isEmpty()) {
+      return new Result(name, absorbed, quarantine(damaged, new Ancestry(List.of())), Optional.empty(), false);
+    }
+    boolean takingBack = ours.isPresent() && ownership.isTakingBack();
+    VmNote newest = states.stream().reduce((one, other) -> RecordMerge.merge(one, other, takingBack)).orElseThrow();
+    boolean advanced = !ours.equals(Optional.of(newest));
+    VmNote merged = released(withFallbacks(newest, states), ours);
+    VmNote state = saves.checked(merged);
+    if (!options.dryRun() && !ours.equals(Optional.of(state))) {
+      commit(advanced ? withFormerBlobs(state, states) : state, !states.contains(merged), ours.map(VmNote::getSequence).orElse(0L));
+    }
+    return new Result(name, absorbed, quarantine(damaged, Ancestry.of(state)), Optional.of(state), advanced);
+  }
+
+  /** Refuses a record that was written at a higher format level than the cluster has. */
+  private VmNote understood(VmNote record) {
+    Command command = Command.newBuilder().setRecoverVm(RecoverVm.newBuilder().setNote(record.toBuilder().clearFormerLocations())).build();
+    Optional<Outcome> refusal = registry.readLocal(view -> FormatLevels.refusal(command, view.formatLevel()));
+    if (refusal.isPresent()) {
+      throw ApiErrors.failedPrecondition(
+          "the recovery record of the VM " + ApiErrors.quoted(record.getName()) + " cannot be used: " + refusal.get().getRejection().getMessage());
+    }
+    return record;
+  }
+
+  /** Reduces the record of an erased VM to that of a deleted one. */
+  private VmNote unlessErased(VmNote record) {
+    if (record.getRecord().getDeleted() || !registry.<Boolean>readLocal(view -> view.erasures().covers(record.getName(), record.getRecord()))) {
+      return record;
+    }
+    VmNote.Builder erased = record.toBuilder().clearSaves().clearMembers();
+    VmRows.endClaim(erased.getRecordBuilder().setDeleted(true), record.getRecord().getClaim());
+    return erased.build();
+  }
+
+  /** A later erasure must find the blobs of the saves that either side has given up. */
+  private static VmNote withFormerBlobs(VmNote state, List<VmNote> states) {
+    Set<String> former = new TreeSet<>();
+    for (VmNote other : states) {
+      former.addAll(other.getFormerLocationsList());
+      former.addAll(SaveFiles.ownLocations(other));
+    }
+    former.removeAll(SaveFiles.ownLocations(state));
+    return state.toBuilder().clearFormerLocations().addAllFormerLocations(former).build();
+  }
+
+  /**
+   * If the head is damaged, keeps the intact saves of the other states. If there are none, it keeps all,
+   * because their blobs may still arrive.
+   */
+  private VmNote withFallbacks(VmNote newest, List<VmNote> states) throws IOException {
+    VmNote merged = newest;
+    for (VmNote other : states) {
+      // At format level 8, an interrupted recovery leaves a VM with only some of its saves.
+      if (!isAtomic() && ownership.refusal().isPresent() && other.getSequence() == newest.getSequence() && !newest.getRecord().getDeleted()) {
+        merged = RecordMerge.withSaves(merged, other, save -> true);
+      }
+    }
+    if (!SaveFiles.hasDamagedHead(saves.checked(merged))) {
+      return merged;
+    }
+    List<VmNote> ofSameVm = new ArrayList<>();
+    for (VmNote other : states) {
+      if (other.getRecord().getFirstNumber() == newest.getRecord().getFirstNumber()) {
+        ofSameVm.add(saves.checked(other));
+      }
+    }
+    boolean anyIntact = ofSameVm.stream().flatMap(other -> other.getSavesList().stream()).anyMatch(SaveFiles::isIntact);
+    for (VmNote other : ofSameVm) {
+      merged = RecordMerge.withSaves(merged, other, save -> !anyIntact || SaveFiles.isIntact(save));
+    }
+    return merged;
+  }
+
+  private VmNote released(VmNote state, Optional<VmNote> ours) {
+    long claim = state.getRecord().getClaim();
+    if (!options.release()
+        || !state.getRecord().hasOwner()
+        || (ownership.refusal().isEmpty() && ours.filter(own -> own.getRecord().getClaim() == claim).isPresent())) {
+      return state;
+    }
+    VmNote.Builder free = state.toBuilder();
+    VmRows.endClaim(free.getRecordBuilder(), claim);
+    return free.build();
+  }
+
+  /** Returns the damaged records that may be newer than the VM. The others are not needed. */
+  private List<NoteFiles.Name> quarantine(List<NoteFiles.Name> damaged, Ancestry known) throws IOException {
+    for (NoteFiles.Name file : damaged) {
+      if (!options.dryRun() && (options.skipDamaged() || known.includes(file.version()))) {
+        files.quarantine(file);
+      }
+    }
+    return damaged.stream().filter(file -> !known.includes(file.version())).toList();
+  }
+
+  private boolean isAtomic() {
+    return registry.readLocal(view -> view.has(Feature.RECONCILIATION));
+  }
+
+  private void commit(VmNote state, boolean changed, long expectedSequence) throws IOException {
+    String name = ApiErrors.quoted(state.getName());
+    if (!isAtomic() && !ownership.isRecovering()) {
+      if (changed || state.getSequence() != expectedSequence) {
+        throw ownership.demandRecovery("the store has a state of the VM " + name + " that the registry lacks");
+      }
+      return;
+    }
+    for (Command.Builder command : isAtomic() ? MergeCommands.atomic(state, changed, expectedSequence, storeId) : MergeCommands.stepwise(state, changed)) {
+      registry.proposeInTerm(0, command);
+    }
+    registry.awaitLinearizable();
+    if (state.getRecord().getDiverged()) {
+      log.warn("{}", VmText.diverged(state.getName()));
+    } else if (!options.thorough()) {
+      log.warn("the VM {} differed from the store, and was updated from it", name);
+    }
+  }
+
+  /**
+   * Writes the VM's current record if the store lacks it, and then deletes the absorbed ones.
+   *
+   * @return the sequence number that the store has now; empty for an unknown VM
+   */
+  Optional<Long> write(Result merged) throws IOException {
+    Optional<VmVersion> current = registry.readLocal(view -> view.notes().ancestry().of(merged.name()).versions().stream().findFirst());
+    if (current.isPresent() && merged.absorbed().stream().map(NoteFiles.Name::version).noneMatch(current.get()::equals)) {
+      Optional<VmNote> state = stateOf(merged.name());
+      if (state.isPresent()) {
+        files.put(state.get());
+      }
+      current = state.map(written -> Ancestry.of(written).latest());
+    }
+    if (current.isPresent()) {
+      files.deleteBefore(merged.absorbed(), current.get().getSequence());
+    }
+    return current.map(VmVersion::getSequence);
+  }
+
+  private Optional<VmNote> stateOf(String name) {
+    return registry.readLocal(view -> new AssetRecords(view.context()).noteOf(name));
+  }
+}

@@ -1,0 +1,102 @@
+package dev.assetmanagerd.recovery;
+
+import dev.assetmanagerd.api.v1.AssetType;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.storage.blob.BlobReader;
+import com.google.common.cache.CacheBuilder;
+import dev.assetmanagerd.log.v1.DeletedRecord;
+import java.io.IOException;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import com.google.common.collect.Maps;
+import java.nio.channels.ReadableByteChannel;
+import dev.assetmanagerd.call.RegistryAccess;
+import java.util.Set;
+import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.log.v1.VmNote;
+import dev.assetmanagerd.storage.blob.Hashing;
+import dev.assetmanagerd.log.v1.SetMember;
+
+/** Finds out which saves of a recovery record the store can still provide. Thread-safe; blocks. */
+final class SaveFiles {
+  private static final int MAX_REMEMBERED = 10_000;
+
+  private final RegistryAccess registry;
+  private final BlobReader blobs;
+  private final StorageBackend backend;
+
+  /** By location. Many VMs share the files of their image. */
+  private final Map<String, Boolean> present = CacheBuilder.newBuilder().maximumSize(MAX_REMEMBERED).<String, Boolean>build().asMap();
+
+  SaveFiles(RegistryAccess registry, BlobReader blobs, StorageBackend backend) {
+    this.registry = registry;
+    this.blobs = blobs;
+    this.backend = backend;
+  }
+
+  /** The files of a record, by the references that its saves have to them. */
+  static Map<SetMember, DeletedRecord> byMember(VmNote record) {
+    Map<SetMember, DeletedRecord> members = new LinkedHashMap<>();
+    for (DeletedRecord file : record.getMembersList()) {
+      members.put(SetMember.newBuilder().setAssetId(file.getAsset().getId()).setChecksum(file.getAsset().getChecksum()).build(), file);
+    }
+    return members;
+  }
+
+  /** The blobs of a record, without those of images. */
+  static Set<String> ownLocations(VmNote record) {
+    return Stream.concat(record.getSavesList().stream(), record.getMembersList().stream().filter(file -> file.getAsset().getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE))
+        .map(part -> part.getAsset().getLocation()).collect(Collectors.toSet());
+  }
+
+  static boolean isIntact(DeletedRecord asset) {
+    return asset.getAsset().getStatus() != AssetStatus.ASSET_STATUS_ERROR;
+  }
+
+  static boolean hasDamagedHead(VmNote record) {
+    return record.getSavesCount() > 0 && !isIntact(record.getSaves(0));
+  }
+
+  /** Gives each missing file, and each save that needs one, the status ERROR. */
+  VmNote checked(VmNote record) throws IOException {
+    VmNote.Builder checked = record.toBuilder();
+    for (DeletedRecord.Builder file : checked.getMembersBuilderList()) {
+      check(file.getAssetBuilder(), true);
+    }
+    Set<SetMember> intact = Maps.filterValues(byMember(checked.build()), SaveFiles::isIntact).keySet();
+    for (DeletedRecord.Builder save : checked.getSavesBuilderList()) {
+      check(save.getAssetBuilder(), intact.containsAll(save.getMembersList()));
+    }
+    return checked.build();
+  }
+
+  /** Also sets the backend, because the store may be a copy of another kind. */
+  private void check(Asset.Builder asset, boolean hasMembers) throws IOException {
+    if (asset.getBackend() != StorageBackend.STORAGE_BACKEND_HTTP) {
+      asset.setBackend(backend).setStatus(hasMembers && isPresent(asset.build()) ? AssetStatus.ASSET_STATUS_AVAILABLE : AssetStatus.ASSET_STATUS_ERROR);
+    }
+  }
+
+  private boolean isPresent(Asset asset) throws IOException {
+    Boolean found = present.get(asset.getLocation());
+    if (found == null) {
+      found = blobs.has(asset.getLocation(), asset.getSizeBytes()) && (!wasDamaged(asset) || hasRightBytes(asset));
+      present.put(asset.getLocation(), found);
+    }
+    return found;
+  }
+
+  private boolean wasDamaged(Asset asset) {
+    Asset registered = registry.readLocal(view -> view.asset(asset.getId())).orElse(asset);
+    return asset.getStatus() == AssetStatus.ASSET_STATUS_ERROR || registered.getStatus() == AssetStatus.ASSET_STATUS_ERROR;
+  }
+
+  private boolean hasRightBytes(Asset asset) throws IOException {
+    try (ReadableByteChannel bytes = blobs.open(asset.getLocation(), 0)) {
+      return Hashing.sha256(bytes).digest().hex().equals(asset.getChecksum());
+    }
+  }
+}
