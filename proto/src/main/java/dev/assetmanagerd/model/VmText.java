@@ -23,7 +23,8 @@ public final class VmText {
 
   public static String diverged(String name) {
     return ("the VM \"%1$s\" has two histories; the saves of both are kept."
-        + " List the saves with \"vm get %1$s\", and choose one with \"vm restore %1$s ID\"").formatted(name);
+            + " List the saves with \"vm get %1$s\", and choose one with \"vm restore %1$s ID\"")
+        .formatted(name);
   }
 
   public static String unknown(String name) {

@@ -2,7 +2,6 @@ package dev.assetmanagerd.registry;
 
 import static java.util.Objects.requireNonNull;
 
-import dev.assetmanagerd.registry.table.AncestryRows;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.LogEntry;
 import dev.assetmanagerd.log.v1.Outcome;
@@ -17,6 +16,7 @@ import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.model.Outcomes;
 import dev.assetmanagerd.registry.model.RegistryException;
 import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.AncestryRows;
 import dev.assetmanagerd.registry.table.ChangeCapture;
 import dev.assetmanagerd.registry.table.LeaseHosts;
 import dev.assetmanagerd.registry.table.Replies;
@@ -47,8 +47,8 @@ final class Applier {
   private final Tally tally = new Tally();
   private int formatLevel;
 
-/** A term that is known to have its epoch, so that further entries need no query. */
-private long epochTerm;
+  /** A term that is known to have its epoch, so that further entries need no query. */
+  private long epochTerm;
 
   Applier(Sql sql) {
     this.sql = sql;
@@ -67,7 +67,7 @@ private long epochTerm;
    */
   void reload() {
     formatLevel = migrations.level();
-epochTerm = 0;
+    epochTerm = 0;
     audit.reload(formatLevel);
     changes.forgetAssets();
   }
@@ -127,7 +127,7 @@ epochTerm = 0;
     long wallSeconds = Math.floorDiv(entry.getWallTimeMillis(), 1000L);
     List<Outcome> outcomes = new ArrayList<>(entry.getCommandsCount());
     changes.beginEntry();
-beginEpoch(entry);
+    beginEpoch(entry);
     for (Command command : entry.getCommandsList()) {
       // A new one for each command: the one before may have raised the level.
       EntryTime time =
@@ -144,7 +144,7 @@ beginEpoch(entry);
       }
       changes.endCommand(index, entry.getWallTimeMillis());
       outcomes.add(outcome);
-beginEpoch(entry); // the command may have raised the level
+      beginEpoch(entry); // the command may have raised the level
     }
     audit.end(entry, clockMillis, index);
     return outcomes;

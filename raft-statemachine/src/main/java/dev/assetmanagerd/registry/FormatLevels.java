@@ -72,7 +72,8 @@ public final class FormatLevels {
       kind = Math.max(kind, Feature.STORE_MOVES.level());
     }
     RegisterSet set = command.getRegisterSet();
-    if (set.getSnapshot().hasOrigin() || command.getRecoverVm().getNote().getAncestryCount() > 0
+    if (set.getSnapshot().hasOrigin()
+        || command.getRecoverVm().getNote().getAncestryCount() > 0
         || command.getRecoverVm().getNote().getRecord().getDiverged()
         || command.getSetStoreOwner().getNext().getTakingBack()) {
       kind = Math.max(kind, Feature.RECONCILIATION.level());

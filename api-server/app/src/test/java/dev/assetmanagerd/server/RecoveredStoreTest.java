@@ -32,7 +32,7 @@ class RecoveredStoreTest extends VmFixture {
     DurableFiles.deleteRecursively(directory.resolve("node/data"));
     startNode();
 
-    assertThat(node.run("vm", "recover")).contains("recovered");
+    assertThat(node.run("vm", "recover", "--force")).contains("recovered");
 
     soon(() -> assertThat(node.run("gc", "sweep", "--min-age=100d")).contains("0 blobs"));
     double before = refusedSweeps();

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.garbage;
 
-import java.util.List;
 import com.google.common.util.concurrent.RateLimiter;
 import dev.assetmanagerd.api.v1.GarbageCollectRequest;
 import dev.assetmanagerd.api.v1.GarbageCollectResponse;
@@ -15,13 +14,13 @@ import dev.assetmanagerd.leader.JobRunner;
 import dev.assetmanagerd.leader.LeaderJob;
 import dev.assetmanagerd.leader.Schedule;
 import dev.assetmanagerd.recovery.RecoveryService;
-import dev.assetmanagerd.recovery.StoreOwnership;
 import dev.assetmanagerd.recovery.VmNotes;
 import dev.assetmanagerd.recovery.VmRecovery;
 import dev.assetmanagerd.recovery.v1.RecoveryServiceGrpc;
 import dev.assetmanagerd.storage.blob.BlobParts;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
@@ -47,7 +46,7 @@ public final class GarbageFeature {
       BlobParts parts,
       StoredContent content,
       VmNotes notes) {
-    
+
     Executor threads = node.threads(Threads.pool("blob-delete-%d", Reaper.S3_AT_ONCE));
     RegistryAccess registry = node.registry();
     this.reaper = node.leaderJob("asset-reaper", Schedule.every(REAPER_INTERVAL));
@@ -74,7 +73,8 @@ public final class GarbageFeature {
             missing,
             blobs,
             partSweep,
-            new IndexSweep(registry, blobs), notes);
+            new IndexSweep(registry, blobs),
+            notes);
     node.serve(
         RecoveryServiceGrpc.bindService(
             new RecoveryService(

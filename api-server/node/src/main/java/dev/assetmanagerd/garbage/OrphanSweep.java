@@ -1,7 +1,5 @@
 package dev.assetmanagerd.garbage;
 
-import dev.assetmanagerd.recovery.Reconciler;
-import dev.assetmanagerd.recovery.VmNotes;
 import com.google.rpc.Code;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
@@ -10,7 +8,9 @@ import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.garbage.v1.SweepOrphansRequest;
 import dev.assetmanagerd.garbage.v1.SweepOrphansResponse;
 import dev.assetmanagerd.leader.LeaderJobs;
+import dev.assetmanagerd.recovery.Reconciler;
 import dev.assetmanagerd.recovery.StoreOwnership;
+import dev.assetmanagerd.recovery.VmNotes;
 import dev.assetmanagerd.storage.blob.BlobCleaner;
 import dev.assetmanagerd.telemetry.Meters;
 import io.grpc.Context;
@@ -47,7 +47,7 @@ final class OrphanSweep {
   private final PartSweep parts;
   private final IndexSweep indexes;
   private final StoreOwnership ownership;
-private final Reconciler reconciler;
+  private final Reconciler reconciler;
   private final Counter condemned;
   private final Counter refused;
   private final AtomicBoolean running = new AtomicBoolean();
@@ -60,7 +60,9 @@ private final Reconciler reconciler;
       BlobCleaner cleaner,
       PartSweep parts,
       IndexSweep indexes,
-      VmNotes records) { this.ownership = records.ownership(); this.reconciler = records.reconciler();
+      VmNotes records) {
+    this.ownership = records.ownership();
+    this.reconciler = records.reconciler();
     this.indexes = indexes;
     this.registry = node.registry();
     this.leader = node.leader();
@@ -191,8 +193,8 @@ private final Reconciler reconciler;
 
   private void lookForOrphans(Plan plan, SweepReport report, Runnable check) throws IOException {
     OrphanBlobs.Found found = orphans.find(plan.minAge(), check);
-// After the listing, so that a record which arrives meanwhile still protects its blobs.
-found.orphans().keySet().removeAll(reconciler.reconcileAll(plan.dryRun()).neededLocations());
+    // After the listing, so that a record which arrives meanwhile still protects its blobs.
+    found.orphans().keySet().removeAll(reconciler.reconcileAll(plan.dryRun()).neededLocations());
     if (plan.dryRun()) {
       found.orphans().forEach(report::orphan);
     } else if (!found.orphans().isEmpty() && !plan.allowEmpty() && isRegistryEmpty()) {

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.garbage;
 
-import dev.assetmanagerd.recovery.VmNotes;
 import com.google.common.collect.Iterables;
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
@@ -12,7 +11,7 @@ import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.manifest.SetContent;
-import dev.assetmanagerd.recovery.StoreOwnership;
+import dev.assetmanagerd.recovery.VmNotes;
 import dev.assetmanagerd.recovery.v1.CheckStoreRequest;
 import dev.assetmanagerd.recovery.v1.CheckStoreResponse;
 import dev.assetmanagerd.recovery.v1.DamagedAsset;

@@ -9,7 +9,6 @@ import dev.assetmanagerd.access.Role;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.recovery.StoreOwnership;
-import dev.assetmanagerd.store.v1.BeginMoveRequest;
 import dev.assetmanagerd.vm.v1.GetVmRequest;
 import dev.assetmanagerd.vm.v1.HostState;
 import dev.assetmanagerd.vm.v1.SyncVmResponse;

@@ -1,7 +1,5 @@
 package dev.assetmanagerd.move;
 
-import dev.assetmanagerd.recovery.Handover;
-import dev.assetmanagerd.recovery.VmNotes;
 import com.google.common.base.Ticker;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.RegistryAccess;
@@ -10,6 +8,8 @@ import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.leader.LeaderJob;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.MoveStore;
+import dev.assetmanagerd.recovery.Handover;
+import dev.assetmanagerd.recovery.VmNotes;
 import dev.assetmanagerd.registry.table.StoreRows;
 import dev.assetmanagerd.text.FileText;
 import io.grpc.StatusRuntimeException;
@@ -31,11 +31,11 @@ final class StoreMover implements LeaderJob {
   private static final int PAGE = 256;
   private static final Duration RETRY = Duration.ofSeconds(30);
 
-/** Stands for the recovery records among the locations that have failed. */
-private static final String RECORDS = ".notes";
+  /** Stands for the recovery records among the locations that have failed. */
+  private static final String RECORDS = ".notes";
 
   final Handover handover;
-private final NodeContext node;
+  private final NodeContext node;
   private final RegistryAccess registry;
   private final Stores stores;
   private final MemberStatuses members;
@@ -45,8 +45,9 @@ private final NodeContext node;
   /** Blobs rest while they are here. */
   private final RecentFailures failures = new RecentFailures(RETRY, Ticker.systemTicker());
 
-  StoreMover(NodeContext node, Stores stores, Store target, MemberStatuses members, VmNotes records) {
-this.handover = new Handover(records, stores.configured.blobs(), target.blobs(), target.name());
+  StoreMover(
+      NodeContext node, Stores stores, Store target, MemberStatuses members, VmNotes records) {
+    this.handover = new Handover(records, stores.configured.blobs(), target.blobs(), target.name());
     this.node = node;
     this.registry = node.registry();
     this.stores = stores;
@@ -89,7 +90,9 @@ this.handover = new Handover(records, stores.configured.blobs(), target.blobs(),
   }
 
   private void finish(long term, String id) {
-    if (!members.ask(false).join().stream().allMatch(member -> member.getStoreMoveId().equals(id)) || !canFinish() || failures.has(RECORDS)) {
+    if (!members.ask(false).join().stream().allMatch(member -> member.getStoreMoveId().equals(id))
+        || !canFinish()
+        || failures.has(RECORDS)) {
       return;
     }
     try {
@@ -103,7 +106,9 @@ this.handover = new Handover(records, stores.configured.blobs(), target.blobs(),
     synchronized (stores.ending) {
       if (node.leader().holds(term) && runs(id) && canFinish()) {
         handover.leavePointer(id);
-        registry.proposeInTerm(term, Command.newBuilder().setMoveStore(MoveStore.newBuilder().setId(id).setFinish(true)));
+        registry.proposeInTerm(
+            term,
+            Command.newBuilder().setMoveStore(MoveStore.newBuilder().setId(id).setFinish(true)));
       }
     }
   }

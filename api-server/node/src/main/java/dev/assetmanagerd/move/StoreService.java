@@ -1,7 +1,5 @@
 package dev.assetmanagerd.move;
 
-import dev.assetmanagerd.recovery.Handover;
-import dev.assetmanagerd.recovery.VmNotes;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
@@ -13,6 +11,8 @@ import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.MoveStore;
 import dev.assetmanagerd.log.v1.StoreState;
 import dev.assetmanagerd.node.v1.NodeStatus;
+import dev.assetmanagerd.recovery.Handover;
+import dev.assetmanagerd.recovery.VmNotes;
 import dev.assetmanagerd.registry.table.StoreRows;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.store.v1.AbortMoveRequest;
@@ -39,7 +39,12 @@ public final class StoreService implements StoreServiceGrpc.AsyncService {
   private final Optional<StoreMover> mover;
 
   /** Also starts the leader's job, if the node has a next store. */
-  public StoreService(NodeContext node, Stores stores, CurrentStore blobs, MemberStatuses members, VmNotes records) {
+  public StoreService(
+      NodeContext node,
+      Stores stores,
+      CurrentStore blobs,
+      MemberStatuses members,
+      VmNotes records) {
     this.nodeId = node.nodeId();
     this.registry = node.registry();
     this.stores = stores;
@@ -72,7 +77,7 @@ public final class StoreService implements StoreServiceGrpc.AsyncService {
     String id = state.hasRunning() ? state.getMoveId() : UUID.randomUUID().toString();
     if (!state.hasRunning()) {
       mover.orElseThrow().handover.checkBegin();
-checkSizes(target);
+      checkSizes(target);
       target.mark(id, nodeId);
       if (stores.configured.isTargetOf(id)) {
         throw ApiErrors.failedPrecondition(
@@ -117,9 +122,12 @@ checkSizes(target);
         response,
         () -> {
           synchronized (stores.ending) {
-StoreState state = state(); if (state.hasRunning()) {
-Handover.removePointer(stores.configured.blobs(), state.getMoveId());
-propose(MoveStore.newBuilder().setId(state.getMoveId()).setAbort(true)); } }
+            StoreState state = state();
+            if (state.hasRunning()) {
+              Handover.removePointer(stores.configured.blobs(), state.getMoveId());
+              propose(MoveStore.newBuilder().setId(state.getMoveId()).setAbort(true));
+            }
+          }
           return status();
         });
   }

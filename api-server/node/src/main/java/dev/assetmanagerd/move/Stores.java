@@ -34,8 +34,8 @@ public final class Stores {
   final Store configured;
   final Optional<Store> next;
 
-/** Held while a move is finished or aborted, so that an aborted one leaves no pointer behind. */
-final Object ending = new Object();
+  /** Held while a move is finished or aborted, so that an aborted one leaves no pointer behind. */
+  final Object ending = new Object();
 
   private volatile Choice choice;
   private volatile Supplier<StoreState> recorded = StoreState::getDefaultInstance;

@@ -1,18 +1,18 @@
 package dev.assetmanagerd.recovery;
 
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.storage.blob.BlobStore;
-import java.util.concurrent.Executor;
-import java.util.concurrent.Future;
 import java.io.IOException;
-import java.util.List;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import java.nio.file.NoSuchFileException;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import dev.assetmanagerd.base.Threads;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The part of a store move that concerns recovery. The target gets the recovery records before the
@@ -43,7 +43,8 @@ public record Handover(VmNotes records, BlobStore source, BlobStore target, Stri
     }
     records.reconciler().reconcileAll(false);
     Markers there = Markers.read(target.files());
-    if (there.owner().isPresent() && !Markers.read(source.files()).names().contains(there.owner().get())) {
+    if (there.owner().isPresent()
+        && !Markers.read(source.files()).names().contains(there.owner().get())) {
       return; // it has another owner, so a recovery will follow
     }
     there.delete(Markers.MOVED); // the cluster may be returning to an earlier store
@@ -51,7 +52,10 @@ public record Handover(VmNotes records, BlobStore source, BlobStore target, Stri
       Set<String> present = Set.copyOf(target.files().list(NoteFiles.DIRECTORY));
       List<Future<Boolean>> copies =
           source.files().list(NoteFiles.DIRECTORY).stream()
-              .filter(file -> !present.contains(file) && !file.startsWith(Markers.DIRECTORY + Markers.MOVED))
+              .filter(
+                  file ->
+                      !present.contains(file)
+                          && !file.startsWith(Markers.DIRECTORY + Markers.MOVED))
               .map(file -> Threads.submit(threads, () -> copy(file)))
               .toList();
       for (Future<Boolean> copy : copies) {
@@ -71,14 +75,23 @@ public record Handover(VmNotes records, BlobStore source, BlobStore target, Stri
     return true;
   }
 
-  /** Call it just before the switch. A full or read-only source must not prevent the move away from it. */
+  /**
+   * Call it just before the switch. A full or read-only source must not prevent the move away from
+   * it.
+   */
   public void leavePointer(String moveId) {
     try {
       if (records.ownership().recorded().isPresent() && records.ownership().refusal().isEmpty()) {
-        Markers.read(source.files()).put(Markers.MOVED + moveId, targetName, "The cluster has moved to that store. Keep this file.");
+        Markers.read(source.files())
+            .put(
+                Markers.MOVED + moveId,
+                targetName,
+                "The cluster has moved to that store. Keep this file.");
       }
     } catch (IOException e) {
-      log.warn("the former store cannot be marked as moved; never recover VMs from it: {}", e.getMessage());
+      log.warn(
+          "the former store cannot be marked as moved; never recover VMs from it: {}",
+          e.getMessage());
     }
   }
 

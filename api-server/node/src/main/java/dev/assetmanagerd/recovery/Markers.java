@@ -2,11 +2,12 @@ package dev.assetmanagerd.recovery;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import java.util.Comparator;
+import dev.assetmanagerd.storage.blob.StoreFiles;
 import java.io.IOException;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
-import dev.assetmanagerd.storage.blob.StoreFiles;
+import java.util.UUID;
 
 /**
  * One listing of {@code .notes/owner/}, whose files say who may use a store. This is stored format:
@@ -24,7 +25,9 @@ record Markers(StoreFiles files, List<String> names) {
   static final String MOVED = "moved-";
 
   static Markers read(StoreFiles files) throws IOException {
-    return new Markers(files, files.list(DIRECTORY).stream().map(name -> name.substring(DIRECTORY.length())).toList());
+    return new Markers(
+        files,
+        files.list(DIRECTORY).stream().map(name -> name.substring(DIRECTORY.length())).toList());
   }
 
   static String newMarker(int generation) {

@@ -2,14 +2,13 @@ package dev.assetmanagerd.recovery;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.assetmanagerd.registry.model.Ancestry;
-import dev.assetmanagerd.log.v1.VmVersion;
-import com.google.common.collect.Iterables;
 import com.google.common.hash.Hashing;
 import com.google.common.primitives.Longs;
 import com.google.protobuf.Message;
 import com.google.protobuf.Parser;
 import dev.assetmanagerd.log.v1.VmNote;
+import dev.assetmanagerd.log.v1.VmVersion;
+import dev.assetmanagerd.registry.model.Ancestry;
 import dev.assetmanagerd.revocation.v1.Revocations;
 import dev.assetmanagerd.storage.blob.StoreFiles;
 import dev.assetmanagerd.vm.v1.Erasure;
@@ -22,10 +21,8 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.function.LongPredicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -35,7 +32,8 @@ import java.util.zip.GZIPOutputStream;
 /**
  * The recovery records of a store, below {@code .notes/}. A record is named {@code
  * VM@EPOCH@SEQUENCE}, or {@code VM@SEQUENCE} below format level 9. Different states have different
- * names, so a late writer overwrites nothing, even without conditional writes. This is stored format.
+ * names, so a late writer overwrites nothing, even without conditional writes. This is stored
+ * format.
  */
 public record NoteFiles(StoreFiles files) {
   /** The records of VMs are spread over this many directories. */
@@ -58,7 +56,9 @@ public record NoteFiles(StoreFiles files) {
   /** Names the cluster that owns the store, for people; empty if none does. */
   public Optional<String> owner() throws IOException {
     Markers markers = Markers.read(files);
-    return markers.owner().isEmpty() ? Optional.empty() : Optional.of(markers.describe(markers.owner().get()));
+    return markers.owner().isEmpty()
+        ? Optional.empty()
+        : Optional.of(markers.describe(markers.owner().get()));
   }
 
   boolean hasVms() throws IOException {
@@ -86,7 +86,9 @@ public record NoteFiles(StoreFiles files) {
   }
 
   Optional<List<Name>> allIfFewerThan(int limit) throws IOException {
-    return Optional.of(files.list(VMS, limit)).filter(all -> all.size() < limit).map(NoteFiles::parse);
+    return Optional.of(files.list(VMS, limit))
+        .filter(all -> all.size() < limit)
+        .map(NoteFiles::parse);
   }
 
   private List<Name> list(String prefix) throws IOException {
@@ -110,13 +112,20 @@ public record NoteFiles(StoreFiles files) {
 
   void put(VmNote record) throws IOException {
     long epoch = Ancestry.of(record).latest().getEpoch();
-    put(numbered(prefixOf(record.getName()) + (epoch == 0 ? "" : "%016x@".formatted(epoch)), record.getSequence()), record);
+    put(
+        numbered(
+            prefixOf(record.getName()) + (epoch == 0 ? "" : "%016x@".formatted(epoch)),
+            record.getSequence()),
+        record);
   }
 
   /** Empty if the file is damaged. */
   Optional<VmNote> read(Name name) throws IOException {
     return read(name, VmNote.parser())
-        .filter(record -> record.getName().equals(name.vm()) && Ancestry.of(record).latest().equals(name.version()));
+        .filter(
+            record ->
+                record.getName().equals(name.vm())
+                    && Ancestry.of(record).latest().equals(name.version()));
   }
 
   /** Renames a damaged record, so that listings ignore it. */

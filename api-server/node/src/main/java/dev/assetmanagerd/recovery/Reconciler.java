@@ -1,45 +1,45 @@
 package dev.assetmanagerd.recovery;
 
-import java.time.Clock;
-import dev.assetmanagerd.erasure.ErasureRecords;
-import java.util.ArrayList;
-import dev.assetmanagerd.base.Await;
-import dev.assetmanagerd.storage.blob.BlobStore;
-import com.google.errorprone.annotations.CanIgnoreReturnValue;
-import java.util.Collection;
-import dev.assetmanagerd.log.v1.Command;
 import com.google.common.collect.Comparators;
-import java.util.concurrent.ConcurrentHashMap;
-import dev.assetmanagerd.log.v1.ConfirmNotes;
-import io.grpc.Deadline;
-import dev.assetmanagerd.call.Deadlines;
-import java.time.Duration;
-import java.util.concurrent.Executor;
-import dev.assetmanagerd.registry.model.Feature;
-import java.util.concurrent.Future;
-import java.util.HashSet;
-import java.io.IOException;
 import com.google.common.collect.ImmutableMap;
 import com.google.common.collect.Iterables;
-import dev.assetmanagerd.leader.LeaderJob;
-import java.util.List;
 import com.google.common.collect.Lists;
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.call.Deadlines;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.erasure.ErasureRecords;
+import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.leader.LeaderJob;
+import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.ConfirmNotes;
+import dev.assetmanagerd.log.v1.Revoke;
+import dev.assetmanagerd.log.v1.VmNote;
+import dev.assetmanagerd.registry.command.RevocationHandler;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.table.NoteRows;
+import dev.assetmanagerd.revocation.v1.Revocations;
+import dev.assetmanagerd.storage.blob.BlobStore;
+import io.grpc.Deadline;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.time.Clock;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import java.util.Map;
-import dev.assetmanagerd.feature.NodeContext;
-import dev.assetmanagerd.registry.table.NoteRows;
-import org.jspecify.annotations.Nullable;
-import dev.assetmanagerd.call.RegistryAccess;
-import dev.assetmanagerd.registry.command.RevocationHandler;
-import dev.assetmanagerd.revocation.v1.Revocations;
-import dev.assetmanagerd.log.v1.Revoke;
-import java.util.Set;
-import io.grpc.StatusRuntimeException;
-import dev.assetmanagerd.api.v1.StorageBackend;
-import java.util.function.Supplier;
-import dev.assetmanagerd.base.Threads;
-import dev.assetmanagerd.log.v1.VmNote;
 
 /**
  * Runs a {@link Reconciliation} over many VMs. The leader reconciles the whole store when its term
@@ -68,14 +68,18 @@ public final class Reconciler implements LeaderJob {
       unwritten = Iterables.getFirst(batch.unwritten().values(), unwritten);
       for (Reconciliation.Result result : batch.results()) {
         VmNote state = result.state().orElse(VmNote.getDefaultInstance());
-        Iterables.concat(state.getSavesList(), state.getMembersList()).forEach(part -> locations.add(part.getAsset().getLocation()));
+        Iterables.concat(state.getSavesList(), state.getMembersList())
+            .forEach(part -> locations.add(part.getAsset().getLocation()));
         if (!result.unreadable().isEmpty()) {
           unreadable.add(result);
         }
       }
     }
 
-    /** The blobs of the VMs that differed from the store. Throws if a record is unreadable, and could name any blob. */
+    /**
+     * The blobs of the VMs that differed from the store. Throws if a record is unreadable, and
+     * could name any blob.
+     */
     public Set<String> neededLocations() {
       unreadable.forEach(Reconciliation.Result::requireReadable);
       return locations;
@@ -99,8 +103,8 @@ public final class Reconciler implements LeaderJob {
   private final BlobStore store;
   private final Supplier<StorageBackend> backend;
   private final Executor threads;
-private final ErasureRecords erasures;
-private final Clock clock;
+  private final ErasureRecords erasures;
+  private final Clock clock;
 
   /** The {@link StoreOwnership#tenure} of the last complete reconciliation by this process. */
   private volatile String reconciled = "";
@@ -110,13 +114,17 @@ private final Clock clock;
   private Duration pause = Duration.ZERO;
   private Deadline next = Deadlines.after(Duration.ZERO);
 
-  Reconciler(NodeContext node, StoreOwnership ownership, BlobStore store, Supplier<StorageBackend> backend) {
+  Reconciler(
+      NodeContext node,
+      StoreOwnership ownership,
+      BlobStore store,
+      Supplier<StorageBackend> backend) {
     this.registry = node.registry();
     this.ownership = ownership;
     this.store = store;
     this.backend = backend;
-this.erasures = new ErasureRecords(registry, store, backend);
-this.clock = node.clock();
+    this.erasures = new ErasureRecords(registry, store, backend);
+    this.clock = node.clock();
     this.threads = node.threads(Threads.pool("vm-reconcile-%d", THREADS));
   }
 
@@ -134,7 +142,10 @@ this.clock = node.clock();
     }
     try {
       reconcileAll(false).requireWritten();
-      pause = Comparators.min(pause.multipliedBy(2), ownership.keepsOrphans() ? LONGEST_PAUSE_AFTER_RECOVERY : LONGEST_PAUSE);
+      pause =
+          Comparators.min(
+              pause.multipliedBy(2),
+              ownership.keepsOrphans() ? LONGEST_PAUSE_AFTER_RECOVERY : LONGEST_PAUSE);
     } catch (IOException | StatusRuntimeException e) {
       log.warn("the VMs cannot be compared with the store; trying again: {}", e.getMessage());
       pause = ownership.pollInterval().multipliedBy(2);
@@ -142,9 +153,13 @@ this.clock = node.clock();
     next = Deadlines.after(pause);
   }
 
-  /** Whether the cluster owns its store, and this process has found no newer VMs there. Does not block. */
+  /**
+   * Whether the cluster owns its store, and this process has found no newer VMs there. Does not
+   * block.
+   */
   public boolean isCurrent() {
-    return ownership.refusal().isEmpty() && (ownership.recorded().isEmpty() || reconciled.equals(ownership.tenure()));
+    return ownership.refusal().isEmpty()
+        && (ownership.recorded().isEmpty() || reconciled.equals(ownership.tenure()));
   }
 
   /**
@@ -161,7 +176,10 @@ this.clock = node.clock();
     }
   }
 
-  /** Reconciles every VM of the registry and of the store. Except in a dry run, the cluster must own the store. */
+  /**
+   * Reconciles every VM of the registry and of the store. Except in a dry run, the cluster must own
+   * the store.
+   */
   @CanIgnoreReturnValue
   public synchronized Report reconcileAll(boolean dryRun) throws IOException {
     Report report = new Report();
@@ -172,12 +190,17 @@ this.clock = node.clock();
       ownership.require();
     }
     String tenure = ownership.tenure();
-    Reconciliation run = begin(dryRun ? Reconciliation.Options.PREVIEW : Reconciliation.Options.ROUTINE);
+    Reconciliation run =
+        begin(dryRun ? Reconciliation.Options.PREVIEW : Reconciliation.Options.ROUTINE);
     prepare(run);
     for (StoreScan scan = new StoreScan(registry, 0); !scan.isDone(); ) {
       report.add(reconcileNext(run, scan));
     }
-    report.unreadable.forEach(result -> log.error("the recovery record {} is damaged; see \"vm recover --dry-run\"", result.unreadable().get(0).file()));
+    report.unreadable.forEach(
+        result ->
+            log.error(
+                "the recovery record {} is damaged; see \"vm recover --dry-run\"",
+                result.unreadable().get(0).file()));
     if (!dryRun) {
       reconciled = tenure;
     }
@@ -185,30 +208,39 @@ this.clock = node.clock();
   }
 
   Reconciliation begin(Reconciliation.Options options) throws IOException {
-    return new Reconciliation(registry, ownership, new SaveFiles(registry, store, backend.get()), options);
+    return new Reconciliation(
+        registry, ownership, new SaveFiles(registry, store, backend.get()), options);
   }
 
-  /** Merges what the store has besides VMs. This comes first in a reconciliation of the whole store. */
+  /**
+   * Merges what the store has besides VMs. This comes first in a reconciliation of the whole store.
+   */
   void prepare(Reconciliation run) throws IOException {
-    if (run.options.thorough() && !run.options.skipDamaged() && ownership.refusal().isPresent() && run.files.revocations().isEmpty()) {
+    if (run.options.thorough()
+        && !run.options.skipDamaged()
+        && ownership.refusal().isPresent()
+        && run.files.revocations().isEmpty()) {
       throw Reconciliation.damaged("the list of revoked certificates");
     }
     if (!run.options.dryRun()) {
       mergeRevocations(run.files);
-erasures.reconcile(clock.instant());
+      erasures.reconcile(clock.instant());
     }
   }
 
   /** Adds the revocations that are newer than the registry, or that an earlier cluster wrote. */
   void mergeRevocations(NoteFiles files) throws IOException {
     for (Revocations stored : files.revocations(this::isUnmerged)) {
-      registry.proposeInTerm(0, Command.newBuilder().setRevoke(Revoke.newBuilder().setRecovered(stored)));
+      registry.proposeInTerm(
+          0, Command.newBuilder().setRevoke(Revoke.newBuilder().setRecovered(stored)));
     }
   }
 
   private boolean isUnmerged(long sequence) {
     long own = registry.readLocal(view -> RevocationHandler.sequence(view.context()));
-    return sequence > own || ownership.isRecovering() || NoteRows.generationOf(sequence) < NoteRows.generationOf(own);
+    return sequence > own
+        || ownership.isRecovering()
+        || NoteRows.generationOf(sequence) < NoteRows.generationOf(own);
   }
 
   /** Reconciles the next part of a scan. */
@@ -223,7 +255,8 @@ erasures.reconcile(clock.instant());
   }
 
   /** Reconciles VMs in parallel, and tells the registry which records the store has. */
-  Batch reconcile(Reconciliation run, Collection<String> names, Records records) throws IOException {
+  Batch reconcile(Reconciliation run, Collection<String> names, Records records)
+      throws IOException {
     Batch batch = new Batch(new ArrayList<>(), new ConcurrentHashMap<>());
     Map<String, Long> written = new ConcurrentHashMap<>();
     List<Future<Reconciliation.Result>> tasks = new ArrayList<>();
@@ -238,7 +271,9 @@ erasures.reconcile(clock.instant());
                     run.write(result).ifPresent(sequence -> written.put(name, sequence));
                   }
                 } catch (IOException e) {
-                  batch.unwritten().put(name, e); // a full store must not stop the deletions that free it
+                  batch
+                      .unwritten()
+                      .put(name, e); // a full store must not stop the deletions that free it
                 }
                 return result;
               }));
@@ -253,9 +288,24 @@ erasures.reconcile(clock.instant());
 
   private void confirm(Reconciliation run, Map<String, Long> written) {
     List<Map.Entry<String, Long>> unconfirmed =
-        registry.readLocal(view -> written.entrySet().stream().filter(vm -> view.notes().state(vm.getKey()).filter(state -> state.noted() < vm.getValue()).isPresent()).toList());
+        registry.readLocal(
+            view ->
+                written.entrySet().stream()
+                    .filter(
+                        vm ->
+                            view.notes()
+                                .state(vm.getKey())
+                                .filter(state -> state.noted() < vm.getValue())
+                                .isPresent())
+                    .toList());
     for (var some : Lists.partition(unconfirmed, BATCH)) {
-      registry.proposeInTerm(0, Command.newBuilder().setConfirmNotes(ConfirmNotes.newBuilder().setStoreId(run.storeId).putAllSequences(ImmutableMap.copyOf(some))));
+      registry.proposeInTerm(
+          0,
+          Command.newBuilder()
+              .setConfirmNotes(
+                  ConfirmNotes.newBuilder()
+                      .setStoreId(run.storeId)
+                      .putAllSequences(ImmutableMap.copyOf(some))));
     }
   }
 }

@@ -1,41 +1,42 @@
 package dev.assetmanagerd.recovery;
 
-import java.util.Set;
-import java.util.TreeSet;
-import dev.assetmanagerd.registry.model.Ancestry;
-import dev.assetmanagerd.call.ApiErrors;
-import java.util.ArrayList;
-import dev.assetmanagerd.registry.command.AssetRecords;
-import dev.assetmanagerd.api.v1.AssetStatus;
-import dev.assetmanagerd.log.v1.Command;
-import java.time.Duration;
-import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.FormatLevels;
-import java.io.IOException;
-import com.google.common.collect.Iterables;
-import java.util.List;
 import com.google.common.collect.Lists;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
-import java.nio.file.NoSuchFileException;
-import dev.assetmanagerd.registry.table.NoteRows;
-import java.util.Optional;
+import com.google.common.util.concurrent.Uninterruptibles;
+import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.RecoverVm;
-import dev.assetmanagerd.call.RegistryAccess;
-import io.grpc.StatusRuntimeException;
-import com.google.common.util.concurrent.Uninterruptibles;
 import dev.assetmanagerd.log.v1.VmNote;
-import dev.assetmanagerd.registry.table.VmRows;
-import dev.assetmanagerd.model.VmText;
 import dev.assetmanagerd.log.v1.VmVersion;
+import dev.assetmanagerd.model.VmText;
+import dev.assetmanagerd.registry.FormatLevels;
+import dev.assetmanagerd.registry.command.AssetRecords;
+import dev.assetmanagerd.registry.model.Ancestry;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.table.NoteRows;
+import dev.assetmanagerd.registry.table.VmRows;
 import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.nio.file.NoSuchFileException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
 /**
  * Compares VMs with their recovery records, and brings both up to date. Everything that reads or
  * deletes records does so here, so a record is only deleted after the registry has absorbed it.
  *
  * <p>Normally the names of the files show that the registry descends from all of them, and nothing
- * is read. An instance remembers which blobs it has found, so use it for one task. Thread-safe; blocks.
+ * is read. An instance remembers which blobs it has found, so use it for one task. Thread-safe;
+ * blocks.
  */
 final class Reconciliation {
   private static final Logger log = LoggerFactory.getLogger(Reconciliation.class);
@@ -61,7 +62,12 @@ final class Reconciliation {
    * @param state of the VM, if its records had to be read
    * @param advanced whether the records had something that the registry lacked
    */
-  record Result(String name, List<NoteFiles.Name> absorbed, List<NoteFiles.Name> unreadable, Optional<VmNote> state, boolean advanced) {
+  record Result(
+      String name,
+      List<NoteFiles.Name> absorbed,
+      List<NoteFiles.Name> unreadable,
+      Optional<VmNote> state,
+      boolean advanced) {
     void requireReadable() {
       if (!unreadable.isEmpty()) {
         throw damaged("the recovery record " + unreadable.get(0).file());
@@ -76,7 +82,9 @@ final class Reconciliation {
   private final StoreOwnership ownership;
   private final SaveFiles saves;
 
-  Reconciliation(RegistryAccess registry, StoreOwnership ownership, SaveFiles saves, Options options) throws IOException {
+  Reconciliation(
+      RegistryAccess registry, StoreOwnership ownership, SaveFiles saves, Options options)
+      throws IOException {
     this.registry = registry;
     this.ownership = ownership;
     this.saves = saves;
@@ -86,7 +94,9 @@ final class Reconciliation {
   }
 
   static StatusRuntimeException damaged(String what) {
-    return ApiErrors.dataLoss(what + " is damaged in the store; restore that file, or continue without it with \"vm recover --skip-damaged\"");
+    return ApiErrors.dataLoss(
+        what
+            + " is damaged in the store; restore that file, or continue without it with \"vm recover --skip-damaged\"");
   }
 
   /** Merges what these records of a VM have, and the registry lacks, into the registry. */
@@ -122,7 +132,10 @@ final class Reconciliation {
       stored = files.of(name);
       registry.awaitLinearizable();
     }
-    throw ApiErrors.unavailable("the VM " + ApiErrors.quoted(name) + " keeps changing while it is compared with the store; try again");
+    throw ApiErrors.unavailable(
+        "the VM "
+            + ApiErrors.quoted(name)
+            + " keeps changing while it is compared with the store; try again");
   }
 
   /** Whether the registry descends from all these records, and needs none of their saves. */
@@ -132,11 +145,17 @@ final class Reconciliation {
             view -> {
               Ancestry ancestry = view.notes().ancestry().of(name);
               NoteRows.State state = view.notes().state(name).orElse(new NoteRows.State(0, 0));
-              boolean damaged = view.snapshots().newest(name).flatMap(view::asset).filter(head -> head.getStatus() == AssetStatus.ASSET_STATUS_ERROR).isPresent();
+              boolean damaged =
+                  view.snapshots()
+                      .newest(name)
+                      .flatMap(view::asset)
+                      .filter(head -> head.getStatus() == AssetStatus.ASSET_STATUS_ERROR)
+                      .isPresent();
               // Records before the confirmed one were deleted. If one is back, the store was
               // restored from a copy, and may lack the blobs of later saves.
               long oldest = damaged ? state.sequence() : state.noted();
-              return stored.stream().allMatch(file -> ancestry.includes(file.version()) && file.sequence() >= oldest);
+              return stored.stream()
+                  .allMatch(file -> ancestry.includes(file.version()) && file.sequence() >= oldest);
             });
   }
 
@@ -145,8 +164,14 @@ final class Reconciliation {
     return !stored.isEmpty()
         && registry.<Boolean>readLocal(
             view ->
-                view.snapshots().newest(name).flatMap(view.snapshots()::find).map(head -> head.getOrigin().getSequence()).orElse(0L)
-                    > Math.max(Iterables.getLast(stored).sequence(), view.notes().state(name).map(NoteRows.State::noted).orElse(0L)));
+                view.snapshots()
+                        .newest(name)
+                        .flatMap(view.snapshots()::find)
+                        .map(head -> head.getOrigin().getSequence())
+                        .orElse(0L)
+                    > Math.max(
+                        stored.get(stored.size() - 1).sequence(),
+                        view.notes().state(name).map(NoteRows.State::noted).orElse(0L)));
   }
 
   private Result readAndMerge(String name, List<NoteFiles.Name> stored) throws IOException {
@@ -160,33 +185,50 @@ final class Reconciliation {
       (record.isPresent() ? absorbed : damaged).add(file);
     }
     if (states.isEmpty()) {
-      return new Result(name, absorbed, quarantine(damaged, new Ancestry(List.of())), Optional.empty(), false);
+      return new Result(
+          name, absorbed, quarantine(damaged, new Ancestry(List.of())), Optional.empty(), false);
     }
     boolean takingBack = ours.isPresent() && ownership.isTakingBack();
-    VmNote newest = states.stream().reduce((one, other) -> RecordMerge.merge(one, other, takingBack)).orElseThrow();
+    VmNote newest =
+        states.stream()
+            .reduce((one, other) -> RecordMerge.merge(one, other, takingBack))
+            .orElseThrow();
     boolean advanced = !ours.equals(Optional.of(newest));
     VmNote merged = released(withFallbacks(newest, states), ours);
     VmNote state = saves.checked(merged);
     if (!options.dryRun() && !ours.equals(Optional.of(state))) {
-      commit(advanced ? withFormerBlobs(state, states) : state, !states.contains(merged), ours.map(VmNote::getSequence).orElse(0L));
+      commit(
+          advanced ? withFormerBlobs(state, states) : state,
+          !states.contains(merged),
+          ours.map(VmNote::getSequence).orElse(0L));
     }
-    return new Result(name, absorbed, quarantine(damaged, Ancestry.of(state)), Optional.of(state), advanced);
+    return new Result(
+        name, absorbed, quarantine(damaged, Ancestry.of(state)), Optional.of(state), advanced);
   }
 
   /** Refuses a record that was written at a higher format level than the cluster has. */
   private VmNote understood(VmNote record) {
-    Command command = Command.newBuilder().setRecoverVm(RecoverVm.newBuilder().setNote(record.toBuilder().clearFormerLocations())).build();
-    Optional<Outcome> refusal = registry.readLocal(view -> FormatLevels.refusal(command, view.formatLevel()));
+    Command command =
+        Command.newBuilder()
+            .setRecoverVm(RecoverVm.newBuilder().setNote(record.toBuilder().clearFormerLocations()))
+            .build();
+    Optional<Outcome> refusal =
+        registry.readLocal(view -> FormatLevels.refusal(command, view.formatLevel()));
     if (refusal.isPresent()) {
       throw ApiErrors.failedPrecondition(
-          "the recovery record of the VM " + ApiErrors.quoted(record.getName()) + " cannot be used: " + refusal.get().getRejection().getMessage());
+          "the recovery record of the VM "
+              + ApiErrors.quoted(record.getName())
+              + " cannot be used: "
+              + refusal.get().getRejection().getMessage());
     }
     return record;
   }
 
   /** Reduces the record of an erased VM to that of a deleted one. */
   private VmNote unlessErased(VmNote record) {
-    if (record.getRecord().getDeleted() || !registry.<Boolean>readLocal(view -> view.erasures().covers(record.getName(), record.getRecord()))) {
+    if (record.getRecord().getDeleted()
+        || !registry.<Boolean>readLocal(
+            view -> view.erasures().covers(record.getName(), record.getRecord()))) {
       return record;
     }
     VmNote.Builder erased = record.toBuilder().clearSaves().clearMembers();
@@ -206,14 +248,17 @@ final class Reconciliation {
   }
 
   /**
-   * If the head is damaged, keeps the intact saves of the other states. If there are none, it keeps all,
-   * because their blobs may still arrive.
+   * If the head is damaged, keeps the intact saves of the other states. If there are none, it keeps
+   * all, because their blobs may still arrive.
    */
   private VmNote withFallbacks(VmNote newest, List<VmNote> states) throws IOException {
     VmNote merged = newest;
     for (VmNote other : states) {
       // At format level 8, an interrupted recovery leaves a VM with only some of its saves.
-      if (!isAtomic() && ownership.refusal().isPresent() && other.getSequence() == newest.getSequence() && !newest.getRecord().getDeleted()) {
+      if (!isAtomic()
+          && ownership.refusal().isPresent()
+          && other.getSequence() == newest.getSequence()
+          && !newest.getRecord().getDeleted()) {
         merged = RecordMerge.withSaves(merged, other, save -> true);
       }
     }
@@ -226,7 +271,10 @@ final class Reconciliation {
         ofSameVm.add(saves.checked(other));
       }
     }
-    boolean anyIntact = ofSameVm.stream().flatMap(other -> other.getSavesList().stream()).anyMatch(SaveFiles::isIntact);
+    boolean anyIntact =
+        ofSameVm.stream()
+            .flatMap(other -> other.getSavesList().stream())
+            .anyMatch(SaveFiles::isIntact);
     for (VmNote other : ofSameVm) {
       merged = RecordMerge.withSaves(merged, other, save -> !anyIntact || SaveFiles.isIntact(save));
     }
@@ -237,7 +285,8 @@ final class Reconciliation {
     long claim = state.getRecord().getClaim();
     if (!options.release()
         || !state.getRecord().hasOwner()
-        || (ownership.refusal().isEmpty() && ours.filter(own -> own.getRecord().getClaim() == claim).isPresent())) {
+        || (ownership.refusal().isEmpty()
+            && ours.filter(own -> own.getRecord().getClaim() == claim).isPresent())) {
       return state;
     }
     VmNote.Builder free = state.toBuilder();
@@ -246,7 +295,8 @@ final class Reconciliation {
   }
 
   /** Returns the damaged records that may be newer than the VM. The others are not needed. */
-  private List<NoteFiles.Name> quarantine(List<NoteFiles.Name> damaged, Ancestry known) throws IOException {
+  private List<NoteFiles.Name> quarantine(List<NoteFiles.Name> damaged, Ancestry known)
+      throws IOException {
     for (NoteFiles.Name file : damaged) {
       if (!options.dryRun() && (options.skipDamaged() || known.includes(file.version()))) {
         files.quarantine(file);
@@ -263,11 +313,15 @@ final class Reconciliation {
     String name = ApiErrors.quoted(state.getName());
     if (!isAtomic() && !ownership.isRecovering()) {
       if (changed || state.getSequence() != expectedSequence) {
-        throw ownership.demandRecovery("the store has a state of the VM " + name + " that the registry lacks");
+        throw ownership.demandRecovery(
+            "the store has a state of the VM " + name + " that the registry lacks");
       }
       return;
     }
-    for (Command.Builder command : isAtomic() ? MergeCommands.atomic(state, changed, expectedSequence, storeId) : MergeCommands.stepwise(state, changed)) {
+    for (Command.Builder command :
+        isAtomic()
+            ? MergeCommands.atomic(state, changed, expectedSequence, storeId)
+            : MergeCommands.stepwise(state, changed)) {
       registry.proposeInTerm(0, command);
     }
     registry.awaitLinearizable();
@@ -284,8 +338,13 @@ final class Reconciliation {
    * @return the sequence number that the store has now; empty for an unknown VM
    */
   Optional<Long> write(Result merged) throws IOException {
-    Optional<VmVersion> current = registry.readLocal(view -> view.notes().ancestry().of(merged.name()).versions().stream().findFirst());
-    if (current.isPresent() && merged.absorbed().stream().map(NoteFiles.Name::version).noneMatch(current.get()::equals)) {
+    Optional<VmVersion> current =
+        registry.readLocal(
+            view -> view.notes().ancestry().of(merged.name()).versions().stream().findFirst());
+    if (current.isPresent()
+        && merged.absorbed().stream()
+            .map(NoteFiles.Name::version)
+            .noneMatch(current.get()::equals)) {
       Optional<VmNote> state = stateOf(merged.name());
       if (state.isPresent()) {
         files.put(state.get());

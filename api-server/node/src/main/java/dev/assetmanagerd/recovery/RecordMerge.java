@@ -1,18 +1,18 @@
 package dev.assetmanagerd.recovery;
 
-import dev.assetmanagerd.registry.model.Ancestry;
-import dev.assetmanagerd.log.v1.DeletedRecord;
-import java.time.Instant;
 import com.google.common.collect.Iterables;
-import java.util.List;
 import com.google.common.collect.Lists;
-import java.util.Map;
-import java.util.function.Predicate;
+import dev.assetmanagerd.log.v1.DeletedRecord;
 import dev.assetmanagerd.log.v1.SetMember;
 import dev.assetmanagerd.log.v1.VmNote;
 import dev.assetmanagerd.log.v1.VmRecord;
-import dev.assetmanagerd.registry.table.VmRows;
 import dev.assetmanagerd.log.v1.VmVersion;
+import dev.assetmanagerd.registry.model.Ancestry;
+import dev.assetmanagerd.registry.table.VmRows;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Predicate;
 
 /**
  * Merges two states of a VM. A state replaces its ancestors. If neither descends from the other,
@@ -38,23 +38,33 @@ final class RecordMerge {
     VmNote winner = choice.ours() ? ours : theirs;
     VmNote loser = choice.ours() ? theirs : ours;
     Ancestry ancestry = Ancestry.of(ours).union(Ancestry.of(theirs));
-    VmNote.Builder merged = winner.toBuilder().setSequence(ancestry.latest().getSequence()).clearAncestry().addAllAncestry(ancestry.stored());
+    VmNote.Builder merged =
+        winner.toBuilder()
+            .setSequence(ancestry.latest().getSequence())
+            .clearAncestry()
+            .addAllAncestry(ancestry.stored());
     VmRecord.Builder vm = merged.getRecordBuilder();
     for (long claim : Lists.reverse(loser.getRecord().getEndedClaimsList())) {
       if (claim != vm.getClaim() || !choice.ours()) {
         VmRows.endClaim(vm, claim);
       }
     }
-    loser.getRecord().getFormerOwnersList().stream().filter(host -> !winner.getRecord().getFormerOwnersList().contains(host)).forEach(vm::addFormerOwners);
+    loser.getRecord().getFormerOwnersList().stream()
+        .filter(host -> !winner.getRecord().getFormerOwnersList().contains(host))
+        .forEach(vm::addFormerOwners);
     if (vm.getDeleted()) {
       return merged.build();
     }
     vm.setRevision(Math.max(vm.getRevision(), loser.getRecord().getRevision()))
-        .setDiverged(choice.diverged() || vm.getDiverged() || (!choice.ours() && ours.getRecord().getDiverged()))
+        .setDiverged(
+            choice.diverged()
+                || vm.getDiverged()
+                || (!choice.ours() && ours.getRecord().getDiverged()))
         .getOptionsBuilder()
         .setKeep(Math.max(vm.getOptions().getKeep(), loser.getRecord().getOptions().getKeep()));
     VmNote other = choice.diverged() ? withHeadAsCheckpoint(loser) : loser;
-    return withSaves(merged.build(), other, save -> isCheckpoint(save) || !hasSeen(winner, save, loser));
+    return withSaves(
+        merged.build(), other, save -> isCheckpoint(save) || !hasSeen(winner, save, loser));
   }
 
   /**
@@ -70,7 +80,8 @@ final class RecordMerge {
     boolean theySaved = hasUnseenHead(theirs, ours);
     boolean weContinued = weSaved || takingBack || hasUnseenOwner(our, their);
     if (theirs.getSavesCount() == 0) {
-      return new Choice((weContinued && !our.getDeleted()) || our.getRevision() >= their.getRevision(), false);
+      return new Choice(
+          (weContinued && !our.getDeleted()) || our.getRevision() >= their.getRevision(), false);
     }
     if (ours.getSavesCount() == 0) {
       // Whoever deleted the VM did not know of a later save.
@@ -94,11 +105,14 @@ final class RecordMerge {
     VmVersion version = Ancestry.of(earlier).latest();
     // Without an epoch, a higher sequence number may only mean that there was a recovery.
     return Ancestry.of(later).includes(version)
-        && (version.getEpoch() != 0 || later.getRecord().getRevision() >= earlier.getRecord().getRevision());
+        && (version.getEpoch() != 0
+            || later.getRecord().getRevision() >= earlier.getRecord().getRevision());
   }
 
   private static boolean hasUnseenOwner(VmRecord vm, VmRecord other) {
-    return vm.hasOwner() && vm.getClaim() != other.getClaim() && !other.getEndedClaimsList().contains(vm.getClaim());
+    return vm.hasOwner()
+        && vm.getClaim() != other.getClaim()
+        && !other.getEndedClaimsList().contains(vm.getClaim());
   }
 
   private static boolean hasUnseenHead(VmNote state, VmNote other) {
@@ -115,7 +129,8 @@ final class RecordMerge {
     }
     // A save from below format level 9 has only its number.
     return save.getSnapshot().getNumber() <= state.getRecord().getRevision()
-        && (state.getAncestryCount() == 0 || Ancestry.of(state).sequenceIn(0) >= Ancestry.of(source).sequenceIn(0));
+        && (state.getAncestryCount() == 0
+            || Ancestry.of(state).sequenceIn(0) >= Ancestry.of(source).sequenceIn(0));
   }
 
   private static int indexOf(List<DeletedRecord> saves, DeletedRecord save) {
@@ -127,7 +142,9 @@ final class RecordMerge {
     String id = one.getAsset().getId();
     String otherId = other.getAsset().getId();
     return one.getAsset().getChecksum().equals(other.getAsset().getChecksum())
-        && (id.equals(otherId) || id.startsWith(otherId + ".recovered") || otherId.startsWith(id + ".recovered"));
+        && (id.equals(otherId)
+            || id.startsWith(otherId + ".recovered")
+            || otherId.startsWith(id + ".recovered"));
   }
 
   private static boolean isCheckpoint(DeletedRecord save) {
@@ -140,7 +157,9 @@ final class RecordMerge {
     }
     VmNote.Builder changed = state.toBuilder();
     DeletedRecord.Builder head = changed.getSavesBuilder(0);
-    head.getSnapshotBuilder().getNoteBuilder().setCheckpoint("diverged " + Instant.ofEpochSecond(head.getAsset().getCreatedAt()));
+    head.getSnapshotBuilder()
+        .getNoteBuilder()
+        .setCheckpoint("diverged " + Instant.ofEpochSecond(head.getAsset().getCreatedAt()));
     return changed.build();
   }
 

@@ -1,24 +1,24 @@
 package dev.assetmanagerd.recovery;
 
-import dev.assetmanagerd.api.v1.AssetType;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
+import com.google.common.cache.CacheBuilder;
+import com.google.common.collect.Maps;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
-import dev.assetmanagerd.storage.blob.BlobReader;
-import com.google.common.cache.CacheBuilder;
+import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.log.v1.DeletedRecord;
+import dev.assetmanagerd.log.v1.SetMember;
+import dev.assetmanagerd.log.v1.VmNote;
+import dev.assetmanagerd.storage.blob.BlobReader;
+import dev.assetmanagerd.storage.blob.Hashing;
 import java.io.IOException;
+import java.nio.channels.ReadableByteChannel;
 import java.util.LinkedHashMap;
 import java.util.Map;
-import com.google.common.collect.Maps;
-import java.nio.channels.ReadableByteChannel;
-import dev.assetmanagerd.call.RegistryAccess;
 import java.util.Set;
-import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.log.v1.VmNote;
-import dev.assetmanagerd.storage.blob.Hashing;
-import dev.assetmanagerd.log.v1.SetMember;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Finds out which saves of a recovery record the store can still provide. Thread-safe; blocks. */
 final class SaveFiles {
@@ -29,7 +29,8 @@ final class SaveFiles {
   private final StorageBackend backend;
 
   /** By location. Many VMs share the files of their image. */
-  private final Map<String, Boolean> present = CacheBuilder.newBuilder().maximumSize(MAX_REMEMBERED).<String, Boolean>build().asMap();
+  private final Map<String, Boolean> present =
+      CacheBuilder.newBuilder().maximumSize(MAX_REMEMBERED).<String, Boolean>build().asMap();
 
   SaveFiles(RegistryAccess registry, BlobReader blobs, StorageBackend backend) {
     this.registry = registry;
@@ -41,15 +42,24 @@ final class SaveFiles {
   static Map<SetMember, DeletedRecord> byMember(VmNote record) {
     Map<SetMember, DeletedRecord> members = new LinkedHashMap<>();
     for (DeletedRecord file : record.getMembersList()) {
-      members.put(SetMember.newBuilder().setAssetId(file.getAsset().getId()).setChecksum(file.getAsset().getChecksum()).build(), file);
+      members.put(
+          SetMember.newBuilder()
+              .setAssetId(file.getAsset().getId())
+              .setChecksum(file.getAsset().getChecksum())
+              .build(),
+          file);
     }
     return members;
   }
 
   /** The blobs of a record, without those of images. */
   static Set<String> ownLocations(VmNote record) {
-    return Stream.concat(record.getSavesList().stream(), record.getMembersList().stream().filter(file -> file.getAsset().getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE))
-        .map(part -> part.getAsset().getLocation()).collect(Collectors.toSet());
+    return Stream.concat(
+            record.getSavesList().stream(),
+            record.getMembersList().stream()
+                .filter(file -> file.getAsset().getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE))
+        .map(part -> part.getAsset().getLocation())
+        .collect(Collectors.toSet());
   }
 
   static boolean isIntact(DeletedRecord asset) {
@@ -66,7 +76,8 @@ final class SaveFiles {
     for (DeletedRecord.Builder file : checked.getMembersBuilderList()) {
       check(file.getAssetBuilder(), true);
     }
-    Set<SetMember> intact = Maps.filterValues(byMember(checked.build()), SaveFiles::isIntact).keySet();
+    Set<SetMember> intact =
+        Maps.filterValues(byMember(checked.build()), SaveFiles::isIntact).keySet();
     for (DeletedRecord.Builder save : checked.getSavesBuilderList()) {
       check(save.getAssetBuilder(), intact.containsAll(save.getMembersList()));
     }
@@ -76,14 +87,21 @@ final class SaveFiles {
   /** Also sets the backend, because the store may be a copy of another kind. */
   private void check(Asset.Builder asset, boolean hasMembers) throws IOException {
     if (asset.getBackend() != StorageBackend.STORAGE_BACKEND_HTTP) {
-      asset.setBackend(backend).setStatus(hasMembers && isPresent(asset.build()) ? AssetStatus.ASSET_STATUS_AVAILABLE : AssetStatus.ASSET_STATUS_ERROR);
+      asset
+          .setBackend(backend)
+          .setStatus(
+              hasMembers && isPresent(asset.build())
+                  ? AssetStatus.ASSET_STATUS_AVAILABLE
+                  : AssetStatus.ASSET_STATUS_ERROR);
     }
   }
 
   private boolean isPresent(Asset asset) throws IOException {
     Boolean found = present.get(asset.getLocation());
     if (found == null) {
-      found = blobs.has(asset.getLocation(), asset.getSizeBytes()) && (!wasDamaged(asset) || hasRightBytes(asset));
+      found =
+          blobs.has(asset.getLocation(), asset.getSizeBytes())
+              && (!wasDamaged(asset) || hasRightBytes(asset));
       present.put(asset.getLocation(), found);
     }
     return found;
@@ -91,7 +109,8 @@ final class SaveFiles {
 
   private boolean wasDamaged(Asset asset) {
     Asset registered = registry.readLocal(view -> view.asset(asset.getId())).orElse(asset);
-    return asset.getStatus() == AssetStatus.ASSET_STATUS_ERROR || registered.getStatus() == AssetStatus.ASSET_STATUS_ERROR;
+    return asset.getStatus() == AssetStatus.ASSET_STATUS_ERROR
+        || registered.getStatus() == AssetStatus.ASSET_STATUS_ERROR;
   }
 
   private boolean hasRightBytes(Asset asset) throws IOException {

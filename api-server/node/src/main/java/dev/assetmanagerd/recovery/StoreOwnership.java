@@ -1,46 +1,48 @@
 package dev.assetmanagerd.recovery;
 
-import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.storage.blob.BlobStore;
-import dev.assetmanagerd.call.CallScope;
+import com.google.common.base.Stopwatch;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
-import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Deadlines;
-import java.time.Duration;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.SetStoreOwner;
+import dev.assetmanagerd.log.v1.StoreOwner;
 import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.RegistryException;
+import dev.assetmanagerd.storage.blob.BlobStore;
+import io.grpc.StatusRuntimeException;
 import java.io.IOException;
+import java.time.Duration;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import dev.assetmanagerd.feature.NodeContext;
-import org.jspecify.annotations.Nullable;
-import java.util.Optional;
-import dev.assetmanagerd.call.RegistryAccess;
-import dev.assetmanagerd.registry.model.RegistryException;
-import dev.assetmanagerd.log.v1.SetStoreOwner;
-import io.grpc.StatusRuntimeException;
-import com.google.common.base.Stopwatch;
-import dev.assetmanagerd.log.v1.StoreOwner;
-import dev.assetmanagerd.base.Threads;
 
 /**
  * Decides whether this cluster owns its store. If it does not, the store may have newer VMs than
  * the registry. Then the cluster deletes no blob, and neither resumes nor changes a VM.
  *
- * <p>The decision is recorded in the registry. Each node also polls the {@link Markers}, to answer a
- * {@link Takeover}, and confirms saves only for a short time after its last poll. Thread-safe.
+ * <p>The decision is recorded in the registry. Each node also polls the {@link Markers}, to answer
+ * a {@link Takeover}, and confirms saves only for a short time after its last poll. Thread-safe.
  */
 public final class StoreOwnership {
   private static final Logger log = LoggerFactory.getLogger(StoreOwnership.class);
 
   private static final String FIX = "run \"assetmanagerd vm recover\"";
-  private static final String RESTORED = "the cluster was restored, and its store may have newer VMs; " + FIX;
+  private static final String RESTORED =
+      "the cluster was restored, and its store may have newer VMs; " + FIX;
   private static final Duration HINT_INTERVAL = Duration.ofMillis(250);
 
   /** When the markers of a store last agreed with the registry. */
   private record Reading(String storeId, Stopwatch age) {}
 
   /** All clusters must agree on it, so it is not an option. Tests shorten it. */
-  private final Duration pollInterval = Duration.ofMillis(Long.getLong("assetmanagerd.store-poll-millis", 10_000));
+  private final Duration pollInterval =
+      Duration.ofMillis(Long.getLong("assetmanagerd.store-poll-millis", 10_000));
 
   private final RegistryAccess registry;
   private final BlobStore store;
@@ -63,8 +65,10 @@ public final class StoreOwnership {
       poll();
     }
     updateHint();
-    Threads.repeat(node.threads(Threads.timer("store-owner")), HINT_INTERVAL, HINT_INTERVAL, this::updateHint);
-    Threads.repeat(node.threads(Threads.timer("store-marker")), pollInterval, pollInterval, this::poll);
+    Threads.repeat(
+        node.threads(Threads.timer("store-owner")), HINT_INTERVAL, HINT_INTERVAL, this::updateHint);
+    Threads.repeat(
+        node.threads(Threads.timer("store-marker")), pollInterval, pollInterval, this::poll);
     node.meters()
         .gauge(
             "assetmanager_store_owned",
@@ -88,9 +92,12 @@ public final class StoreOwnership {
       StoreOwner state = recorded().orElse(null);
       if (state == null) {
         ownFinding = foreign(markers);
-      } else if (hasMarker(state) && markers.isOwner(state.getMarker()) && moved(markers).isEmpty()) {
+      } else if (hasMarker(state)
+          && markers.isOwner(state.getMarker())
+          && moved(markers).isEmpty()) {
         if (!markers.startingWith(Markers.TAKEOVER).isEmpty()) {
-          registry.awaitLinearizable(); // the survivors of a lost majority are not a running cluster
+          registry
+              .awaitLinearizable(); // the survivors of a lost majority are not a running cluster
           answer(markers, state);
         }
         reading = state.getRefusal().isEmpty() ? begun : null;
@@ -149,7 +156,8 @@ public final class StoreOwnership {
 
   /** Whether a recovery takes the store back from a cluster that took it from this one. */
   boolean isTakingBack() {
-    return refusal().isPresent() && (displaced || recorded().filter(StoreOwner::getTakingBack).isPresent());
+    return refusal().isPresent()
+        && (displaced || recorded().filter(StoreOwner::getTakingBack).isPresent());
   }
 
   /** A hint for calls that must not wait for the registry. */
@@ -169,8 +177,12 @@ public final class StoreOwnership {
   /** The {@link #refusal}, by a reading of the markers that is at most this old. May block. */
   Optional<String> refusal(Duration maxAge) throws IOException {
     Reading last = reading;
-    boolean fresh = last != null && last.age().elapsed().compareTo(maxAge) < 0 && last.storeId().equals(storeId());
-    boolean decided = registry.readLocal(view -> view.notes().owner().isPresent() || !view.has(Feature.VMS));
+    boolean fresh =
+        last != null
+            && last.age().elapsed().compareTo(maxAge) < 0
+            && last.storeId().equals(storeId());
+    boolean decided =
+        registry.readLocal(view -> view.notes().owner().isPresent() || !view.has(Feature.VMS));
     return fresh && decided ? refusal() : look();
   }
 
@@ -188,11 +200,14 @@ public final class StoreOwnership {
       // The pointer is written just before a move finishes.
       boolean finishing =
           recorded().filter(this::hasMarker).isPresent()
-              && pointer.equals(Markers.MOVED + registry.readLocal(view -> view.store().state().getMoveId()));
+              && pointer.equals(
+                  Markers.MOVED + registry.readLocal(view -> view.store().state().getMoveId()));
       if (!finishing) {
         return Optional.of(
-            "the store was moved to " + markers.subject(pointer)
-                + ", which may have newer VMs. Name that store in NEXT_STORE_FILE, run \"assetmanagerd store move\", and then " + FIX);
+            "the store was moved to "
+                + markers.subject(pointer)
+                + ", which may have newer VMs. Name that store in NEXT_STORE_FILE, run \"assetmanagerd store move\", and then "
+                + FIX);
       }
     }
     return Optional.empty();
@@ -205,9 +220,14 @@ public final class StoreOwnership {
       return moved.get();
     }
     if (markers.owner().isPresent()) {
-      return "the store belongs to " + markers.describe(markers.owner().get()) + ", and may have newer VMs. If that cluster is gone, " + FIX;
+      return "the store belongs to "
+          + markers.describe(markers.owner().get())
+          + ", and may have newer VMs. If that cluster is gone, "
+          + FIX;
     }
-    return new NoteFiles(markers.files()).hasVms() ? "the store has the VMs of an earlier cluster; " + FIX : "";
+    return new NoteFiles(markers.files()).hasVms()
+        ? "the store has the VMs of an earlier cluster; " + FIX
+        : "";
   }
 
   /** Reads the markers, and marks a store that has none. Returns the {@link #refusal}. Blocks. */
@@ -235,24 +255,35 @@ public final class StoreOwnership {
 
   private StoreOwner adoptIfUnused(StoreOwner old, Markers markers) throws IOException {
     String why = foreign(markers);
-    if (why.isEmpty() && old.getGeneration() > 0 && !registry.<Boolean>readLocal(view -> view.notes().all(1).isEmpty())) {
-      why = "the cluster was restored, but its store has no recovery records. Check the store's path, bucket and prefix. If they are right, " + FIX;
+    if (why.isEmpty()
+        && old.getGeneration() > 0
+        && !registry.<Boolean>readLocal(view -> view.notes().all(1).isEmpty())) {
+      why =
+          "the cluster was restored, but its store has no recovery records. Check the store's path, bucket and prefix. If they are right, "
+              + FIX;
     }
     return record(
         old,
         why.isEmpty()
             ? following(old, Optional.empty())
-            : StoreOwner.newBuilder().setLineage(lineage).setGeneration(old.getGeneration()).setRefusal(why),
+            : StoreOwner.newBuilder()
+                .setLineage(lineage)
+                .setGeneration(old.getGeneration())
+                .setRefusal(why),
         false);
   }
 
   private void compare(StoreOwner recorded, Markers found) throws IOException {
     StoreOwner state = recorded;
     Markers markers = found;
-    if (markers.owner().isEmpty() || (state.getRecovering() && markers.isOwner(state.getFormerMarker()))) {
+    if (markers.owner().isEmpty()
+        || (state.getRecovering() && markers.isOwner(state.getFormerMarker()))) {
       // The store is new, has been emptied, or is being taken over.
       state = record(state, state.toBuilder(), !state.getRecovering());
-      markers.put(state.getMarker(), cluster(), "The file with the highest number names the cluster that owns this store. Keep it.");
+      markers.put(
+          state.getMarker(),
+          cluster(),
+          "The file with the highest number names the cluster that owns this store. Keep it.");
       markers = Markers.read(markers.files());
     }
     if (markers.owner().isPresent() && !markers.isOwner(state.getMarker())) {
@@ -297,7 +328,9 @@ public final class StoreOwnership {
         following(old, markers().owner())
             .setKeepsOrphans(true)
             .setRecovering(true)
-            .setTakingBack(isTakingBack() && registry.<Boolean>readLocal(view -> view.has(Feature.RECONCILIATION)))
+            .setTakingBack(
+                isTakingBack()
+                    && registry.<Boolean>readLocal(view -> view.has(Feature.RECONCILIATION)))
             .setRefusal(why + "; " + FIX),
         true);
     look();

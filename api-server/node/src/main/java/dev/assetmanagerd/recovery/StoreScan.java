@@ -1,16 +1,18 @@
 package dev.assetmanagerd.recovery;
 
-import java.util.ArrayList;
-import java.io.IOException;
-import java.util.List;
 import com.google.common.collect.ListMultimap;
-import java.util.Map;
 import com.google.common.collect.Multimaps;
-import java.util.Optional;
 import dev.assetmanagerd.call.RegistryAccess;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 
-/** Walks through all VMs that the registry or the store knows, one part at a time. For one thread. */
+/**
+ * Walks through all VMs that the registry or the store knows, one part at a time. For one thread.
+ */
 final class StoreScan {
   /** A store with fewer records is listed in a single request. */
   private static final int FEW = 500;
@@ -20,7 +22,10 @@ final class StoreScan {
   private int partsListed;
 
   StoreScan(RegistryAccess registry, int partsDone) {
-    this.registered = Multimaps.index(registry.<List<String>>readLocal(view -> view.notes().all(Integer.MAX_VALUE)), NoteFiles::partOf);
+    this.registered =
+        Multimaps.index(
+            registry.<List<String>>readLocal(view -> view.notes().all(Integer.MAX_VALUE)),
+            NoteFiles::partOf);
     this.partsDone = partsDone;
   }
 
@@ -34,7 +39,8 @@ final class StoreScan {
 
   /** The next VMs by name, each with its records. */
   Map<String, List<NoteFiles.Name>> list(NoteFiles files) throws IOException {
-    Optional<List<NoteFiles.Name>> all = partsDone == 0 && registered.size() < FEW ? files.allIfFewerThan(FEW) : Optional.empty();
+    Optional<List<NoteFiles.Name>> all =
+        partsDone == 0 && registered.size() < FEW ? files.allIfFewerThan(FEW) : Optional.empty();
     partsListed = all.isPresent() ? NoteFiles.PARTS : partsDone + 1;
     Map<String, List<NoteFiles.Name>> vms = new TreeMap<>();
     for (int part = partsDone; part < partsListed; part++) {

@@ -1,14 +1,15 @@
 package dev.assetmanagerd.recovery;
 
-import dev.assetmanagerd.call.ApiErrors;
 import com.google.common.collect.Comparators;
-import io.grpc.Deadline;
+import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Deadlines;
-import java.time.Duration;
-import java.io.IOException;
-import org.jspecify.annotations.Nullable;
 import dev.assetmanagerd.log.v1.StoreOwner;
+import io.grpc.Deadline;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.UUID;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Asks the owner of a store whether it is still running. The question is a file in the store, so
@@ -33,10 +34,19 @@ final class Takeover {
    */
   Duration ask() throws IOException {
     Question asked = question;
-    Duration left = asked == null ? Duration.ZERO : Duration.ofNanos(asked.end().timeRemaining(TimeUnit.NANOSECONDS));
+    Duration left =
+        asked == null
+            ? Duration.ZERO
+            : Duration.ofNanos(asked.end().timeRemaining(TimeUnit.NANOSECONDS));
     Markers markers = ownership.markers();
     String owner = markers.owner().orElse(null);
-    if (owner == null || owner.equals(ownership.recorded().filter(ownership::hasMarker).map(StoreOwner::getMarker).orElse(""))) {
+    if (owner == null
+        || owner.equals(
+            ownership
+                .recorded()
+                .filter(ownership::hasMarker)
+                .map(StoreOwner::getMarker)
+                .orElse(""))) {
       return Duration.ZERO;
     }
     if (asked != null && asked.owner().equals(owner)) {
@@ -46,12 +56,14 @@ final class Takeover {
       question = null;
       if (!left.plus(ANSWER_LIFETIME).isNegative()) {
         throw ApiErrors.failedPrecondition(
-            "the store belongs to " + markers.describe(owner)
+            "the store belongs to "
+                + markers.describe(owner)
                 + ", which is still running. Nothing was changed. To rehearse a recovery, use a copy of the store. To replace that cluster, stop all its nodes first");
       }
     }
     String file = Markers.TAKEOVER + UUID.randomUUID();
-    markers.put(file, ownership.cluster(), "It takes this store over, unless the owner deletes this file.");
+    markers.put(
+        file, ownership.cluster(), "It takes this store over, unless the owner deletes this file.");
     Duration wait = ownership.lease().plus(ownership.pollInterval().dividedBy(2));
     question = new Question(owner, file, Deadlines.after(wait));
     return wait;

@@ -1,14 +1,9 @@
 package dev.assetmanagerd.recovery;
 
-import dev.assetmanagerd.registry.model.Ancestry;
-import dev.assetmanagerd.storage.blob.BlobStore;
-import com.google.common.util.concurrent.Futures;
-import dev.assetmanagerd.api.v1.StorageBackend;
-import java.util.function.Supplier;
-import dev.assetmanagerd.model.VmText;
 import com.google.common.collect.Iterables;
 import com.google.common.collect.Maps;
 import com.google.rpc.Code;
+import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.ApiErrors;
@@ -20,17 +15,18 @@ import dev.assetmanagerd.leader.Schedule;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.ConfirmNotes;
 import dev.assetmanagerd.log.v1.VmNote;
+import dev.assetmanagerd.model.VmText;
 import dev.assetmanagerd.registry.command.AssetRecords;
 import dev.assetmanagerd.registry.command.RevocationHandler;
+import dev.assetmanagerd.registry.model.Ancestry;
 import dev.assetmanagerd.registry.model.BlobRef;
 import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.table.NoteRows;
 import dev.assetmanagerd.revocation.v1.Revocations;
+import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import io.grpc.Deadline;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -38,13 +34,14 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
-import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Keeps a recovery record of each VM in the store. The node that has changed a VM writes the record
- * before it answers. The leader writes those that are missing, and deletes older ones. Thread-safe; blocks.
+ * before it answers. The leader writes those that are missing, and deletes older ones. Thread-safe;
+ * blocks.
  */
 public final class VmNotes implements LeaderJob {
   private static final Logger log = LoggerFactory.getLogger(VmNotes.class);
@@ -69,7 +66,11 @@ public final class VmNotes implements LeaderJob {
   private Deadline nextRevocationCheck = Deadlines.after(Duration.ZERO);
   private String lastFailure = "";
 
-  public VmNotes(NodeContext node, StoreOwnership ownership, BlobStore store, Supplier<StorageBackend> backend) {
+  public VmNotes(
+      NodeContext node,
+      StoreOwnership ownership,
+      BlobStore store,
+      Supplier<StorageBackend> backend) {
     this.node = node;
     this.registry = node.registry();
     this.ownership = ownership;
@@ -84,36 +85,46 @@ public final class VmNotes implements LeaderJob {
 
   public void start() {
     Schedule schedule = Schedule.every(ownership.pollInterval().dividedBy(RUNS_PER_POLL));
-node.leaderJob("vm-notes", schedule).start(this);
-node.leaderJob("vm-reconciler", schedule).interruptAtClose().start(reconciler);
+    node.leaderJob("vm-notes", schedule).start(this);
+    node.leaderJob("vm-reconciler", schedule).interruptAtClose().start(reconciler);
   }
 
   public StoreOwnership ownership() {
     return ownership;
   }
 
-  public Reconciler reconciler() { return reconciler; }
+  public Reconciler reconciler() {
+    return reconciler;
+  }
 
   /**
    * Merges any newer state of a VM from the store, before a decision that depends on it. If the
-   * store does not answer promptly, the registry decides alone, and a later merge keeps both histories.
+   * store does not answer promptly, the registry decides alone, and a later merge keeps both
+   * histories.
    */
   public void refresh(String name) throws IOException {
     if (ownership.recorded().isEmpty() || ownership.refusal().isPresent()) {
       return;
     }
-    Future<List<NoteFiles.Name>> listing = Threads.submit(forCalls, () -> ownership.notes().of(name));
+    Future<List<NoteFiles.Name>> listing =
+        Threads.submit(forCalls, () -> ownership.notes().of(name));
     if (Await.failure(listing, SHORT_WAIT).isPresent()) {
       listing.cancel(false);
       return;
     }
-    reconciler.begin(Reconciliation.Options.ROUTINE).merge(name, Futures.getUnchecked(listing)).requireReadable();
+    reconciler
+        .begin(Reconciliation.Options.ROUTINE)
+        .merge(name, Await.result(listing, Await.FOREVER, Await::asIoOrThrow))
+        .requireReadable();
   }
 
   /** Does a {@link #refresh}, and throws if somebody must first choose between two histories. */
   public void requireResumable(String name) throws IOException {
     refresh(name);
-    if (registry.readLinearizableAndWait(registry.deadline(), view -> view.snapshots().vms().live(name)).filter(vm -> vm.getDiverged() && !vm.hasOwner()).isPresent()) {
+    if (registry
+        .readLinearizableAndWait(registry.deadline(), view -> view.snapshots().vms().live(name))
+        .filter(vm -> vm.getDiverged() && !vm.hasOwner())
+        .isPresent()) {
       throw ApiErrors.failedPrecondition(VmText.diverged(name));
     }
   }
@@ -142,8 +153,10 @@ node.leaderJob("vm-reconciler", schedule).interruptAtClose().start(reconciler);
             () -> {
               registry.awaitLinearizable();
               Optional<VmNote> record = unconfirmed(name);
-if (record.isPresent()) { ownership.require(); ownership.notes().put(record.get());
-ownership.require(); // a slow write may have outlasted a takeover
+              if (record.isPresent()) {
+                ownership.require();
+                ownership.notes().put(record.get());
+                ownership.require(); // a slow write may have outlasted a takeover
               }
               return name;
             });
@@ -180,8 +193,7 @@ ownership.require(); // a slow write may have outlasted a takeover
    * Returns those of the condemned blobs that the leader may delete now. A recovery may need the
    * others.
    */
-  public List<BlobRef> deletable( List<BlobRef> blobs)
-      throws BlobStoreUnavailableException {
+  public List<BlobRef> deletable(List<BlobRef> blobs) throws BlobStoreUnavailableException {
     Map<BlobRef, List<String>> naming;
     Set<String> failed;
     try {
@@ -189,10 +201,13 @@ ownership.require(); // a slow write may have outlasted a takeover
         return List.of();
       }
       reconciler.reconcileOnce();
-      naming = registry.readLocal(view -> Maps.toMap(blobs, blob -> view.notes().stillNaming(blob.location())));
+      naming =
+          registry.readLocal(
+              view -> Maps.toMap(blobs, blob -> view.notes().stillNaming(blob.location())));
       failed = write(naming.values().stream().flatMap(List::stream).distinct().toList()).keySet();
     } catch (IOException e) {
-      throw new BlobStoreUnavailableException("the store", "its marker or its recovery records cannot be read: " + e.getMessage(), e);
+      throw new BlobStoreUnavailableException(
+          "the store", "its marker or its recovery records cannot be read: " + e.getMessage(), e);
     }
     // A full store accepts no record, and deleting a VM must still free space.
     return registry.readLocal(
@@ -230,7 +245,8 @@ ownership.require(); // a slow write may have outlasted a takeover
       return;
     }
     long revocations = registry.readLocal(view -> RevocationHandler.sequence(view.context()));
-    if (revocations != 0 && (revocations != writtenRevocations || nextRevocationCheck.isExpired())) {
+    if (revocations != 0
+        && (revocations != writtenRevocations || nextRevocationCheck.isExpired())) {
       reconciler.mergeRevocations(ownership.notes());
       putRevocations();
       writtenRevocations = revocations;
@@ -238,7 +254,9 @@ ownership.require(); // a slow write may have outlasted a takeover
     }
     IOException failure = null;
     List<String> page = unwritten("");
-    while (!page.isEmpty() && node.leader().holds(term) && ownership.refusal(ownership.lease()).isEmpty()) {
+    while (!page.isEmpty()
+        && node.leader().holds(term)
+        && ownership.refusal(ownership.lease()).isEmpty()) {
       Map<String, IOException> failed = write(page);
       failure = Iterables.getFirst(failed.values(), failure);
       page = failed.size() == page.size() ? List.of() : unwritten(page.get(page.size() - 1));
@@ -261,7 +279,9 @@ ownership.require(); // a slow write may have outlasted a takeover
 
   private void forget(long term) throws IOException {
     ConfirmNotes.Builder forgotten = ConfirmNotes.newBuilder().setStoreId(ownership.storeId());
-    Map<String, Ancestry> vms = registry.readLocal(view -> Maps.toMap(view.notes().forgettable(PAGE), view.notes().ancestry()::of));
+    Map<String, Ancestry> vms =
+        registry.readLocal(
+            view -> Maps.toMap(view.notes().forgettable(PAGE), view.notes().ancestry()::of));
     for (var vm : vms.entrySet()) {
       ownership.notes().forget(vm.getKey(), vm.getValue());
       forgotten.putForgotten(vm.getKey(), vm.getValue().latest().getSequence());

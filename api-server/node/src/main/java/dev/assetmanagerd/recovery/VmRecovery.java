@@ -1,27 +1,27 @@
 package dev.assetmanagerd.recovery;
 
+import com.google.common.collect.Comparators;
+import com.google.common.util.concurrent.Uninterruptibles;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.Deadlines;
+import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.log.v1.ClusterOperation;
 import dev.assetmanagerd.log.v1.Command;
-import com.google.common.collect.Comparators;
-import io.grpc.Deadline;
-import dev.assetmanagerd.call.Deadlines;
-import java.time.Duration;
-import dev.assetmanagerd.registry.model.Feature;
-import java.io.IOException;
-import java.util.List;
-import org.jspecify.annotations.Nullable;
-import java.util.Optional;
+import dev.assetmanagerd.log.v1.StoreOwner;
+import dev.assetmanagerd.log.v1.VmNote;
 import dev.assetmanagerd.recovery.v1.RecoverVmsRequest;
 import dev.assetmanagerd.recovery.v1.RecoverVmsResponse;
 import dev.assetmanagerd.recovery.v1.RecoveredVm;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.registry.model.Feature;
+import io.grpc.Deadline;
 import io.grpc.StatusRuntimeException;
-import dev.assetmanagerd.log.v1.StoreOwner;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
 import java.util.function.Supplier;
-import com.google.common.util.concurrent.Uninterruptibles;
-import dev.assetmanagerd.log.v1.VmNote;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs {@code vm recover}: takes the store over if necessary, and reconciles all VMs thoroughly, a
@@ -54,22 +54,27 @@ public final class VmRecovery {
     this.hostClaims = hostClaims;
   }
 
-  synchronized RecoverVmsResponse run(CallScope scope, RecoverVmsRequest request) throws IOException {
+  synchronized RecoverVmsResponse run(CallScope scope, RecoverVmsRequest request)
+      throws IOException {
     if (request.getPartsDone() < 0 || request.getPartsDone() > NoteFiles.PARTS) {
-      throw ApiErrors.invalid("parts_done", "is " + request.getPartsDone() + "; must be from 0 to " + NoteFiles.PARTS);
+      throw ApiErrors.invalid(
+          "parts_done", "is " + request.getPartsDone() + "; must be from 0 to " + NoteFiles.PARTS);
     }
     Optional<String> reason = ownership.look();
-    RecoverVmsResponse.Builder response = RecoverVmsResponse.newBuilder().setParts(NoteFiles.PARTS).setReason(reason.orElse(""));
+    RecoverVmsResponse.Builder response =
+        RecoverVmsResponse.newBuilder().setParts(NoteFiles.PARTS).setReason(reason.orElse(""));
     if (ownership.recorded().isEmpty()) {
       if (reason.isPresent()) {
-        throw ApiErrors.failedPrecondition("a recovery needs format level " + Feature.VMS.level() + "; run `cluster upgrade`");
+        throw ApiErrors.failedPrecondition(
+            "a recovery needs format level " + Feature.VMS.level() + "; run `cluster upgrade`");
       }
       return response.setPartsDone(NoteFiles.PARTS).build();
     }
     if (reason.isPresent() && !ownership.isRecovering()) {
       Optional<String> moved = ownership.moved(ownership.markers());
       if (moved.isPresent() && !request.getIgnoreMove()) {
-        throw ApiErrors.failedPrecondition(moved.get() + ". If that store is lost, add --ignore-move");
+        throw ApiErrors.failedPrecondition(
+            moved.get() + ". If that store is lost, add --ignore-move");
       }
       Duration wait = request.getDryRun() || request.getForce() ? Duration.ZERO : takeover.ask();
       if (!wait.isZero()) {
@@ -96,12 +101,15 @@ public final class VmRecovery {
     var unused =
         registry.proposeAndWait(
             scope,
-            scope.withOrigin(Command.newBuilder().setClusterOperation(ClusterOperation.getDefaultInstance())),
+            scope.withOrigin(
+                Command.newBuilder().setClusterOperation(ClusterOperation.getDefaultInstance())),
             registry.deadline());
   }
 
-  private void continueRecovery(RecoverVmsRequest request, RecoverVmsResponse.Builder response) throws IOException {
-    StoreOwner state = ownership.recorded().filter(StoreOwner::getRecovering).orElseThrow(VmRecovery::overtaken);
+  private void continueRecovery(RecoverVmsRequest request, RecoverVmsResponse.Builder response)
+      throws IOException {
+    StoreOwner state =
+        ownership.recorded().filter(StoreOwner::getRecovering).orElseThrow(VmRecovery::overtaken);
     reconcile(request, state.getPartsDone(), response);
     StoreOwner.Builder next = state.toBuilder().setPartsDone(response.getPartsDone());
     if (response.getPartsDone() == NoteFiles.PARTS) {
@@ -109,7 +117,8 @@ public final class VmRecovery {
         response.addAllWarnings(hostClaims.get());
       }
       if (!registry.<Boolean>readLocal(view -> view.has(Feature.RECONCILIATION))) {
-        response.addWarnings("at this format level, diverged histories may go unnoticed; run \"cluster upgrade\" before you resume VMs");
+        response.addWarnings(
+            "at this format level, diverged histories may go unnoticed; run \"cluster upgrade\" before you resume VMs");
       }
       next.clearRecovering().clearRefusal().clearPartsDone().clearTakingBack();
     }
@@ -123,25 +132,40 @@ public final class VmRecovery {
   }
 
   /** The cluster owns its store, and VMs keep running. */
-  private void repeat(RecoverVmsRequest request, RecoverVmsResponse.Builder response) throws IOException {
+  private void repeat(RecoverVmsRequest request, RecoverVmsResponse.Builder response)
+      throws IOException {
     try {
-      reconcile(request, request.getPartsDone() > 0 || request.getRestart() ? request.getPartsDone() : partsRepeated, response);
+      reconcile(
+          request,
+          request.getPartsDone() > 0 || request.getRestart()
+              ? request.getPartsDone()
+              : partsRepeated,
+          response);
       partsRepeated = response.getPartsDone() % NoteFiles.PARTS;
     } catch (StatusRuntimeException e) {
-      // At format level 8, a newer record begins a recovery, in which --release would free running VMs.
-if (!ownership.isRecovering() || request.getRelease()) {
+      // At format level 8, a newer record begins a recovery, in which --release would free running
+      // VMs.
+      if (!ownership.isRecovering() || request.getRelease()) {
         throw e;
       }
       continueRecovery(request, response.clearVms().setReason(ownership.refusal().orElse("")));
     }
   }
 
-  private void reconcile(RecoverVmsRequest request, int partsDone, RecoverVmsResponse.Builder response) throws IOException {
-    Reconciliation run = reconciler.begin(new Reconciliation.Options(request.getDryRun(), true, request.getRelease(), request.getSkipDamaged()));
+  private void reconcile(
+      RecoverVmsRequest request, int partsDone, RecoverVmsResponse.Builder response)
+      throws IOException {
+    Reconciliation run =
+        reconciler.begin(
+            new Reconciliation.Options(
+                request.getDryRun(), true, request.getRelease(), request.getSkipDamaged()));
     if (partsDone == 0) {
       reconciler.prepare(run);
     }
-    StoreScan scan = partsDone > 0 && lastScan != null && lastScan.partsDone() == partsDone ? lastScan : new StoreScan(registry, partsDone);
+    StoreScan scan =
+        partsDone > 0 && lastScan != null && lastScan.partsDone() == partsDone
+            ? lastScan
+            : new StoreScan(registry, partsDone);
     Deadline end = Deadlines.after(CALL_TIME);
     while (!scan.isDone() && !end.isExpired()) {
       Reconciler.Batch batch = reconciler.reconcileNext(run, scan);
@@ -152,7 +176,8 @@ if (!ownership.isRecovering() || request.getRelease()) {
         response.addVms(describe(result));
       }
       if (!batch.unwritten().isEmpty()) {
-        response.addWarnings("some recovery records could not be written; the leader keeps trying, and logs the reason");
+        response.addWarnings(
+            "some recovery records could not be written; the leader keeps trying, and logs the reason");
       }
     }
     lastScan = scan.isDone() ? null : scan;

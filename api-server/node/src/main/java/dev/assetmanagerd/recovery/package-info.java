@@ -1,6 +1,6 @@
 /**
- * The recovery records of VMs, their reconciliation with the registry, and the marker of the cluster that owns the
- * store.
+ * The recovery records of VMs, their reconciliation with the registry, and the marker of the
+ * cluster that owns the store.
  */
 @NullMarked
 package dev.assetmanagerd.recovery;

@@ -140,7 +140,10 @@ record AssetFeature(
                 failPoints));
     VmNotes notes =
         new VmNotes(
-            node, new StoreOwnership(node, blobs, config.cluster().clusterId(), in.lineage()), blobs, assets::backend);
+            node,
+            new StoreOwnership(node, blobs, config.cluster().clusterId(), in.lineage()),
+            blobs,
+            assets::backend);
     notes.start();
     var garbage =
         new GarbageFeature(

@@ -169,8 +169,10 @@ record NodeFeatures(
             signatures,
             raft.lineage());
     ForAssets forAssets = startForAssets(node, inputs, member.links());
-    node.serve(StoreServiceGrpc.bindService(new StoreService(node, stores, blobs, members, forAssets.assets().notes())));
-Prefetcher prefetcher = forAssets.prefetch().prefetcher();
+    node.serve(
+        StoreServiceGrpc.bindService(
+            new StoreService(node, stores, blobs, members, forAssets.assets().notes())));
+    Prefetcher prefetcher = forAssets.prefetch().prefetcher();
     AgentDirectory agents = forAssets.prefetch().agents();
     StoreOwnership ownership = forAssets.assets().notes().ownership();
     boolean confinesVms = config.values().get(AccessOptions.CONFINE_VMS);

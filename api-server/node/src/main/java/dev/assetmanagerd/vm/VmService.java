@@ -1,6 +1,5 @@
 package dev.assetmanagerd.vm;
 
-import dev.assetmanagerd.model.VmText;
 import com.google.common.collect.Comparators;
 import com.google.common.util.concurrent.Uninterruptibles;
 import com.google.protobuf.Message;
@@ -24,6 +23,7 @@ import dev.assetmanagerd.log.v1.UndeleteVm;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.manifest.SnapshotRequests;
 import dev.assetmanagerd.manifest.VmRequests;
+import dev.assetmanagerd.model.VmText;
 import dev.assetmanagerd.recovery.VmNotes;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.table.Listing;
@@ -100,8 +100,10 @@ public record VmService(
             throw notAnAgent();
           }
           Optional<String> original = Fields.vmOf(request.getFrom());
-original.ifPresent(this::awaitRelease);
-if (original.isPresent() && request.getCheckpoint().isEmpty()) { notes.requireResumable(Fields.id("from", original.get())); }
+          original.ifPresent(this::awaitRelease);
+          if (original.isPresent() && request.getCheckpoint().isEmpty()) {
+            notes.requireResumable(Fields.id("from", original.get()));
+          }
           return addHead(scope, plans -> plans.create(request));
         });
   }
@@ -131,7 +133,7 @@ if (original.isPresent() && request.getCheckpoint().isEmpty()) { notes.requireRe
           }
           awaitRelease(name);
           notes.requireResumable(name);
-GetSetResponse head = read(vms -> SetService.describe(vms.view(), "name", "vm:" + name));
+          GetSetResponse head = read(vms -> SetService.describe(vms.view(), "name", "vm:" + name));
           FileUses disks =
               request.getImage().isEmpty()
                   ? FileUses.getDefaultInstance()
@@ -272,7 +274,9 @@ GetSetResponse head = read(vms -> SetService.describe(vms.view(), "name", "vm:" 
                   VmRecord vm = views(view).live("name", Fields.id("name", asked.getName()));
                   return VmResponse.newBuilder()
                       .setVm(views(view).describe(asked.getName()))
-                      .addAllWarnings(doubts).addAllWarnings(vm.getDiverged() ? List.of(VmText.diverged(asked.getName())) : List.of())
+                      .addAllWarnings(doubts)
+                      .addAllWarnings(
+                          vm.getDiverged() ? List.of(VmText.diverged(asked.getName())) : List.of())
                       .build();
                 }));
   }
@@ -336,8 +340,8 @@ GetSetResponse head = read(vms -> SetService.describe(vms.view(), "name", "vm:" 
           if (state.getStep() == HostState.Step.STEP_CLAIM
               || state.getStep() == HostState.Step.STEP_ADOPT) {
             awaitRelease(name);
-notes.requireResumable(name);
-sync.setOfHead(this.<VmOptions>read(vms -> vms.ofHead(name)));
+            notes.requireResumable(name);
+            sync.setOfHead(this.<VmOptions>read(vms -> vms.ofHead(name)));
           }
           CallScope scope = CallScope.current();
           var unused =
@@ -362,7 +366,7 @@ sync.setOfHead(this.<VmOptions>read(vms -> vms.ofHead(name)));
           CallScope scope = CallScope.current();
           Fields.id("name", name);
           scope.asksFor(request);
-notes.refresh(name);
+          notes.refresh(name);
           Optional<Outcome> before = registry.replayed(scope, registry.deadline());
           List<String> warnings =
               new ArrayList<>(

@@ -43,7 +43,8 @@ record RecoveryBench(Report report, Path directory, int few) {
         fleet.cluster.awaitReady();
         Stopwatch watch = Stopwatch.createStarted();
         String printed =
-            Shell.run(List.of(launcher, "vm", "recover", "--endpoint", node.apiAddress()));
+            Shell.run(
+                List.of(launcher, "vm", "recover", "--force", "--endpoint", node.apiAddress()));
         rows.add(
             List.of(
                 String.valueOf(count),

@@ -62,7 +62,7 @@ public record AssetRecords(ReadContext context) {
                           new ErasureRows(
                                   context.sql(), context.formatLevel(), context.clockMillis())
                               .formerForRecord(name))
-.addAllAncestry(vms.notes().ancestry().of(name).stored())
+                      .addAllAncestry(vms.notes().ancestry().of(name).stored())
                       .setRecord(
                           NoteRows.essentials(record).toBuilder()
                               .addAllEndedClaims(record.getEndedClaimsList()));

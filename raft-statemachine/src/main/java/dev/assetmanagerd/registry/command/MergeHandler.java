@@ -2,27 +2,27 @@ package dev.assetmanagerd.registry.command;
 
 import static dev.assetmanagerd.registry.command.CommandType.command;
 
-import dev.assetmanagerd.registry.table.ErasureRows;
-import dev.assetmanagerd.registry.model.Ancestry;
-import dev.assetmanagerd.registry.table.AncestryRows;
-import dev.assetmanagerd.registry.audit.Audit;
-import com.google.protobuf.ByteString;
-import dev.assetmanagerd.registry.model.EntryTime;
-import dev.assetmanagerd.registry.model.Feature;
 import com.google.common.hash.Hashing;
+import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
-import java.util.List;
 import dev.assetmanagerd.log.v1.MergeVm;
-import dev.assetmanagerd.registry.table.NoteRows;
 import dev.assetmanagerd.log.v1.Outcome;
-import dev.assetmanagerd.registry.model.Outcomes;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
-import dev.assetmanagerd.registry.sql.Sql;
-import dev.assetmanagerd.registry.table.StoreRows;
-import dev.assetmanagerd.registry.table.Table;
 import dev.assetmanagerd.log.v1.VmNote;
 import dev.assetmanagerd.log.v1.VmRecord;
+import dev.assetmanagerd.registry.audit.Audit;
+import dev.assetmanagerd.registry.model.Ancestry;
+import dev.assetmanagerd.registry.model.EntryTime;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.AncestryRows;
+import dev.assetmanagerd.registry.table.ErasureRows;
+import dev.assetmanagerd.registry.table.NoteRows;
+import dev.assetmanagerd.registry.table.StoreRows;
+import dev.assetmanagerd.registry.table.Table;
 import dev.assetmanagerd.registry.table.VmRows;
+import java.util.List;
 
 /**
  * Gives a VM the state that a node has merged from the registry and the store. A large state
@@ -32,7 +32,8 @@ final class MergeHandler {
   static final RegistryFeature<MergeHandler> FEATURE =
       new RegistryFeature<>(
           MergeHandler::new,
-          List.of(command(MergeVm.class, Feature.RECONCILIATION, Audit.never(), MergeHandler::merge)),
+          List.of(
+              command(MergeVm.class, Feature.RECONCILIATION, Audit.never(), MergeHandler::merge)),
           List.of(
               AncestryRows.EPOCH,
               AncestryRows.TABLE,
@@ -55,18 +56,26 @@ final class MergeHandler {
     VmRows vms = new VmRows(sql, time);
     String name = command.getName();
     if (!new StoreRows(sql, time).state().getStoreId().equals(command.getStoreId())) {
-      return Outcomes.rejected(Rule.RULE_STORE_LEFT, "store_id", "the cluster has moved to another store");
+      return Outcomes.rejected(
+          Rule.RULE_STORE_LEFT, "store_id", "the cluster has moved to another store");
     }
-    if (vms.notes().state(name).map(NoteRows.State::sequence).orElse(0L) != command.getExpectedSequence()) {
-      return Outcomes.rejected(Rule.RULE_CHANGED, "expected_sequence", "the VM \"" + name + "\" has changed meanwhile");
+    if (vms.notes().state(name).map(NoteRows.State::sequence).orElse(0L)
+        != command.getExpectedSequence()) {
+      return Outcomes.rejected(
+          Rule.RULE_CHANGED, "expected_sequence", "the VM \"" + name + "\" has changed meanwhile");
     }
     if (command.getSha256().isEmpty()) {
-      sql.update("INSERT OR REPLACE INTO vm_merges VALUES (?, ?, ?)", name, command.getNumber(), command.getPiece().toByteArray());
+      sql.update(
+          "INSERT OR REPLACE INTO vm_merges VALUES (?, ?, ?)",
+          name,
+          command.getNumber(),
+          command.getPiece().toByteArray());
       return VmHandler.changed(List.of());
     }
     byte[] bytes = assemble(command);
     if (!Hashing.sha256().hashBytes(bytes).toString().equals(command.getSha256())) {
-      return Outcomes.rejected(Rule.RULE_CHANGED, "sha256", "another node is merging the VM \"" + name + "\"");
+      return Outcomes.rejected(
+          Rule.RULE_CHANGED, "sha256", "another node is merging the VM \"" + name + "\"");
     }
     VmNote record;
     try {
@@ -77,18 +86,19 @@ final class MergeHandler {
     if (!record.getName().equals(name)
         || record.getSequence() < command.getExpectedSequence()
         || record.getSequence() != Ancestry.of(record).latest().getSequence()) {
-      return Outcomes.invalid("piece", "the record must have the VM's name and its latest sequence number");
+      return Outcomes.invalid(
+          "piece", "the record must have the VM's name and its latest sequence number");
     }
     Outcome malformed = RecoveryHandler.malformed(record, time);
     if (malformed != null) {
       return malformed;
     }
     ErasureRows erasures = new ErasureRows(sql, time);
-if (record.getSavesCount() > 0 && erasures.covers(name, record.getRecord())) {
-  return Outcomes.rejected(Rule.RULE_CHANGED, "name", "the VM \"" + name + "\" was erased");
-}
-record.getFormerLocationsList().forEach(location -> erasures.addFormer(name, location));
-sql.update("DELETE FROM vm_merges WHERE name = ?", name);
+    if (record.getSavesCount() > 0 && erasures.covers(name, record.getRecord())) {
+      return Outcomes.rejected(Rule.RULE_CHANGED, "name", "the VM \"" + name + "\" was erased");
+    }
+    record.getFormerLocationsList().forEach(location -> erasures.addFormer(name, location));
+    sql.update("DELETE FROM vm_merges WHERE name = ?", name);
     replace(vms, record, time);
     if (command.getChanged()) {
       vms.notes().changed(name);

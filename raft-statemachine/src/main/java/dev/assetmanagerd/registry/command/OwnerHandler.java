@@ -99,7 +99,10 @@ final class OwnerHandler {
             || vms.live(name)
                 .filter(vm -> vm.getHost().equals(command.getProvedHost()))
                 .isPresent();
-    if (!fits || vms.live(name).filter(VmRecord::getDiverged).isPresent() || !allowed || VmRows.busy(name, old).isPresent()) {
+    if (!fits
+        || vms.live(name).filter(VmRecord::getDiverged).isPresent()
+        || !allowed
+        || VmRows.busy(name, old).isPresent()) {
       release(vms, state);
       return;
     }

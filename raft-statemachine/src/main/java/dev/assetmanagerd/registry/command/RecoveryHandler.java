@@ -92,9 +92,9 @@ final class RecoveryHandler {
   }
 
   private Outcome recover(RecoverVm command, EntryTime time) {
-if (time.has(Feature.RECONCILIATION)) {
- return Outcomes.rejected(Rule.RULE_CHANGED, "note", "the format level was raised meanwhile");
-}
+    if (time.has(Feature.RECONCILIATION)) {
+      return Outcomes.rejected(Rule.RULE_CHANGED, "note", "the format level was raised meanwhile");
+    }
     VmRows vms = new VmRows(sql, time);
     VmNote note = command.getNote();
     String name = note.getName();
@@ -105,8 +105,10 @@ if (time.has(Feature.RECONCILIATION)) {
     if (malformed != null) {
       return malformed;
     }
-if (command.getFirst()) { vms.snapshots().expire(name); }
-addSaves(note, time);
+    if (command.getFirst()) {
+      vms.snapshots().expire(name);
+    }
+    addSaves(note, time);
     if (command.getLast()) {
       VmRecord.Builder vm = note.getRecord().toBuilder();
       if (vm.getDeleted()) {
@@ -125,11 +127,21 @@ addSaves(note, time);
   /** Registers the saves of a recovery record, with their files. */
   void addSaves(VmNote record, EntryTime time) {
     Map<String, String> ids = new HashMap<>();
-    record.getMembersList().forEach(member -> ids.put(key(member.getAsset().getId(), member.getAsset().getChecksum(), time), add(member, time)));
+    record
+        .getMembersList()
+        .forEach(
+            member ->
+                ids.put(
+                    key(member.getAsset().getId(), member.getAsset().getChecksum(), time),
+                    add(member, time)));
     for (DeletedRecord save : record.getSavesList()) {
       DeletedRecord.Builder set = save.toBuilder();
       set.getMembersBuilderList()
-          .forEach(member -> member.setAssetId(Objects.requireNonNull(ids.get(key(member.getAssetId(), member.getChecksum(), time)))));
+          .forEach(
+              member ->
+                  member.setAssetId(
+                      Objects.requireNonNull(
+                          ids.get(key(member.getAssetId(), member.getChecksum(), time)))));
       new SnapshotRows(sql, time).recover(add(set.build(), time), save.getSnapshot());
     }
   }
@@ -153,7 +165,10 @@ addSaves(note, time);
                         save.getAsset().getType() == AssetType.ASSET_TYPE_SET
                             && save.getSnapshot().getVm().equals(note.getName())
                             && save.getMembersList().stream()
-                                .allMatch(member -> members.contains(key(member.getAssetId(), member.getChecksum(), time))));
+                                .allMatch(
+                                    member ->
+                                        members.contains(
+                                            key(member.getAssetId(), member.getChecksum(), time))));
     if (note.getName().isEmpty()
         || note.getSequence() < 1
         || !note.getRecord().hasOptions()
@@ -212,7 +227,9 @@ addSaves(note, time);
             asset.getLocation(),
             id);
         availability.regain(id);
-      } else if (time.has(Feature.RECONCILIATION)) { availability.regain(id); }
+      } else if (time.has(Feature.RECONCILIATION)) {
+        availability.regain(id);
+      }
     } else if (holder.get().getLocation().equals(asset.getLocation())) {
       availability.lose(id);
     }

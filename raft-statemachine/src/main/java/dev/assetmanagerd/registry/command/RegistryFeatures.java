@@ -37,7 +37,7 @@ public final class RegistryFeatures {
           VmHandler.FEATURE,
           OwnerHandler.FEATURE,
           RecoveryHandler.FEATURE,
-MergeHandler.FEATURE,
+          MergeHandler.FEATURE,
           ErasureHandler.FEATURE,
           RevocationHandler.FEATURE);
 

@@ -77,7 +77,8 @@ record VmHeads(Sql sql, EntryTime time) {
 
   static void append(VmRows vms, VmRecord.Builder vm, String id, SnapshotRecord snapshot) {
     vm.setRevision(vms.snapshots().append(id, snapshot, Math.max(1, vm.getRevision()) + 1))
-        .clearDiverged().clearLast()
+        .clearDiverged()
+        .clearLast()
         .addAllLast(vms.snapshots().names(id));
   }
 

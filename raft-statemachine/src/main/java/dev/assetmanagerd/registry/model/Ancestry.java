@@ -1,12 +1,12 @@
 package dev.assetmanagerd.registry.model;
 
-import java.util.Comparator;
 import com.google.common.collect.Iterables;
+import dev.assetmanagerd.log.v1.VmNoteOrBuilder;
+import dev.assetmanagerd.log.v1.VmVersion;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import dev.assetmanagerd.log.v1.VmNoteOrBuilder;
-import dev.assetmanagerd.log.v1.VmVersion;
 
 /**
  * The earlier states that a state of a VM descends from, as a version vector.
@@ -43,7 +43,11 @@ public record Ancestry(List<VmVersion> versions) {
 
   /** The last sequence number in an epoch; 0 if the VM did not change in it. */
   public long sequenceIn(long epoch) {
-    return versions.stream().filter(version -> version.getEpoch() == epoch).mapToLong(VmVersion::getSequence).max().orElse(0);
+    return versions.stream()
+        .filter(version -> version.getEpoch() == epoch)
+        .mapToLong(VmVersion::getSequence)
+        .max()
+        .orElse(0);
   }
 
   public boolean includes(VmVersion version) {

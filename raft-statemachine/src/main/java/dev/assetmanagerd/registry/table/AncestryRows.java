@@ -1,12 +1,12 @@
 package dev.assetmanagerd.registry.table;
 
+import com.google.common.collect.Iterables;
+import com.google.common.hash.Hashing;
+import dev.assetmanagerd.log.v1.LogEntry;
+import dev.assetmanagerd.log.v1.VmVersion;
 import dev.assetmanagerd.registry.model.Ancestry;
 import dev.assetmanagerd.registry.model.Feature;
-import com.google.common.hash.Hashing;
-import com.google.common.collect.Iterables;
-import dev.assetmanagerd.log.v1.LogEntry;
 import dev.assetmanagerd.registry.sql.Sql;
-import dev.assetmanagerd.log.v1.VmVersion;
 
 /** The {@link Ancestry} of each VM, and the current epoch. */
 public record AncestryRows(Sql sql, int formatLevel) {
@@ -29,13 +29,18 @@ public record AncestryRows(Sql sql, int formatLevel) {
           "INSERT INTO vm_ancestry SELECT name, 0, sequence FROM vms");
 
   /**
-   * Begins an epoch if this is the first entry of its term. A copy of the registry may reach the same term, but
-   * not with the same entry, which has the leader's wall clock and random request ids.
+   * Begins an epoch if this is the first entry of its term. A copy of the registry may reach the
+   * same term, but not with the same entry, which has the leader's wall clock and random request
+   * ids.
    */
   public void beginEpoch(LogEntry entry) {
-    var hash = Hashing.sha256().newHasher().putLong(entry.getTerm()).putLong(entry.getWallTimeMillis());
+    var hash =
+        Hashing.sha256().newHasher().putLong(entry.getTerm()).putLong(entry.getWallTimeMillis());
     entry.getCommandsList().forEach(command -> hash.putUnencodedChars(command.getRequestId()));
-    sql.update("UPDATE vm_epoch SET term = ?1, epoch = ?2 WHERE id = 1 AND term < ?1", entry.getTerm(), hash.hash().asLong() | 1);
+    sql.update(
+        "UPDATE vm_epoch SET term = ?1, epoch = ?2 WHERE id = 1 AND term < ?1",
+        entry.getTerm(),
+        hash.hash().asLong() | 1);
   }
 
   long epoch() {
@@ -55,7 +60,10 @@ public record AncestryRows(Sql sql, int formatLevel) {
   /** Records that a VM has reached its present sequence number in the current epoch. */
   void advance(String name) {
     if (Feature.RECONCILIATION.isIn(formatLevel)) {
-      sql.update("INSERT OR REPLACE INTO vm_ancestry SELECT name, ?, sequence FROM vms WHERE name = ?", epoch(), name);
+      sql.update(
+          "INSERT OR REPLACE INTO vm_ancestry SELECT name, ?, sequence FROM vms WHERE name = ?",
+          epoch(),
+          name);
       for (VmVersion old : Iterables.skip(of(name).versions(), Ancestry.MAX_EPOCHS)) {
         sql.update("DELETE FROM vm_ancestry WHERE name = ? AND epoch = ?", name, old.getEpoch());
       }
@@ -67,7 +75,11 @@ public record AncestryRows(Sql sql, int formatLevel) {
     sql.update("UPDATE vms SET sequence = ? WHERE name = ?", ancestry.latest().getSequence(), name);
     sql.update("DELETE FROM vm_ancestry WHERE name = ?", name);
     for (VmVersion version : ancestry.versions()) {
-      sql.update("INSERT OR IGNORE INTO vm_ancestry VALUES (?, ?, ?)", name, version.getEpoch(), version.getSequence());
+      sql.update(
+          "INSERT OR IGNORE INTO vm_ancestry VALUES (?, ?, ?)",
+          name,
+          version.getEpoch(),
+          version.getSequence());
     }
   }
 }

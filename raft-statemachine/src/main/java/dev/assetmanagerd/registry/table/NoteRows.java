@@ -1,9 +1,9 @@
 package dev.assetmanagerd.registry.table;
 
-import dev.assetmanagerd.registry.model.Ancestry;
-import dev.assetmanagerd.log.v1.VmVersion;
 import dev.assetmanagerd.log.v1.StoreOwner;
 import dev.assetmanagerd.log.v1.VmRecord;
+import dev.assetmanagerd.log.v1.VmVersion;
+import dev.assetmanagerd.registry.model.Ancestry;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.sql.StoredMessages;
@@ -89,7 +89,9 @@ public record NoteRows(Sql sql, int formatLevel, long clockMillis) {
 
   /** A version that the VM's next state includes, and no earlier one. */
   VmVersion nextVersion(String name) {
-    return Ancestry.version(ancestry().epoch(), Math.max(state(name).map(State::sequence).orElse(0L) + 1, leastSequence()));
+    return Ancestry.version(
+        ancestry().epoch(),
+        Math.max(state(name).map(State::sequence).orElse(0L) + 1, leastSequence()));
   }
 
   /** The number of clusters that had owned the store when a sequence number was given out. */

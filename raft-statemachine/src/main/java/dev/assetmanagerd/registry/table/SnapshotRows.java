@@ -112,7 +112,9 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
         .setKeep(vm.getOptions().getKeep())
         .setTtlSeconds(vm.getOptions().getTtlSeconds());
     if (newest(snapshot.getVm()).equals(Optional.of(id))) {
-if (vm.getDiverged()) { info.addWarnings(VmText.diverged(snapshot.getVm())); }
+      if (vm.getDiverged()) {
+        info.addWarnings(VmText.diverged(snapshot.getVm()));
+      }
       VmRows.pending(vm)
           .forEach(save -> info.addWarnings("this passes over a pause: " + VmText.pending(save)));
     }

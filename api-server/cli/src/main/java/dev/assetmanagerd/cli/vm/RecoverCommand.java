@@ -40,13 +40,19 @@ final class RecoverCommand extends RemoteCommand {
 
   @Option(
       names = "--skip-damaged",
-      description = "Continues without unreadable recovery records. Their VMs may then have an older state.")
+      description =
+          "Continues without unreadable recovery records. Their VMs may then have an older state.")
   private boolean skipDamaged;
 
-  @Option(names = "--force", description = "Takes the store over without asking whether its owner is still running.")
+  @Option(
+      names = "--force",
+      description = "Takes the store over without asking whether its owner is still running.")
   private boolean force;
 
-  @Option(names = "--ignore-move", description = "Recovers from a store that the cluster has moved away from. Saves made after the move are lost.")
+  @Option(
+      names = "--ignore-move",
+      description =
+          "Recovers from a store that the cluster has moved away from. Saves made after the move are lost.")
   private boolean ignoreMove;
 
   @Override
@@ -60,24 +66,39 @@ final class RecoverCommand extends RemoteCommand {
         RecoverVmsRequest.newBuilder()
             .setDryRun(dryRun)
             .setRelease(release)
-.setSkipDamaged(skipDamaged).setForce(force).setIgnoreMove(ignoreMove);
-    RecoverVmsResponse.Builder all = next(client, request.clone().setRestart(true).build()).toBuilder();
+            .setSkipDamaged(skipDamaged)
+            .setForce(force)
+            .setIgnoreMove(ignoreMove);
+    RecoverVmsResponse.Builder all =
+        next(client, request.clone().setRestart(true).build()).toBuilder();
     if (dryRun && !all.getReason().isEmpty()) {
       err().println(Table.shown(all.getReason()));
     }
     if (all.getWaitingSeconds() > 0) {
-      err().printf("waiting %ds to see whether the store's owner is still running%n", all.getWaitingSeconds());
+      err()
+          .printf(
+              "waiting %ds to see whether the store's owner is still running%n",
+              all.getWaitingSeconds());
     }
     while (all.getPartsDone() < all.getParts()) {
       if (all.getWaitingSeconds() == 0) {
-        err().printf("%3d%% %d VMs%n", 100 * all.getPartsDone() / all.getParts(), all.getVmsCount());
+        err()
+            .printf("%3d%% %d VMs%n", 100 * all.getPartsDone() / all.getParts(), all.getVmsCount());
       }
       err().flush();
       RecoverVmsResponse part = next(client, request.setPartsDone(all.getPartsDone()).build());
-      all.setPartsDone(part.getPartsDone()).setWaitingSeconds(part.getWaitingSeconds()).addAllVms(part.getVmsList()).addAllWarnings(part.getWarningsList());
+      all.setPartsDone(part.getPartsDone())
+          .setWaitingSeconds(part.getWaitingSeconds())
+          .addAllVms(part.getVmsList())
+          .addAllWarnings(part.getWarningsList());
     }
-    if (all.getReason().isEmpty() && all.getWarningsCount() == 0 && all.getVmsList().stream().map(RecoveredVm::getResult).allMatch(Set.of("unchanged", "deleted")::contains)) {
-      return print(all.clearVms().build(), "the cluster owns its store, so there is nothing to recover");
+    if (all.getReason().isEmpty()
+        && all.getWarningsCount() == 0
+        && all.getVmsList().stream()
+            .map(RecoveredVm::getResult)
+            .allMatch(Set.of("unchanged", "deleted")::contains)) {
+      return print(
+          all.clearVms().build(), "the cluster owns its store, so there is nothing to recover");
     }
     List<RecoveredVm> vms =
         all.getVmsList().stream().sorted(Comparator.comparing(RecoveredVm::getName)).toList();
@@ -85,8 +106,10 @@ final class RecoverCommand extends RemoteCommand {
     vms.forEach(vm -> table.add(vm.getName(), vm.getResult(), vm.getHead(), vm.getOwner()));
     var unused = print(all.clearVms().addAllVms(vms).build(), table);
     out().flush();
-    all.getWarningsList().stream().distinct().forEach(warning -> err().println("warning: " + Table.shown(warning)));
-return sumUp(vms);
+    all.getWarningsList().stream()
+        .distinct()
+        .forEach(warning -> err().println("warning: " + Table.shown(warning)));
+    return sumUp(vms);
   }
 
   private RecoverVmsResponse next(NodeClient client, RecoverVmsRequest request) {
@@ -127,9 +150,13 @@ return sumUp(vms);
               "error: the store lacks bytes of the damaged VMs; \"store repair\" gets them from hosts, and finds those that have come since");
     }
     if (counts.containsKey("diverged")) {
- err().println("error: the diverged VMs have two histories; list their saves with \"vm get\", and choose one with \"vm restore\"");
-}
-return counts.containsKey("damaged") || counts.containsKey("diverged") || (dryRun && counts.containsKey("skipped"))
+      err()
+          .println(
+              "error: the diverged VMs have two histories; list their saves with \"vm get\", and choose one with \"vm restore\"");
+    }
+    return counts.containsKey("damaged")
+            || counts.containsKey("diverged")
+            || (dryRun && counts.containsKey("skipped"))
         ? ExitCodes.INTEGRITY
         : ExitCodes.OK;
   }
