@@ -211,10 +211,15 @@ public final class DevCommand implements Callable<Integer> {
         bucket == null ? DevNode.blobs(first.cluster()) : "the bucket " + bucket, first.jails());
     out.printf("  console at %s/console/%n", first.apiUrl());
     out.printf("ready after %.1f s; Ctrl-C stops all nodes. Try:%n%n", took.toMillis() / 1000.0);
+    out.printf("  assetmanagerd vm list --endpoint %s%n", first.apiUrl());
+    out.printf("  assetmanagerd help vm create%n");
     out.printf(
         "  curl -s %s/asset.v1.AssetManagerService/ListAssets -H 'Content-Type: application/json'"
             + " -d '{}'%n%n",
         first.apiUrl());
+    if (agents == 0) {
+      out.printf("To prepare and save VMs, start dev with --agents 2.%n%n");
+    }
     out.flush();
   }
 

@@ -1,5 +1,8 @@
 package dev.assetmanagerd.cli;
 
+import java.util.stream.Stream;
+import java.util.List;
+import dev.assetmanagerd.cli.help.UnknownCommand;
 import com.google.common.collect.ImmutableMap;
 import dev.assetmanagerd.cli.asset.AgentCommands;
 import dev.assetmanagerd.cli.asset.AssetCommands;
@@ -97,7 +100,7 @@ public final class CliCommands {
     return root.setCaseInsensitiveEnumValuesAllowed(true)
         .registerConverter(Duration.class, new Values.Durations())
         .registerConverter(Values.Label.class, new Values.Labels())
-        .setParameterExceptionHandler((failure, arguments) -> wrongUsage(failure));
+        .setParameterExceptionHandler(CliCommands::wrongUsage);
   }
 
   private static void addNames(CommandLine command) {
@@ -105,12 +108,18 @@ public final class CliCommands {
     command.getSubcommands().values().forEach(CliCommands::addNames);
   }
 
-  private static int wrongUsage(ParameterException failure) {
+  private static int wrongUsage(ParameterException failure, String[] arguments) {
     CommandLine command = failure.getCommandLine();
     String message = String.valueOf(failure.getMessage()).replaceFirst("^Error: ", "");
-    if (failure instanceof UnmatchedArgumentException unknown
-        && !unknown.getSuggestions().isEmpty()) {
-      message += " (did you mean " + String.join(" or ", unknown.getSuggestions()) + "?)";
+    if (failure instanceof UnmatchedArgumentException unknown && !unknown.getUnmatched().isEmpty()) {
+      String word = unknown.getUnmatched().get(0);
+      List<String> meant = unknown.getSuggestions();
+      List<String> rest = Stream.of(arguments).dropWhile(other -> !other.equals(word)).toList();
+      if (!word.startsWith("-") && !command.getSubcommands().isEmpty() && !rest.isEmpty()) {
+        message = "there is no command \"" + word + '"';
+        meant = UnknownCommand.suggestions(command, rest).stream().map(line -> '"' + line + '"').toList();
+      }
+      message += meant.isEmpty() ? "" : " (did you mean " + String.join(" or ", meant) + "?)";
     }
     command
         .getErr()

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.config;
 
+import dev.assetmanagerd.text.EditDistance;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -101,28 +102,9 @@ final class UnknownVariable {
     return options.stream()
         .flatMap(option -> option.variables().stream())
         .map(candidate -> candidate.substring(Option.PREFIX.length()))
-        .min(Comparator.comparingInt(candidate -> distance(name, candidate)))
-        .filter(candidate -> distance(name, candidate) <= tolerated)
+        .min(Comparator.comparingInt(candidate -> EditDistance.between(name, candidate)))
+        .filter(candidate -> EditDistance.between(name, candidate) <= tolerated)
         .map(candidate -> Option.PREFIX + candidate);
   }
 
-  /**
-   * The edit distance: how many characters to add, drop or change to turn one text into the other.
-   */
-  private static int distance(String from, String to) {
-    int[] previous = new int[to.length() + 1];
-    for (int j = 0; j <= to.length(); j++) {
-      previous[j] = j;
-    }
-    for (int i = 1; i <= from.length(); i++) {
-      int[] current = new int[to.length() + 1];
-      current[0] = i;
-      for (int j = 1; j <= to.length(); j++) {
-        int change = previous[j - 1] + (from.charAt(i - 1) == to.charAt(j - 1) ? 0 : 1);
-        current[j] = Math.min(change, 1 + Math.min(previous[j], current[j - 1]));
-      }
-      previous = current;
-    }
-    return previous[to.length()];
-  }
 }

@@ -1,5 +1,7 @@
 package dev.assetmanagerd.cli.base;
 
+import java.util.Set;
+import io.grpc.Status;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.Endpoint;
 import dev.assetmanagerd.client.ErrorReason;
@@ -22,6 +24,9 @@ public abstract class RemoteCommand extends PrintingCommand {
 
   /** The timeout of commands that run until they are interrupted. */
   protected static final Duration ENDLESS = Duration.ofDays(3650);
+
+  private static final Duration ADVICE_TIMEOUT = Duration.ofSeconds(5);
+  private static final Set<Status.Code> REJECTIONS = Set.of(Status.Code.INVALID_ARGUMENT, Status.Code.NOT_FOUND, Status.Code.ALREADY_EXISTS, Status.Code.PERMISSION_DENIED, Status.Code.FAILED_PRECONDITION);
 
   @Option(
       names = "--endpoint",
@@ -112,9 +117,36 @@ public abstract class RemoteCommand extends PrintingCommand {
     }
   }
 
-  /** Also names the assets that the user may have meant. */
+  protected final TypedCommand typed() {
+    return new TypedCommand(spec.commandLine().getParseResult());
+  }
+
+  /**
+   * Returns a more helpful message for a call that was rejected, if there is one. It may make
+   * further calls; if one of them fails, the original message is printed.
+   */
+  protected Optional<String> explain(NodeClient client, CallFailedException failure) {
+    return Optional.empty();
+  }
+
+  private CallFailedException explained(NodeClient client, CallFailedException failure) {
+    if (!REJECTIONS.contains(failure.code())) {
+      return failure;
+    }
+    try (NodeClient brief = client.withNewDeadline(ADVICE_TIMEOUT)) {
+      return explain(brief, failure).map(text -> new CallFailedException(failure.code(), Table.shown(text))).orElse(failure);
+    } catch (CallFailedException e) {
+      return failure;
+    }
+  }
+
+  /** Also says what to run next, or names the assets that the user may have meant. */
   final String errorLine(NodeClient client, CallFailedException failure) {
-    return errorLine(failure) + AssetNames.hint(spec, client, failure);
+    if (failure.reason() == ErrorReason.NOT_CONNECTED && String.valueOf(failure.getMessage()).contains("Connection refused")
+        && client.lastEndpoint().host().matches("127\\.0\\.0\\.1|localhost")) {
+      return errorLine(failure) + ". If your cluster is elsewhere, give its address with --endpoint. To start a trial cluster here, run: assetmanagerd dev --agents 2";
+    }
+    return errorLine(explained(client, failure)) + AssetNames.hint(spec, client, failure);
   }
 
   /** Formats a failure as one line for standard error. */

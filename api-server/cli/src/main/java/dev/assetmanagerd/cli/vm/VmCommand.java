@@ -1,5 +1,7 @@
 package dev.assetmanagerd.cli.vm;
 
+import dev.assetmanagerd.client.CallFailedException;
+import java.util.Optional;
 import dev.assetmanagerd.cli.base.ChangeCommand;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.vm.v1.VmResponse;
@@ -13,6 +15,11 @@ abstract class VmCommand extends ChangeCommand {
   final <Q> int changeAndPrint(
       NodeClient client, MethodDescriptor<Q, VmResponse> method, Q request) {
     return printVm(changeOnce(client, NodeClient.unary(method, request)));
+  }
+
+  @Override
+  protected Optional<String> explain(NodeClient client, CallFailedException failure) {
+    return new VmAdvice(typed(), client, failure).find().map(advice -> failure.getMessage() + ". " + advice);
   }
 
   final int printVm(VmResponse response) {

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.cli.vm;
 
+import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.cli.asset.DiskOptions;
 import dev.assetmanagerd.cli.base.AssetNames;
 import dev.assetmanagerd.cli.base.PagedCommand;
@@ -33,7 +34,7 @@ import picocli.CommandLine.Parameters;
     mixinStandardHelpOptions = true,
     description = "Creates VMs, places their files on a host, and saves them.",
     subcommands = {
-      VmCommands.CreateCommand.class,
+      VmCreateCommand.class,
       OwnerCommands.PrepareCommand.class,
       OwnerCommands.SaveCommand.class,
       OwnerCommands.WaitCommand.class,
@@ -62,87 +63,35 @@ public final class VmCommands {
         names = "--label",
         paramLabel = "KEY=VALUE",
         description = "A label. May be given several times.")
-    private List<Values.Label> labels = new ArrayList<>();
+    List<Values.Label> labels = new ArrayList<>();
 
     @Option(
         names = "--keep",
         paramLabel = "N",
         description =
             "How many recent saves to keep, in addition to checkpoints. Default for a new VM: 2.")
-    private @Nullable Integer keep;
+    @Nullable Integer keep;
 
     @Option(
         names = "--ttl",
         paramLabel = "DURATION",
         description =
             "Deletes the VM once it has had no owner for this long. 0s means never, which is the default for a new VM.")
-    private @Nullable Duration ttl;
+    @Nullable Duration ttl;
 
     @Option(
         names = "--monitor",
         paramLabel = "TEXT",
         description =
             "The VMM and its version, such as firecracker-1.16. Saved memory can only be resumed with the same value.")
-    private @Nullable String monitor;
+    @Nullable String monitor;
 
     @Option(
         names = "--host",
         paramLabel = "HOST",
         description =
             "The only host that may use the VM when CONFINE_VMS is enabled. Give the name in the host's certificate.")
-    private @Nullable String host;
-  }
-
-  @Command(
-      name = "create",
-      description =
-          "Creates a VM from an image, a set, another VM or a prepared directory. No data is copied.")
-  static final class CreateCommand extends VmCommand {
-    @Parameters(index = "0", paramLabel = "NAME", description = "The name of the VM.")
-    private String name = "";
-
-    @Option(
-        names = "--from",
-        paramLabel = "SET|CHANNEL",
-        description =
-            "The id or channel of a set, or of an image if you also give --kernel. Use vm:NAME to fork another VM.")
-    private String from = "";
-
-    @Option(
-        names = "--checkpoint",
-        paramLabel = "TEXT",
-        description =
-            "The checkpoint to fork from, with --from vm:NAME. Default: that VM's latest save.")
-    private String checkpoint = "";
-
-    @Option(
-        names = "--directory",
-        paramLabel = "DIR",
-        description =
-            "Instead of --from: adopts a directory in which an agent has prepared a set. Call that agent. The directory becomes the VM's owner.")
-    private @Nullable Path directory;
-
-    @Mixin private RecordOptions options = new RecordOptions();
-    @Mixin private RequireOption requires = new RequireOption();
-
-    @Override
-    protected int run(NodeClient client) {
-      require(from.isEmpty() != (directory == null), "give either --from or --directory");
-      require(options.keep == null || options.keep > 0, "--keep: must be 1 or more");
-      var request =
-          CreateVmRequest.newBuilder()
-              .setName(name)
-              .setFrom(AssetNames.resolve(from, client, err()))
-              .setCheckpoint(checkpoint)
-              .setDirectory(absolute(directory))
-              .putAllLabels(Values.Label.map(options.labels))
-              .setTtlSeconds(seconds("--ttl", options.ttl))
-              .putAllRequires(requires.all());
-      Optional.ofNullable(options.keep).ifPresent(request::setKeep);
-      Optional.ofNullable(options.host).ifPresent(request::setHost);
-      Optional.ofNullable(options.monitor).ifPresent(request::setMonitor);
-      return changeAndPrint(client, VmServiceGrpc.getCreateVmMethod(), request.build());
-    }
+    @Nullable String host;
   }
 
   @Command(
@@ -197,6 +146,8 @@ public final class VmCommands {
             "Switches the VM to this set, or to this image if you also give --kernel. Volumes and settings are kept.")
     private @Nullable String image;
 
+    @Mixin private ImageOptions imageOptions = new ImageOptions();
+
     @Option(
         names = "--grow",
         paramLabel = "DISK=SIZE",
@@ -217,15 +168,21 @@ public final class VmCommands {
       if (options.ttl != null) {
         request.setTtlSeconds(seconds("--ttl", options.ttl));
       }
+      require(image != null || !imageOptions.areGiven(), "the options for kernels and disks need --image");
       if (image != null) {
         require(!image.isEmpty(), "--image: must not be empty");
-        request.setImage(AssetNames.resolve(image, client, err()));
+        request.setImage(imageOptions.setFor("--image", AssetNames.resolve(image, client, err()), client, true));
       }
       grown.forEach(disk -> request.putDiskBytes(disk.name(), disk.bytes()));
       require(request.getDiskBytesCount() == grown.size(), "--grow: a disk is given twice");
       require(!request.getAllFields().isEmpty(), "give an option that says what to change");
       return changeAndPrint(
           client, VmServiceGrpc.getUpdateVmMethod(), request.setName(name).build());
+    }
+
+    @Override
+    protected Optional<String> explain(NodeClient client, CallFailedException failure) {
+      return String.valueOf(failure.getMessage()).matches("(image|--kernel): .*") ? imageOptions.explainMissingKernel("--image", typed(), client, err()) : Optional.empty();
     }
   }
 
@@ -260,6 +217,9 @@ public final class VmCommands {
         description = "Only the VMs that this host owns.")
     private String owner = "";
 
+    @Option(names = "--owned", arity = "0..1", paramLabel = "true|false", description = "Only VMs that have an owner, or with false, only those that have none.")
+    private @Nullable Boolean owned;
+
     @Override
     protected Page page(NodeClient client, int size, String token) {
       var request =
@@ -271,6 +231,7 @@ public final class VmCommands {
               .setOwner(owner)
               .setPageSize(size)
               .setPageToken(token);
+      Optional.ofNullable(owned).ifPresent(request::setOwned);
       require(request.getLabelsCount() == labels.size(), "--label: a key is given twice");
       var page = client.read(VmServiceGrpc.getListVmsMethod(), request.build());
       warn(page.getWarningsList());

@@ -1,5 +1,7 @@
 package dev.assetmanagerd.cli.vm;
 
+import dev.assetmanagerd.cli.base.Table;
+import java.nio.file.Files;
 import com.google.common.collect.Lists;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
@@ -88,6 +90,9 @@ final class VmImportCommand extends RemoteCommand {
 
   @Override
   protected int run(NodeClient client) throws IOException {
+    if (Files.isRegularFile(path) && !path.endsWith("vm.json")) {
+      throw CallFailedException.invalid("DIR", Table.shown(path.toString()), "is a file, but this command takes a directory from \"vm export\". To import a disk or container image, run: " + typed().another("asset", "import", path.toString()));
+    }
     ExportDirectory directory = new ExportDirectory(path);
     ExportedVm vm = directory.read();
     name = Fields.id("name", name.isEmpty() ? vm.getName() : name);

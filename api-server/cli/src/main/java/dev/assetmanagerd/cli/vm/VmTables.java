@@ -35,7 +35,7 @@ final class VmTables {
           vm.getName(),
           vm.getState() + (vm.getHead().getDamaged() ? ", damaged" : ""),
           vm.getOwner().getHost(),
-          vm.hasHead() ? new Table.Worded(Table.age(saved), Table.time(saved)) : "",
+          vm.hasHead() && !vm.getHead().getInitial() ? new Table.Worded(Table.age(saved), Table.time(saved)) : "",
           new Table.Worded(
               vm.getPendingCount() + (lost > 0 ? " (" + lost + " lost)" : ""),
               String.valueOf(vm.getPendingCount())),
@@ -67,6 +67,7 @@ final class VmTables {
     table.add("owner", vm.hasOwner() ? VmText.owner(vm.getOwner()) : "");
     table.add("host", vm.getHost());
     table.add("created", Table.time(vm.getCreatedAt()));
+    table.add("origin", vm.getOrigin());
     table.add("labels", Table.labels(options.getLabelsMap()));
     table.add("keep", options.getKeep());
     table.add(
