@@ -16,6 +16,11 @@ final class Dashboards {
   private static final String CLUSTERS = "cluster=~\"$cluster\", job=~\"$job\"";
   private static final String SELECTED = CLUSTERS + ", instance=~\"$instance\"";
 
+  private static final String CALL_DURATION = "assetmanager_rpc_duration_seconds";
+
+  /** These calls wait on purpose, and would flatten every other line of a latency chart. */
+  private static final String NO_LONG_POLLS = ", method!~\"Report|WatchAssets\"";
+
   /** Agents have a job of their own, which the variables leave out. */
   private static final String AGENTS = "{cluster=~\"$cluster\", job=~\"assetmanagerd-agent.*\"}";
 
@@ -350,12 +355,12 @@ final class Dashboards {
             graph(
                 "Errors of the cluster",
                 "percentunit",
-                "Share of the calls that end with unavailable, internal, unknown or data_loss.",
+                "Share of the calls that end with unavailable, internal, unknown or data_loss, without the polls of agents.",
                 of(
-                    "(sum by (instance) (rate(assetmanager_rpc_duration_seconds_count{@,"
+                    "(sum by (instance) (rate(assetmanager_rpc_duration_seconds_count{@, method!~\"Report|Ping\","
                         + " code=~\"internal|unknown|data_loss|unavailable\"}[R])) or 0 * sum by"
-                        + " (instance) (rate(assetmanager_rpc_duration_seconds_count{@}[R]))) / sum"
-                        + " by (instance) (rate(assetmanager_rpc_duration_seconds_count{@}[R]))",
+                        + " (instance) (rate(assetmanager_rpc_duration_seconds_count{@, method!~\"Report|Ping\"}[R]))) / sum"
+                        + " by (instance) (rate(assetmanager_rpc_duration_seconds_count{@, method!~\"Report|Ping\"}[R]))",
                     "{{instance}}")),
             graph(
                 "All that is not ok",
@@ -369,13 +374,13 @@ final class Dashboards {
                 "99 % are faster than",
                 0.99,
                 "By method. Transfers take as long as they are large.",
-                "assetmanager_rpc_duration_seconds",
+                CALL_DURATION,
                 "method"),
             quantile(
                 "Half are faster than",
                 0.5,
                 "By method.",
-                "assetmanager_rpc_duration_seconds",
+                CALL_DURATION,
                 "method"),
             graph(
                 "Under way",
@@ -753,8 +758,8 @@ final class Dashboards {
 
   private static Query percentile(double share, String metric, String label, String name) {
     return of(
-        "histogram_quantile(%s, sum by (%s, le) (rate(%s_bucket{@}[R])))"
-            .formatted(share, label, metric),
+        "histogram_quantile(%s, sum by (%s, le) (rate(%s_bucket{@%s}[R])))"
+            .formatted(share, label, metric, metric.equals(CALL_DURATION) ? NO_LONG_POLLS : ""),
         "{{" + label + "}}" + name);
   }
 

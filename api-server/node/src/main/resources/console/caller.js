@@ -17,7 +17,7 @@ export async function identify() {
   return overview;
 }
 
-/** @param {"operator" | "producer" | "consumer"} role */
+/** @param {"operator" | "producer" | "consumer" | "snapshotter" | "scheduler"} role */
 export const may = (role) => roles.includes(role) || roles.includes("operator");
 
 export const signInOrOut = () =>

@@ -54,12 +54,15 @@ export function lasting(seconds) {
 /** @param {Int} value */
 export const assetCount = (value) => `${count(value)} asset${number(value) === 1 ? "" : "s"}`;
 
-/** The list of assets leaves the files of sets out, so they are counted apart. @param {Sample} [sample] */
-export const totals = (sample) => ({
-  Assets: count(number(sample?.assets) - number(sample?.setFiles)),
-  ...(number(sample?.setFiles) > 0 && { "Files of sets": count(sample?.setFiles) }),
-  Size: size(sample?.assetBytes),
-});
+/** The list of assets leaves out saves and the files of sets, so they are counted separately. @param {Responses["console/GetOverview"]} overview */
+export function totals({ samples, saves }) {
+  const now = samples.at(-1);
+  return {
+    Assets: count(Math.max(0, number(now?.assets) - number(now?.setFiles) - number(saves))),
+    ...(number(saves) > 0 && { Saves: count(saves) }),
+    ...(number(now?.setFiles) > 0 && { "Files of sets": count(now?.setFiles) }),
+  };
+}
 
 /** A label as the fields take it. @type {(key: string, value: string) => string} */
 export const labelText = (key, value) => `${key}=${/[,;\s"]/.test(value) ? JSON.stringify(value) : value}`;

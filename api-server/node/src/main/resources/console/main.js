@@ -16,7 +16,8 @@ import { hosts } from "./pages/hosts.js";
 import { leases } from "./pages/leases.js";
 import { overview } from "./pages/overview.js";
 import { storage } from "./pages/storage.js";
-import { vm, vms } from "./pages/vms.js";
+import { vm } from "./pages/vm.js";
+import { vms } from "./pages/vms.js";
 
 /** @param {string} id */
 const element = (id) => /** @type {HTMLElement} */ (document.getElementById(id));

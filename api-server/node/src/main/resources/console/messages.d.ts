@@ -162,6 +162,7 @@ interface Save {
   id: string;
   createdAt: Int;
   resume?: boolean;
+  initial?: boolean;
   checkpoint?: string;
   damaged?: boolean;
   fullBytes: Int;
@@ -180,6 +181,7 @@ interface Vm {
   name: string;
   state: string;
   options?: { labels?: Labels; keep: Int; ttlSeconds: Int; monitor?: string };
+  origin?: string;
   owner?: { host: string; directory: string; since: Int };
   head?: Save;
   saves?: Save[];
@@ -227,6 +229,8 @@ interface Responses {
     undeleteSeconds: Int;
     maxAgeSeconds: Int;
     backupsKept: Int;
+    vms: Int;
+    saves: Int;
   };
   "console/GetUsage": { types?: Usage[]; labels?: Usage[]; hosts?: Usage[] };
 
@@ -242,7 +246,7 @@ interface Responses {
   "lease/ListSessions": Paged<{
     sessions?: { id: string; host: string; openedAt: Int; expiresInMillis: Int; leaseCount: Int }[];
   }>;
-  "prefetch/ListHosts": { agents?: Agent[]; unreachableNodeIds?: string[] };
+  "prefetch/ListHosts": { agents?: Agent[]; ownedVms?: Record<string, number>; unreachableNodeIds?: string[] };
   "prefetch/LocateAsset": { asset: Asset; hosts?: Host[] };
   "prefetch/PrefetchAsset": object;
   "quota/ListQuotas": { quotas?: Quota[] };
@@ -250,13 +254,20 @@ interface Responses {
     sets?: { asset: Asset; vm?: string; parent?: string; state: string; fullBytes?: string; storedBytes?: string }[];
     nextPageToken?: string;
   };
-  "set/GetSet": { manifest: { variants: { requires?: Labels; files: SetFile[] }[] }; members?: Asset[] };
+  "set/GetSet": {
+    manifest: { variants: { requires?: Labels; files: SetFile[] }[] };
+    members?: Asset[];
+    snapshot?: { note?: { uses?: { monitor?: string[] } } };
+  };
   "search/FindAssets": { assets?: Asset[]; total: Int; moreThanTotal?: boolean };
   "signature/GetSignatures": { signatures?: string[]; rule?: string; refusal?: string };
   "transfer/OpenUpload": Uploaded;
   "transfer/GetUpload": Uploaded;
   "transfer/CompleteUpload": { asset: Asset };
   "transfer/AbortUpload": unknown;
+  "vm/CreateVm": { warnings?: string[] };
+  "vm/RestoreVm": { warnings?: string[] };
+  "vm/DeleteVm": { warnings?: string[] };
   "vm/GetVm": { vm: Vm };
   "vm/ListVms": Paged<{ vms?: Vm[] }>;
 }

@@ -1,9 +1,13 @@
 // People's words for what nodes say.
 
-/** The changes of the audit trail. @type {Labels} */
+/** The changes of the audit trail, by action or by method. @type {Labels} */
 export const ACTIONS = {
   register_asset: "Add asset",
-  register_set: "Add set",
+  register_set: "Add set or save",
+  CreateVm: "Create VM",
+  UploadSnapshot: "Save VM",
+  RestoreVm: "Restore VM",
+  UpdateVm: "Update VM or its image",
   mark_deleting: "Delete asset",
   undelete_asset: "Undelete asset",
   purge_deleted: "Purge deleted assets",
@@ -42,6 +46,12 @@ export const sentence = (name) => name[0].toUpperCase() + name.slice(1).toLowerC
 
 /** @param {string} action */
 export const actionName = (action) => (Object.hasOwn(ACTIONS, action) ? ACTIONS[action] : sentence(action));
+
+/** Every save is stored as a set, so only the method says what happened. @param {{action: string, method: string}} event */
+export function kindOf({ action, method }) {
+  const name = method.slice(method.indexOf("/") + 1);
+  return action === "register_set" && Object.hasOwn(ACTIONS, name) ? name : action;
+}
 
 /** @type {[RegExp, string][]} */
 const TECHNICAL = [

@@ -78,6 +78,7 @@ export function assets(query) {
       field("Search", "text", { type: "search", placeholder: "name, id, label, channel or checksum" }),
       choice("Type", "type", [["", "any"], ...TYPES.map((type) => [type])]),
       field("Labels", "labels", { placeholder: "arch=x86_64, default=true" }),
+      choice("Saves of VMs", "saves", [["", "hidden"], ["shown"]]),
       choice("Order", "sort", ORDERS),
     ),
     h(
@@ -96,6 +97,7 @@ export function assets(query) {
             labelSelector: parseLabels(query.labels),
             sort: sort ? `SORT_${sort.toUpperCase().replace("-", "_")}` : undefined,
             reverse,
+            withoutSaves: query.saves !== "shown",
             offset,
           };
           const [found, byAsset] = await Promise.all([call("search/FindAssets", request), channelsByAsset()]);

@@ -3,7 +3,7 @@ import { address, card, command, h, nextPage, state, table, title } from "../dom
 import { number, time } from "../format.js";
 import { choice, field, filters } from "../forms.js";
 import { live } from "../live.js";
-import { ACTIONS, actionName, sentence } from "../words.js";
+import { ACTIONS, actionName, kindOf, sentence } from "../words.js";
 
 /** @type {(heading: string, query: Labels) => HTMLElement} */
 export function eventCard(heading, query) {
@@ -16,8 +16,12 @@ export function eventCard(heading, query) {
         table(page.nextPageToken ? "events on this page" : "events", page.events, {
           Time: (event) => time(number(event.timeMillis) / 1000),
           Caller: (event) => event.caller,
-          Action: ({ action, method }) =>
-            h("a", { href: address("audit", { method: action }), title: method }, actionName(action)),
+          Action: (event) =>
+            h(
+              "a",
+              { href: address("audit", { method: kindOf(event) }), title: event.method },
+              actionName(kindOf(event)),
+            ),
           Ids: (event) => h("p", {}, event.ids?.join(", ")),
           Outcome: (event) =>
             event.refusal ? state(`Refused: ${sentence(event.refusal).toLowerCase()}`, "bad") : state("done", "good"),

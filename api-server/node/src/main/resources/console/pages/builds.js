@@ -6,6 +6,12 @@ import { named } from "../names.js";
 
 const SHOWN_MAX = 200;
 
+/** @param {Build} build */
+export const isImport = (build) => build.dockerImage.startsWith("archive://");
+
+/** The source of an import is a temporary id, which means nothing to people. @param {Build} build */
+export const sourceOf = (build) => (isImport(build) ? "an imported archive" : build.dockerImage);
+
 /** The node sorts them by a hash, so the latest may be on any page. */
 export async function latestBuilds() {
   const all = [];
@@ -27,11 +33,11 @@ export const builds = () => [
       const show = await named(all.slice(0, SHOWN_MAX).map((build) => build.assetId));
       return [
         table("builds", all.slice(0, SHOWN_MAX), {
-          Image: (build) => build.dockerImage,
+          Image: sourceOf,
           Status: (build) =>
             state(build.status, build.status === "failed" ? "bad" : build.status === "completed" ? "good" : "warn"),
           Progress: (build) =>
-            h("progress", { max: "100", value: count(build.progressPercent), "aria-label": build.dockerImage }),
+            h("progress", { max: "100", value: count(build.progressPercent), "aria-label": sourceOf(build) }),
           Requested: (build) => time(build.requestedAt),
           "Step or result": (build) =>
             build.assetId ? show(build.assetId) : message(build.errorMessage || build.currentStep || ""),

@@ -48,10 +48,11 @@ async function members() {
 export const cluster = () => [
   title("Cluster"),
   live(["CLOCK", "ASSET", "LEASE", "MEMBERS"], async () => {
-    const now = (await call("console/GetOverview")).samples.at(-1);
+    const overview = await call("console/GetOverview", { countVms: true });
+    const now = overview.samples.at(-1);
     return pairs("figures", {
       Leader: now?.leaderId || "none",
-      ...totals(now),
+      ...totals(overview),
       Leases: count(now?.leases),
     });
   }),

@@ -1,6 +1,6 @@
 import { call, ifFound } from "../api.js";
 import { may } from "../caller.js";
-import { card, command, h, labels, message, note, pairs, quoted, state, table, title } from "../dom.js";
+import { address, card, command, h, labels, message, note, pairs, quoted, state, table, title } from "../dom.js";
 import { count, number, size, span, word } from "../format.js";
 import { action, field, filters } from "../forms.js";
 import { live, refresh } from "../live.js";
@@ -91,7 +91,7 @@ function contact({ connected, silentMillis }) {
 
 /** @param {string} [selector] of hosts */
 async function agentList(selector) {
-  const { agents = [], unreachableNodeIds = [] } = await call("prefetch/ListHosts", { hosts: selector });
+  const { agents = [], ownedVms = {}, unreachableNodeIds = [] } = await call("prefetch/ListHosts", { hosts: selector });
   const lost = agents.filter((agent) => !agent.connected);
   return [
     pairs("figures", {
@@ -107,6 +107,8 @@ async function agentList(selector) {
       table("agents", [...lost, ...agents.filter((agent) => agent.connected)], {
         Host: (agent) => h("strong", {}, agent.id),
         Contact: contact,
+        VMs: ({ id }) =>
+          h("a", { href: address("vms", { host: id }) }, count(Object.hasOwn(ownedVms, id) ? ownedVms[id] : 0)),
         Node: (agent) => agent.nodeId,
         Version: (agent) => agent.version,
         Cache: (agent) => `${size(agent.cacheBytes)} of ${size(agent.cacheMaxBytes)}`,

@@ -4,7 +4,7 @@ import { address, card, command, h, message, note, pairs, state, table, title } 
 import { age, count, number, totals, word } from "../format.js";
 import { live } from "../live.js";
 import { named } from "../names.js";
-import { latestBuilds } from "./builds.js";
+import { isImport, latestBuilds, sourceOf } from "./builds.js";
 import { isBehind } from "./cluster.js";
 import { isFull, subject } from "./storage.js";
 import { ifUpgraded, whyStuck } from "./vms.js";
@@ -69,11 +69,15 @@ const makesUpFor = (later, failed) =>
   number(later.changedAt) >= number(failed.changedAt) &&
   Object.entries(failed.labels ?? {}).every(([key, value]) => later.labels?.[key] === value);
 
+/** A rejected import is reported to the person who started it, and leaves nothing to fix in the cluster. */
 async function builds() {
   const all = await latestBuilds();
   const failed = all.filter(
     (build) =>
-      build.status === "failed" && isRecent(build.requestedAt) && !all.some((later) => makesUpFor(later, build)),
+      build.status === "failed" &&
+      !isImport(build) &&
+      isRecent(build.requestedAt) &&
+      !all.some((later) => makesUpFor(later, build)),
   );
   return some(failed, "builds have failed", "#builds", (build) =>
     finding("bad", `The build of ${build.dockerImage} has failed`, "#builds", build.errorMessage),
@@ -153,7 +157,7 @@ async function rollouts() {
           running
             .slice(0, SHOWN_MAX)
             .map((build) =>
-              finding("warn", `Building ${build.dockerImage}: ${count(build.progressPercent)} %`, "#builds"),
+              finding("warn", `Building ${sourceOf(build)}: ${count(build.progressPercent)} %`, "#builds"),
             ),
         )
       : note("No build is running."),
@@ -161,16 +165,22 @@ async function rollouts() {
 }
 
 async function figures() {
-  const [{ samples }, { nodes }, { agents = [] }] = await Promise.all([
-    call("console/GetOverview"),
+  const [overview, { nodes }, { agents = [], ownedVms = {} }] = await Promise.all([
+    call("console/GetOverview", { countVms: true }),
     call("cluster/GetClusterStatus"),
     call("prefetch/ListHosts"),
   ]);
   return pairs("figures", {
     "Members ready": `${nodes.filter((node) => node.ready).length} of ${nodes.length}`,
     "Hosts connected": `${count(agents.filter((agent) => agent.connected).length)} of ${count(agents.length)}`,
-    ...totals(samples.at(-1)),
-    Leases: count(samples.at(-1)?.leases),
+    VMs: h("a", { href: "#vms" }, count(overview.vms)),
+    "VMs on hosts": h(
+      "a",
+      { href: address("vms", { only: "owned" }) },
+      count(Object.values(ownedVms).reduce((sum, each) => sum + each, 0)),
+    ),
+    ...totals(overview),
+    Leases: count(overview.samples.at(-1)?.leases),
   });
 }
 

@@ -6,20 +6,24 @@ import { TYPES, count, number, size, totals } from "../format.js";
 import { live } from "../live.js";
 
 async function space() {
-  const { samples, nodeId } = await call("console/GetOverview");
+  const overview = await call("console/GetOverview", { countVms: true });
+  const { samples, nodeId } = overview;
   const now = samples.at(-1);
   const asked = number(now?.cacheHits) + number(now?.cacheFetches);
   return [
     pairs("figures", {
-      ...totals(now),
+      ...totals(overview),
+      "Apparent size": size(now?.assetBytes),
       [`Cache hits at ${nodeId}`]: asked
         ? `${count((100 * number(now?.cacheHits)) / asked)} % of ${count(asked)}`
         : "not used",
     }),
     card(
-      "Size of all assets",
+      "Apparent size of all assets",
       overTime(samples, "assetBytes", size),
-      note("Bytes that assets share count for each of them."),
+      note(
+        "This is the sum of all file lengths. The store may use far less space: identical files are stored once, and a local or NFS store keeps disks sparse.",
+      ),
       command("asset list -o csv"),
     ),
   ];

@@ -1,22 +1,7 @@
-// The list of VMs, and the page of one.
-import { call, ifFound } from "../api.js";
-import {
-  assetLink,
-  card,
-  command,
-  h,
-  labels,
-  message,
-  nextPage,
-  note,
-  pairs,
-  quoted,
-  state,
-  table,
-  title,
-  vmLink,
-} from "../dom.js";
-import { age, count, lasting, number, parseLabels, size, splitLabels, time } from "../format.js";
+// The list of VMs.
+import { call } from "../api.js";
+import { address, card, command, h, labels, nextPage, note, quoted, state, table, title, vmLink } from "../dom.js";
+import { age, count, number, parseLabels, size, splitLabels, time } from "../format.js";
 import { choice, field, filters } from "../forms.js";
 import { live } from "../live.js";
 import { since } from "./assets.js";
@@ -24,13 +9,13 @@ import { since } from "./assets.js";
 const STUCK_SECONDS = 300;
 
 /** The watch stream tells of saves, but not of owners. */
-const KINDS = ["ASSET", "CLOCK"];
+export const KINDS = ["ASSET", "CLOCK"];
 
 /** The answer, or nothing if the cluster's format level has no VMs. @type {<T>(answer: Promise<T>) => Promise<T | undefined>} */
 export const ifUpgraded = (answer) =>
   answer.catch((error) => (error.code === "failed_precondition" ? undefined : Promise.reject(error)));
 
-const notUpgraded = () =>
+export const notUpgraded = () =>
   note('VMs appear here after "cluster upgrade". Until then, the page of sets lists their snapshots.');
 
 /** Says why a save is stuck; nothing if it is on its way. @param {PendingSave} save */
@@ -41,7 +26,7 @@ export function whyStuck({ lost, problem, acceptedAt }) {
 }
 
 /** @param {Vm} vm */
-const condition = ({ state: text, head, pending = [] }) =>
+export const condition = ({ state: text, head, pending = [] }) =>
   [
     state(text, text === "deleted" ? "bad" : text === "releasing" ? "warn" : "good"),
     head?.damaged && state("damaged", "bad"),
@@ -50,10 +35,13 @@ const condition = ({ state: text, head, pending = [] }) =>
   ].map((each) => each && h("div", {}, each));
 
 /** @param {Vm} vm */
-function expiry({ expiresAt, options }) {
+export function expiry({ expiresAt, options }) {
   if (number(expiresAt)) return time(expiresAt).slice(0, -3);
   return number(options?.ttlSeconds) ? "not while owned" : "never";
 }
+
+/** Undefined if the filter accepts both. @param {Labels} query */
+const wantsOwner = ({ only }) => (["owned", "free"].includes(only) ? only === "owned" : undefined);
 
 /** @param {Labels} query */
 async function list(query) {
@@ -63,6 +51,8 @@ async function list(query) {
       labels: parseLabels(query.labels),
       pending: query.only === "pending",
       deleted: query.only === "deleted",
+      owner: query.host?.trim(),
+      owned: wantsOwner(query),
       pageSize: 50,
       pageToken: query.page,
     }),
@@ -72,8 +62,9 @@ async function list(query) {
     table("matching VMs", page.vms, {
       Name: (vm) => [h("p", { class: "name" }, vmLink(vm.name)), h("p", {}, labels(vm.options?.labels, "vms"))],
       State: condition,
-      Owner: ({ owner }) => owner && h("p", { title: owner.directory }, owner.host),
-      Saved: ({ head }) => head && [since(head.createdAt), " ago"],
+      Owner: ({ owner }) =>
+        owner && h("p", { title: owner.directory }, h("a", { href: address("vms", { host: owner.host }) }, owner.host)),
+      Saved: ({ head }) => (head && !head.initial ? [since(head.createdAt), " ago"] : "never"),
       [query.only === "deleted" ? "Ended" : "Expires"]: expiry,
       Stored: (vm) => size(vm.storedBytes),
     }),
@@ -92,8 +83,11 @@ export function vms(query) {
       query,
       field("Search", "text", { type: "search", placeholder: "a part of the name" }),
       field("Labels", "labels", { placeholder: "team=web, plan=free" }),
-      choice("Only", "only", [
-        ["", "existing"],
+      field("Host", "host", { placeholder: "the id of its owner" }),
+      choice("State", "only", [
+        ["", "any"],
+        ["owned", "owned by a host"],
+        ["free"],
         ["pending", "with pending saves"],
         ["deleted", "deleted or expired"],
       ]),
@@ -103,71 +97,9 @@ export function vms(query) {
       live(KINDS, () => list(query)),
       command(
         `vm list${only}`,
-        { label: splitLabels(query.labels) },
+        { label: splitLabels(query.labels), owner: query.host?.trim(), owned: wantsOwner(query)?.toString() },
         text && `${text.startsWith("-") ? " --" : ""} ${quoted(text)}`,
       ),
     ),
   ];
 }
-
-/** @param {string} name */
-async function details(name) {
-  const vm = (await ifFound(call("vm/GetVm", { name })))?.vm;
-  if (!vm)
-    return card(
-      "No VM has this name",
-      note("If it was deleted or has expired lately, this brings it back:"),
-      command(`vm undelete ${quoted(name)}`),
-    );
-  const { owner, options, pending = [] } = vm;
-  return [
-    card(
-      "Record",
-      pairs("facts", {
-        State: h("div", { class: "row" }, condition(vm)),
-        Owner: owner
-          ? [`${owner.host}, since ${time(owner.since)}`, h("p", {}, h("code", {}, owner.directory))]
-          : "none",
-        Labels: labels(options?.labels, "vms"),
-        Monitor: options?.monitor || "not set",
-        Keep: `${count(options?.keep)}, and all checkpoints`,
-        TTL: number(options?.ttlSeconds) ? `${lasting(options?.ttlSeconds)} without an owner` : "none",
-        Expires: expiry(vm),
-        Created: time(vm.createdAt),
-        Stored: size(vm.storedBytes),
-      }),
-      command(`vm get ${quoted(name)}`),
-    ),
-    pending.length > 0 &&
-      card(
-        "Pending saves, which only their host has",
-        table("pending saves", pending, {
-          Save: (save) => h("p", { class: "name" }, save.id),
-          Host: (save) => h("p", {}, save.host),
-          Accepted: (save) => time(save.acceptedAt),
-          State(save) {
-            const why = whyStuck(save);
-            return why ? [state("stuck", "bad"), message(why)] : state("uploading", "warn");
-          },
-        }),
-      ),
-    card(
-      "History, the head first",
-      table("saves", vm.saves, {
-        Save: (save) => h("p", { class: "name" }, assetLink(save.id)),
-        Checkpoint: (save) => save.checkpoint && h("p", {}, save.checkpoint),
-        Created: (save) => time(save.createdAt),
-        Start: (save) => (save.damaged ? state("damaged", "bad") : save.resume ? "resume" : "boot"),
-        "Full size": (save) => size(save.fullBytes),
-        Stored: (save) => size(save.storedBytes),
-      }),
-      note("Bytes that several sets share count for one of them."),
-    ),
-  ];
-}
-
-/** @param {Labels} query */
-export const vm = ({ name = "" }) => [
-  title(name || "VM"),
-  live(KINDS, async () => (await ifUpgraded(details(name))) ?? notUpgraded()),
-];

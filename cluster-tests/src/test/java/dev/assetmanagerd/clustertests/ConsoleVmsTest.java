@@ -2,6 +2,12 @@ package dev.assetmanagerd.clustertests;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
+import java.util.Optional;
+import java.security.SecureRandom;
+import dev.assetmanagerd.access.AccessTokens;
 import com.sun.net.httpserver.HttpServer;
 import dev.assetmanagerd.clustertests.chaos.agent.AgentProcess;
 import dev.assetmanagerd.vm.v1.AwaitVmRequest;
@@ -35,17 +41,20 @@ import org.openqa.selenium.Keys;
 /** The console on a node with more VMs than fit on a page. */
 @Tag("slow")
 @Tag("console")
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class ConsoleVmsTest {
   @RegisterExtension static final Clusters CLUSTERS = new Clusters();
 
   private static final String MARKUP = "<img src=x onerror=alert('x')>";
   private static final String HOST = "ip-10-120-33-207.eu-central-1.compute.internal";
+  private static final String READER = AccessTokens.generate(new SecureRandom());
   private static final String SAVED = name(0);
   private static final String REFUSED = name(1);
 
   @TempDir private static Path directory;
   @AutoClose private static Browser browser;
   private static HttpServer origin;
+  private static TestCluster cluster;
   private static Node node;
 
   @BeforeAll
@@ -53,13 +62,15 @@ class ConsoleVmsTest {
     browser = new Browser();
     origin = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
     origin.start();
-    TestCluster cluster =
+    Path tokens = Files.writeString(directory.resolve("tokens"), AccessTokens.line("guest", READER, "reader", Optional.empty()));
+    cluster =
         CLUSTERS.start(
             1,
             options ->
                 options
                     .with("UNDELETE_WINDOW", "2h")
-                    .with("GC_ENABLED", "true")
+                    .with("ACCESS_TOKENS_FILE", tokens.toString()).with("BUILDER", "builtin")
+.with("CLUSTER_ID", "sample").with("GC_ENABLED", "true")
                     .with("HTTP_SOURCE_HOSTS", originHost())
                     .with("HTTP_SOURCE_ALLOW_PRIVATE", "true")
                     .with("HTTP_SOURCE_ALLOW_PLAIN", "true"));
@@ -248,6 +259,88 @@ class ConsoleVmsTest {
           .as(page)
           .contains("Assets" + found, "Files of sets3");
     }
+  }
+
+  @Test
+  void vmsAreCountedAndFilteredByHostAndState() {
+    browser.open(node, "overview");
+    assertThat(browser.texts(".figures div")).contains("VMs51").noneMatch(text -> text.startsWith("Size"));
+    browser.open(node, "hosts");
+    assertThat(browser.texts("[data-name=VMs]")).containsExactly("1");
+    browser.type("[data-name=VMs] a", Keys.ENTER);
+    browser.awaitText("tr:only-child .name", SAVED);
+    browser.open(node, "vms?only=owned");
+    assertThat(browser.texts(".name")).contains(SAVED, REFUSED).doesNotContain(name(9));
+    browser.open(node, "vms?only=free");
+    assertThat(browser.texts(".name")).contains(name(9)).doesNotContain(SAVED);
+    assertThat(browser.texts("[data-name=Saved]")).containsOnly("never");
+  }
+
+  @Test
+  void savesAreHiddenAmongAssetsAndCalledSavesInTheAudit() {
+    browser.open(node, "assets?type=set");
+    assertThat(browser.texts(".identity code")).containsExactly("image");
+    browser.open(node, "assets?type=set&saves=shown");
+    assertThat(browser.texts(".identity code")).hasSizeGreaterThan(5);
+    browser.open(node, "audit");
+    assertThat(browser.texts("[data-name=Action]")).contains("Save VM", "Create VM");
+  }
+
+  @Test
+  void readerSeesImageDisksAndOriginButNoActions() {
+    browser.open(node, "vms");
+    browser.driver.executeScript("sessionStorage.setItem('token', arguments[0])", READER);
+    try {
+      browser.open(node, "vm?name=" + name(9));
+      assertThat(browser.texts(".facts div")).contains("Imagedisk (set-file)", "Originthe set image");
+      assertThat(browser.texts("[data-name=File]")).containsExactly("disk");
+      assertThat(browser.texts("main button")).containsOnly("Copy");
+    } finally {
+      browser.driver.executeScript("sessionStorage.clear()");
+    }
+  }
+
+  /** Runs after the tests that count assets and VMs, like the next two. */
+  @Test
+  @Order(Order.DEFAULT + 1)
+  void rejectedImportIsListedAmongBuildsButNotOnTheOverview() throws IOException {
+    Path archive = Files.writeString(directory.resolve("broken.tar"), "no archive");
+    Cli.ok(List.of(node), "asset upload --type disk-image --id import-1 " + archive);
+    assertThat(Cli.run(List.of(node), "asset", "pull", "archive://import-1").exitCode()).isNotZero();
+    browser.open(node, "builds");
+    browser.awaitText("tr", "an imported archivefailed");
+    browser.open(node, "overview");
+    assertThat(browser.texts(".findings").toString()).doesNotContain("archive");
+  }
+
+  @Test
+  @Order(Order.DEFAULT + 2)
+  void vmIsRestoredOnceItIsFreeThenForkedAndDeleted() {
+    browser.open(node, "vm?name=" + SAVED);
+    browser.press("Restore");
+    browser.confirm();
+    browser.awaitText("dialog [role=alert]", "host-1");
+    Cli.ok(List.of(node), "vm release --force " + SAVED);
+    browser.confirm();
+    browser.awaitText("[data-name=Checkpoint]", "before restore");
+
+    browser.press("Fork " + SAVED);
+    browser.type("dialog [name=name]", "copy", Keys.ENTER);
+    browser.awaitText(".facts", "a fork of " + SAVED);
+    browser.press("Delete copy");
+    browser.confirm();
+    browser.awaitText(".command", "vm undelete copy");
+  }
+
+  /** Also takes the picture for the README. */
+  @Test
+  @Order(Order.DEFAULT + 3)
+  void listShowsAFleetThatTwoHostsHaveRun() throws IOException {
+    SampleVms.addTo(cluster, directory);
+    browser.screen(1280, "light");
+    browser.open(node, "vms?labels=env%3Dprod");
+    assertThat(browser.texts("[data-name=Owner]")).contains("host-a", "host-b", "");
+    browser.picture("readme");
   }
 
   @Test
