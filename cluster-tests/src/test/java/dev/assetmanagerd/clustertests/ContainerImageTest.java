@@ -41,6 +41,7 @@ import org.junit.jupiter.api.io.TempDir;
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 final class ContainerImageTest {
   private static final Path PROJECT = Path.of("..").toAbsolutePath().normalize();
+  private static final String FIRST_VM = "docs/operations/container-to-vm.md";
   private static final Duration PATIENCE = Duration.ofMinutes(3);
   private static final Map<String, String> ENVIRONMENT =
       Map.of(
@@ -162,30 +163,20 @@ final class ContainerImageTest {
   @Test
   @Order(1)
   void commandsOfThePageEndWithAnAnswerOfNginx() throws Exception {
-    String page = Files.readString(PROJECT.resolve("docs/operations/container-to-vm.md"));
-    String commands =
-        page.split("```(bash)?\n", 3)[1]
-            .replace("\\\n", "")
-            .replace(":80", ":70")
-            .replace("-:70", "-:80");
-    assertThat(commands.lines()).hasSizeLessThanOrEqualTo(5);
-    assertThat(PROJECT.resolve("README.md")).content().contains(page.split("```(bash)?\n", 3)[1]);
+    List<Guide.Step> steps = Guide.of(FIRST_VM).steps();
+    steps.forEach(step -> assertThat(PROJECT.resolve("README.md")).content().contains(step.commands()));
+    assertThat(steps.get(1).commands()).hasLineCount(3);
 
+    // skopeo writes the format of "docker save" without a Docker daemon.
+    run("docker() { [ $1 = pull ] || skopeo copy -q --insecure-policy --src-tls-verify=false docker://$registry/library/$2 docker-archive:$4:$2:latest; }\n"
+        + here(steps.get(0).commands()));
+    follow(steps.get(1));
+    follow(steps.get(2));
     String output =
-        run(
-            """
-      cd home && vm=.dev/a1/jails/web && mkfifo monitor.{in,out}
-      trap 'cat $vm/console; [ ! -e $vm/pid ] || kill $(cat $vm/pid)' EXIT
-      %s
-      echo system_powerdown >monitor.in
-      timeout 60 sh -c "while [ -e $vm/pid ]; do sleep 0.1; done"
-      e2fsck -fn $vm/rootfs.ext4; dumpe2fs -h $vm/rootfs.ext4
-      """
-                .formatted(
-                    commands.replace("-daemonize", "-daemonize -monitor pipe:$PWD/monitor")));
-
+        run(here(steps.get(3).commands().split("\n", 2)[0])
+            + "; cd .dev/a1/jails/nginx; cat console; e2fsck -fn rootfs.ext4; dumpe2fs -h rootfs.ext4");
     assertThat(output)
-        .contains("Welcome to nginx!", "\"GET / HTTP/1.1\" 200", "init: exit status 0")
+        .contains("\"GET / HTTP/1.1\" 200", "init: exit status 0")
         .doesNotContain("needs_recovery");
     assertThat(output)
         .as("the nodes' mke2fs.conf has no effect")
@@ -261,7 +252,7 @@ final class ContainerImageTest {
   void queryBuildsARootFileSystemThatBootsAndEachVmHasItsOwn() throws Exception {
     run(
         """
-        cp home/.dev/a1/jails/web/vmlinux . && oras push --plain-http $registry/kernel:6 vmlinux
+        cp home/.dev/a1/jails/nginx/vmlinux . && oras push --plain-http $registry/kernel:6 vmlinux
         assetmanagerd asset pull oci://$registry/kernel:6 --id pushed
         rootfs=$(curl -fsS http://$node/asset.v1.AssetManagerService/QueryAssets -H 'Content-Type: application/json' -d '{
           "type": "ASSET_TYPE_ROOTFS", "label_selector": {"docker_image": "'$registry'/busybox:latest"},
@@ -438,6 +429,15 @@ final class ContainerImageTest {
 
     assertThat(run("AGENT=$agent $project/docs/examples/firecracker-tour home/.dev/a1/jails"))
         .contains("first answers 200", "one answers 200", "two answers 200");
+  }
+
+  @Test
+  @Order(9)
+  void commandsOfThePageWorkAgainAfterItsCleanUp() throws Exception {
+    List<Guide.Step> steps = Guide.of(FIRST_VM).steps();
+    // The first test has stopped the VM.
+    follow(new Guide.Step(steps.get(3).commands().split("\n", 2)[1], "deleted nginx"));
+    follow(new Guide.Step(steps.get(1).commands(), "boot nginx from these files:"));
   }
 
   /** Gives the commands of a page this test's directory and ports. */

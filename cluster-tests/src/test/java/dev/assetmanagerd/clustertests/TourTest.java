@@ -23,6 +23,7 @@ final class TourTest {
   private static final List<String> PAGES =
       List.of(
           "README.md",
+          "README.md", // it must work a second time
           "docs/operations/rollout.md",
           "docs/api/leases.md",
           "docs/operations/garbage-collection.md",
@@ -52,7 +53,9 @@ final class TourTest {
     Path devLog = work.resolve("dev.log");
 
     String inWork = "cd " + work + " && exec ";
-    List<String> dev = List.of("bash", "-c", inWork + "./assetmanagerd dev --agents 2");
+    String start = "assetmanagerd dev --agents 2";
+    follow(new Guide("no-cluster", List.of(new Guide.Step("assetmanagerd vm list || [ $? = 3 ]", "run: " + start))));
+    List<String> dev = List.of("bash", "-c", inWork + "./" + start);
     try (ChildProcess nodes = ChildProcess.start("dev", dev, Map.of(), devLog)) {
       awaitReady(nodes, devLog);
       for (String page : PAGES) {

@@ -217,9 +217,9 @@ class FirstMistakesTest extends VmFixture {
     run(a.api, "vm save again");
     Files.writeString(disk, "not saved");
     follow(5, a.api, "vm prepare again --target " + vm(a, "again"));
-    assertThat(disk).hasContent("was saved");
+    assertThat(vm(a, "again-2/rootfs.ext4")).hasContent("was saved");
 
-    Files.writeString(disk, "has moved");
+    Files.writeString(vm(a, "again-2/rootfs.ext4"), "has moved");
     follow(5, b.api, "vm prepare again --target " + vm(b, "again"));
     prepareAt(b, "again");
     assertThat(vm(b, "again/rootfs.ext4")).hasContent("has moved");

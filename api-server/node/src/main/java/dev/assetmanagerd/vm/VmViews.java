@@ -88,7 +88,7 @@ public record VmViews(RegistryView view, long nowSeconds) {
   private boolean isInitial(VmRecord vm, String id) {
     var save = view.snapshots().find(id).orElseThrow();
     return vm.getManaged()
-        && save.getNumber() == vm.getFirstNumber()
+        && save.getNumber() == vm.getFirstNumber() + 1
         && !save.getParent().isEmpty()
         && save.getPublication().isEmpty();
   }

@@ -50,7 +50,7 @@ public record TypedCommand(ParseResult parsed) {
     List<String> words = arguments();
     // Errors end up in logs, where a guest's variables do not belong.
     if (words.stream().anyMatch(MAY_HOLD_SECRETS.asMatchPredicate())) {
-      return "the same command" + (options.length == 0 ? "" : " with " + quoted(List.of(options)));
+      return "the same command with " + quoted(List.of(options));
     }
     for (int i = 0; i < options.length; i += 2) {
       String name = options[i];

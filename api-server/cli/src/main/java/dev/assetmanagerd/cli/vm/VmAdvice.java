@@ -51,11 +51,20 @@ record VmAdvice(TypedCommand typed, NodeClient client, CallFailedException failu
     if (target.toString().equals(owner.getDirectory()) && message().contains("on this host")) {
       return Optional.of(
           "The files are already in place, so the VM can continue without a prepare. To return to its last save instead, stop it and run: "
-              + typed.another("vm", "release", name()) + " && " + typed.with());
+              + typed.another("vm", "release", name()) + " && " + typed.with("--target", unusedBeside(target)));
     }
     return Optional.of(
         "To move the VM with its disks, shut it down, and on host %s run: %s"
             .formatted(owner.getHost(), typed.another("vm", "save", name(), "--release", "--endpoint", endpoint)));
+  }
+
+  /** An agent does not overwrite a directory with unsaved changes. */
+  private static String unusedBeside(Path directory) {
+    int number = 2;
+    while (Files.exists(Path.of(directory + "-" + number))) {
+      number++;
+    }
+    return directory + "-" + number;
   }
 
   /** Keeps the target if it belongs to an agent on another port, and otherwise proposes one. */

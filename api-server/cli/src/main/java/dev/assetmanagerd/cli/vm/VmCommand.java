@@ -19,7 +19,9 @@ abstract class VmCommand extends ChangeCommand {
 
   @Override
   protected Optional<String> explain(NodeClient client, CallFailedException failure) {
-    return new VmAdvice(typed(), client, failure).find().map(advice -> failure.getMessage() + ". " + advice);
+    // The exact command replaces the general instruction that an agent gives to all callers.
+    String problem = String.valueOf(failure.getMessage()).replaceFirst("\\. (Run|Choose) .*", "");
+    return new VmAdvice(typed(), client, failure).find().map(advice -> problem + ". " + advice);
   }
 
   final int printVm(VmResponse response) {
