@@ -2,13 +2,8 @@ package dev.assetmanagerd.clustertests;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import org.junit.jupiter.api.TestMethodOrder;
-import org.junit.jupiter.api.MethodOrderer;
-import org.junit.jupiter.api.Order;
-import java.util.Optional;
-import java.security.SecureRandom;
-import dev.assetmanagerd.access.AccessTokens;
 import com.sun.net.httpserver.HttpServer;
+import dev.assetmanagerd.access.AccessTokens;
 import dev.assetmanagerd.clustertests.chaos.agent.AgentProcess;
 import dev.assetmanagerd.vm.v1.AwaitVmRequest;
 import dev.assetmanagerd.vm.v1.CreateVmRequest;
@@ -25,13 +20,18 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.SecureRandom;
 import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -62,15 +62,20 @@ class ConsoleVmsTest {
     browser = new Browser();
     origin = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
     origin.start();
-    Path tokens = Files.writeString(directory.resolve("tokens"), AccessTokens.line("guest", READER, "reader", Optional.empty()));
+    Path tokens =
+        Files.writeString(
+            directory.resolve("tokens"),
+            AccessTokens.line("guest", READER, "reader", Optional.empty()));
     cluster =
         CLUSTERS.start(
             1,
             options ->
                 options
                     .with("UNDELETE_WINDOW", "2h")
-                    .with("ACCESS_TOKENS_FILE", tokens.toString()).with("BUILDER", "builtin")
-.with("CLUSTER_ID", "sample").with("GC_ENABLED", "true")
+                    .with("ACCESS_TOKENS_FILE", tokens.toString())
+                    .with("BUILDER", "builtin")
+                    .with("CLUSTER_ID", "sample")
+                    .with("GC_ENABLED", "true")
                     .with("HTTP_SOURCE_HOSTS", originHost())
                     .with("HTTP_SOURCE_ALLOW_PRIVATE", "true")
                     .with("HTTP_SOURCE_ALLOW_PLAIN", "true"));
@@ -264,7 +269,9 @@ class ConsoleVmsTest {
   @Test
   void vmsAreCountedAndFilteredByHostAndState() {
     browser.open(node, "overview");
-    assertThat(browser.texts(".figures div")).contains("VMs51").noneMatch(text -> text.startsWith("Size"));
+    assertThat(browser.texts(".figures div"))
+        .contains("VMs51")
+        .noneMatch(text -> text.startsWith("Size"));
     browser.open(node, "hosts");
     assertThat(browser.texts("[data-name=VMs]")).containsExactly("1");
     browser.type("[data-name=VMs] a", Keys.ENTER);
@@ -292,7 +299,8 @@ class ConsoleVmsTest {
     browser.driver.executeScript("sessionStorage.setItem('token', arguments[0])", READER);
     try {
       browser.open(node, "vm?name=" + name(9));
-      assertThat(browser.texts(".facts div")).contains("Imagedisk (set-file)", "Originthe set image");
+      assertThat(browser.texts(".facts div"))
+          .contains("Imagedisk (set-file)", "Originthe set image");
       assertThat(browser.texts("[data-name=File]")).containsExactly("disk");
       assertThat(browser.texts("main button")).containsOnly("Copy");
     } finally {
@@ -306,7 +314,8 @@ class ConsoleVmsTest {
   void rejectedImportIsListedAmongBuildsButNotOnTheOverview() throws IOException {
     Path archive = Files.writeString(directory.resolve("broken.tar"), "no archive");
     Cli.ok(List.of(node), "asset upload --type disk-image --id import-1 " + archive);
-    assertThat(Cli.run(List.of(node), "asset", "pull", "archive://import-1").exitCode()).isNotZero();
+    assertThat(Cli.run(List.of(node), "asset", "pull", "archive://import-1").exitCode())
+        .isNotZero();
     browser.open(node, "builds");
     browser.awaitText("tr", "an imported archivefailed");
     browser.open(node, "overview");

@@ -164,17 +164,20 @@ final class ContainerImageTest {
   @Order(1)
   void commandsOfThePageEndWithAnAnswerOfNginx() throws Exception {
     List<Guide.Step> steps = Guide.of(FIRST_VM).steps();
-    steps.forEach(step -> assertThat(PROJECT.resolve("README.md")).content().contains(step.commands()));
+    steps.forEach(
+        step -> assertThat(PROJECT.resolve("README.md")).content().contains(step.commands()));
     assertThat(steps.get(1).commands()).hasLineCount(3);
 
     // skopeo writes the format of "docker save" without a Docker daemon.
-    run("docker() { [ $1 = pull ] || skopeo copy -q --insecure-policy --src-tls-verify=false docker://$registry/library/$2 docker-archive:$4:$2:latest; }\n"
-        + here(steps.get(0).commands()));
+    run(
+        "docker() { [ $1 = pull ] || skopeo copy -q --insecure-policy --src-tls-verify=false docker://$registry/library/$2 docker-archive:$4:$2:latest; }\n"
+            + here(steps.get(0).commands()));
     follow(steps.get(1));
     follow(steps.get(2));
     String output =
-        run(here(steps.get(3).commands().split("\n", 2)[0])
-            + "; cd .dev/a1/jails/nginx; cat console; e2fsck -fn rootfs.ext4; dumpe2fs -h rootfs.ext4");
+        run(
+            here(steps.get(3).commands().split("\n", 2)[0])
+                + "; cd .dev/a1/jails/nginx; cat console; e2fsck -fn rootfs.ext4; dumpe2fs -h rootfs.ext4");
     assertThat(output)
         .contains("\"GET / HTTP/1.1\" 200", "init: exit status 0")
         .doesNotContain("needs_recovery");

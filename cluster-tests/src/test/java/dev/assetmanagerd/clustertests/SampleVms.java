@@ -1,46 +1,21 @@
 package dev.assetmanagerd.clustertests;
 
-import static org.assertj.core.api.Assertions.assertThat;
-
-import org.junit.jupiter.api.TestMethodOrder;
-import org.junit.jupiter.api.MethodOrderer;
-import org.junit.jupiter.api.Order;
-import java.util.Optional;
-import java.security.SecureRandom;
-import dev.assetmanagerd.access.AccessTokens;
-import com.sun.net.httpserver.HttpServer;
 import dev.assetmanagerd.clustertests.chaos.agent.AgentProcess;
 import dev.assetmanagerd.vm.v1.AwaitVmRequest;
 import dev.assetmanagerd.vm.v1.CreateVmRequest;
-import dev.assetmanagerd.vm.v1.DeleteVmRequest;
-import dev.assetmanagerd.vm.v1.HostState;
-import dev.assetmanagerd.vm.v1.OwnerServiceGrpc;
-import dev.assetmanagerd.vm.v1.PendingSave;
 import dev.assetmanagerd.vm.v1.PrepareVmRequest;
 import dev.assetmanagerd.vm.v1.SaveVmRequest;
 import dev.assetmanagerd.vm.v1.VmServiceGrpc;
 import io.grpc.ManagedChannelBuilder;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Instant;
 import java.util.List;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.AutoClose;
-import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.RegisterExtension;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
-import org.openqa.selenium.Keys;
-
 import java.util.Random;
 
-/** VMs with realistic names, which real agents prepare and save. They start from the set "image". */
+/**
+ * VMs with realistic names, which real agents prepare and save. They start from the set "image".
+ */
 final class SampleVms {
   private SampleVms() {}
 
@@ -52,14 +27,23 @@ final class SampleVms {
   private static void run(TestCluster cluster, Path host, List<String> names) throws IOException {
     try (AgentProcess agent = AgentProcess.unsupervised(cluster, host)) {
       agent.awaitListening();
-      var channel = ManagedChannelBuilder.forTarget(agent.uri().getAuthority()).usePlaintext().build();
+      var channel =
+          ManagedChannelBuilder.forTarget(agent.uri().getAuthority()).usePlaintext().build();
       try {
         var vms = VmServiceGrpc.newBlockingStub(channel);
         for (String name : names) {
           boolean sandbox = name.startsWith("sandbox");
-          vms.createVm(CreateVmRequest.newBuilder().setName(name).setFrom("image").setTtlSeconds(sandbox ? 7 * 86_400 : 0).putLabels("env", "prod").putLabels("team", sandbox ? "research" : "shop").build());
+          vms.createVm(
+              CreateVmRequest.newBuilder()
+                  .setName(name)
+                  .setFrom("image")
+                  .setTtlSeconds(sandbox ? 7 * 86_400 : 0)
+                  .putLabels("env", "prod")
+                  .putLabels("team", sandbox ? "research" : "shop")
+                  .build());
           Path target = cluster.jailerDirectory().resolve(name);
-          vms.prepareVm(PrepareVmRequest.newBuilder().setName(name).setTargetPath(target.toString()).build());
+          vms.prepareVm(
+              PrepareVmRequest.newBuilder().setName(name).setTargetPath(target.toString()).build());
           byte[] written = new byte[name.length() << 18];
           new Random(name.hashCode()).nextBytes(written);
           Files.write(target.resolve("disk"), written);

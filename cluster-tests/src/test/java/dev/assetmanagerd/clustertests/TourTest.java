@@ -54,7 +54,10 @@ final class TourTest {
 
     String inWork = "cd " + work + " && exec ";
     String start = "assetmanagerd dev --agents 2";
-    follow(new Guide("no-cluster", List.of(new Guide.Step("assetmanagerd vm list || [ $? = 3 ]", "run: " + start))));
+    follow(
+        new Guide(
+            "no-cluster",
+            List.of(new Guide.Step("assetmanagerd vm list || [ $? = 3 ]", "run: " + start))));
     List<String> dev = List.of("bash", "-c", inWork + "./" + start);
     try (ChildProcess nodes = ChildProcess.start("dev", dev, Map.of(), devLog)) {
       awaitReady(nodes, devLog);

@@ -21,7 +21,8 @@ import picocli.CommandLine.Model.CommandSpec;
     name = Main.NAME,
     mixinStandardHelpOptions = true,
     versionProvider = Main.Version.class,
-    description = "Stores the images and saves of VMs, and places them on the hosts that run them. Without a command, it runs a node (serve).")
+    description =
+        "Stores the images and saves of VMs, and places them on the hosts that run them. Without a command, it runs a node (serve).")
 public final class Main implements Callable<Integer> {
 
   static final String NAME = "assetmanagerd";

@@ -96,7 +96,10 @@ class TypingTest {
 
   @Test
   void wrongUsageIsOneLine() {
-    assertRefused(run("asset", "lst"), "did you mean \"assetmanagerd asset list", "assetmanagerd asset --help");
+    assertRefused(
+        run("asset", "lst"),
+        "did you mean \"assetmanagerd asset list",
+        "assetmanagerd asset --help");
     assertRefused(run("asset", "upload"), "--type", "assetmanagerd asset upload --help");
     assertRefused(run("quota", "set", "--caller=a", "--max-bytes=10G"), "GiB");
   }

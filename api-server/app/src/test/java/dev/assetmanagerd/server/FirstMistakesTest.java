@@ -3,16 +3,16 @@ package dev.assetmanagerd.server;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.nio.ByteOrder;
-import java.nio.ByteBuffer;
-import java.io.IOException;
 import com.google.common.base.Splitter;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.sun.net.httpserver.HttpServer;
+import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
@@ -29,7 +29,8 @@ import org.junit.jupiter.api.Test;
  */
 @Tag("slow")
 class FirstMistakesTest extends VmFixture {
-  private static final Pattern SUGGESTION = Pattern.compile("(?:run: |did you mean \")assetmanagerd ([^\"\n]*)");
+  private static final Pattern SUGGESTION =
+      Pattern.compile("(?:run: |did you mean \")assetmanagerd ([^\"\n]*)");
   private static final Pattern WORD = Pattern.compile("'([^']*)'|\\S+");
 
   private TestAgent a;
@@ -39,14 +40,22 @@ class FirstMistakesTest extends VmFixture {
   @Override
   Map<String, String> nodeOptions() throws IOException {
     web = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
-    web.createContext("/", exchange -> {
-      try (exchange) {
-        exchange.sendResponseHeaders(200, PAGE);
-        exchange.getResponseBody().write(bytes(1, PAGE));
-      }
-    });
+    web.createContext(
+        "/",
+        exchange -> {
+          try (exchange) {
+            exchange.sendResponseHeaders(200, PAGE);
+            exchange.getResponseBody().write(bytes(1, PAGE));
+          }
+        });
     web.start();
-    return Map.of("HTTP_SOURCE_HOSTS", webHost(), "HTTP_SOURCE_ALLOW_PRIVATE", "true", "HTTP_SOURCE_ALLOW_PLAIN", "true");
+    return Map.of(
+        "HTTP_SOURCE_HOSTS",
+        webHost(),
+        "HTTP_SOURCE_ALLOW_PRIVATE",
+        "true",
+        "HTTP_SOURCE_ALLOW_PLAIN",
+        "true");
   }
 
   private String webHost() {
@@ -72,8 +81,15 @@ class FirstMistakesTest extends VmFixture {
   }
 
   private static String execute(int exitCode, String line) {
-    assertThat(line).as("a command keeps to this test's cluster").contains("--endpoint 127.0.0.1:").doesNotContain(":8093");
-    String[] words = WORD.matcher(line).results().map(word -> word.group(word.group(1) == null ? 0 : 1)).toArray(String[]::new);
+    assertThat(line)
+        .as("a command keeps to this test's cluster")
+        .contains("--endpoint 127.0.0.1:")
+        .doesNotContain(":8093");
+    String[] words =
+        WORD.matcher(line)
+            .results()
+            .map(word -> word.group(word.group(1) == null ? 0 : 1))
+            .toArray(String[]::new);
     StringWriter text = new StringWriter();
     PrintWriter both = new PrintWriter(text);
     int actual = Main.commandLineFor(words).setOut(both).setErr(both).execute(words);
@@ -100,7 +116,9 @@ class FirstMistakesTest extends VmFixture {
     assertThat(error).hasLineCount(1);
     assertThat(suggestion.find()).as(error).isTrue();
     StringBuilder output = new StringBuilder();
-    Splitter.on(" && assetmanagerd ").split(suggestion.group(1)).forEach(line -> output.append(execute(0, line)));
+    Splitter.on(" && assetmanagerd ")
+        .split(suggestion.group(1))
+        .forEach(line -> output.append(execute(0, line)));
     return output.toString();
   }
 
@@ -160,10 +178,16 @@ class FirstMistakesTest extends VmFixture {
   @Test
   void diskImagesAreSentToAssetImport() throws Exception {
     byte[] disk = new byte[MIB];
-    ByteBuffer.wrap(disk).order(ByteOrder.LITTLE_ENDIAN).put(450, (byte) 0x83).putInt(454, 1).putInt(458, 2047).putShort(510, (short) 0xAA55);
+    ByteBuffer.wrap(disk)
+        .order(ByteOrder.LITTLE_ENDIAN)
+        .put(450, (byte) 0x83)
+        .putInt(454, 1)
+        .putInt(458, 2047)
+        .putShort(510, (short) 0xAA55);
     Path raw = Files.write(directory.resolve("my disk.raw"), disk);
     Path ova = directory.resolve("a.ova");
-    assertThat(exec("tar", "-cf", ova.toString(), "-C", directory.toString(), "my disk.raw")).isZero();
+    assertThat(exec("tar", "-cf", ova.toString(), "-C", directory.toString(), "my disk.raw"))
+        .isZero();
 
     follow(2, node, "import '" + raw + "'");
     follow(2, node, "vm import " + ova);
@@ -202,7 +226,9 @@ class FirstMistakesTest extends VmFixture {
     String prepare = "vm prepare stray --target ";
     Path outside = directory.resolve("outside");
     String allowed = vm(b, "stray").toString();
-    assertThat(run(6, b.api, prepare + outside + " -e PASSWORD=hunter2")).contains(allowed).doesNotContain("hunter2");
+    assertThat(run(6, b.api, prepare + outside + " -e PASSWORD=hunter2"))
+        .contains(allowed)
+        .doesNotContain("hunter2");
     assertThat(follow(6, b.api, prepare + outside)).contains(allowed);
     assertThat(follow(6, a.api, prepare + allowed)).contains(allowed);
     assertThat(follow(5, node, prepare + allowed)).contains(allowed);

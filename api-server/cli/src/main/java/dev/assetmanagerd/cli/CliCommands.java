@@ -1,8 +1,5 @@
 package dev.assetmanagerd.cli;
 
-import java.util.stream.Stream;
-import java.util.List;
-import dev.assetmanagerd.cli.help.UnknownCommand;
 import com.google.common.collect.ImmutableMap;
 import dev.assetmanagerd.cli.asset.AgentCommands;
 import dev.assetmanagerd.cli.asset.AssetCommands;
@@ -22,6 +19,7 @@ import dev.assetmanagerd.cli.cluster.CertificateCommands;
 import dev.assetmanagerd.cli.cluster.ClusterCommands;
 import dev.assetmanagerd.cli.cluster.ContextCommands;
 import dev.assetmanagerd.cli.help.CommandHelp;
+import dev.assetmanagerd.cli.help.UnknownCommand;
 import dev.assetmanagerd.cli.importer.ImportCommand;
 import dev.assetmanagerd.cli.lease.LeaseCommands;
 import dev.assetmanagerd.cli.lease.SessionCommands;
@@ -29,6 +27,8 @@ import dev.assetmanagerd.cli.set.SetCommands;
 import dev.assetmanagerd.cli.store.StoreCommands;
 import dev.assetmanagerd.cli.vm.VmCommands;
 import java.time.Duration;
+import java.util.List;
+import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
@@ -111,13 +111,17 @@ public final class CliCommands {
   private static int wrongUsage(ParameterException failure, String[] arguments) {
     CommandLine command = failure.getCommandLine();
     String message = String.valueOf(failure.getMessage()).replaceFirst("^Error: ", "");
-    if (failure instanceof UnmatchedArgumentException unknown && !unknown.getUnmatched().isEmpty()) {
+    if (failure instanceof UnmatchedArgumentException unknown
+        && !unknown.getUnmatched().isEmpty()) {
       String word = unknown.getUnmatched().get(0);
       List<String> meant = unknown.getSuggestions();
       List<String> rest = Stream.of(arguments).dropWhile(other -> !other.equals(word)).toList();
       if (!word.startsWith("-") && !command.getSubcommands().isEmpty() && !rest.isEmpty()) {
         message = "there is no command \"" + word + '"';
-        meant = UnknownCommand.suggestions(command, rest).stream().map(line -> '"' + line + '"').toList();
+        meant =
+            UnknownCommand.suggestions(command, rest).stream()
+                .map(line -> '"' + line + '"')
+                .toList();
       }
       message += meant.isEmpty() ? "" : " (did you mean " + String.join(" or ", meant) + "?)";
     }

@@ -4,9 +4,7 @@ package dev.assetmanagerd.text;
 public final class EditDistance {
   private EditDistance() {}
 
-  /**
-   * How many characters to add, drop or change to turn one text into the other.
-   */
+  /** How many characters to add, drop or change to turn one text into the other. */
   public static int between(String from, String to) {
     int[] previous = new int[to.length() + 1];
     for (int j = 0; j <= to.length(); j++) {

@@ -106,5 +106,4 @@ final class UnknownVariable {
         .filter(candidate -> EditDistance.between(name, candidate) <= tolerated)
         .map(candidate -> Option.PREFIX + candidate);
   }
-
 }

@@ -27,13 +27,28 @@ public final class LastHour implements AutoCloseable {
   private static final int STEP_SECONDS = 10;
   private static final int SAMPLES = 360;
 
-  /** Calls between nodes, the heartbeats and long polls of agents, and transfers. Their duration says nothing about the node. */
+  /**
+   * Calls between nodes, the heartbeats and long polls of agents, and transfers. Their duration
+   * says nothing about the node.
+   */
   static final Set<String> NOT_COUNTED =
       Stream.concat(
               NodeServiceGrpc.getServiceDescriptor().getMethods().stream()
                   .map(method -> String.valueOf(method.getBareMethodName())),
               Stream.of(
-                  "Report", "Ping", "PullAsset", "WatchAssets", "UploadAsset", "UploadSet", "UploadSnapshot", "WriteUpload", "FindBase", "DownloadAsset", "HealBlob", "ReadBlob", "StreamBackup"))
+                  "Report",
+                  "Ping",
+                  "PullAsset",
+                  "WatchAssets",
+                  "UploadAsset",
+                  "UploadSet",
+                  "UploadSnapshot",
+                  "WriteUpload",
+                  "FindBase",
+                  "DownloadAsset",
+                  "HealBlob",
+                  "ReadBlob",
+                  "StreamBackup"))
           .collect(Collectors.toUnmodifiableSet());
 
   private final RaftNode raft;

@@ -3,9 +3,9 @@ package dev.assetmanagerd.console;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
+import dev.assetmanagerd.backup.v1.BackupServiceGrpc;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.transfer.v1.TransferServiceGrpc;
-import dev.assetmanagerd.backup.v1.BackupServiceGrpc;
 import dev.assetmanagerd.watch.v1.WatchServiceGrpc;
 import io.grpc.MethodDescriptor;
 import java.util.stream.Stream;
@@ -14,11 +14,21 @@ import org.junit.jupiter.api.Test;
 class LastHourTest {
   @Test
   void latencyLeavesOutStreamsAndTheLongPollOfAgents() {
-    var streams = Stream.of(AgentServiceGrpc.getServiceDescriptor(), SetServiceGrpc.getServiceDescriptor(), TransferServiceGrpc.getServiceDescriptor(), BackupServiceGrpc.getServiceDescriptor(), WatchServiceGrpc.getServiceDescriptor())
-        .flatMap(service -> service.getMethods().stream())
-        .filter(method -> method.getType() != MethodDescriptor.MethodType.UNARY)
-        .map(MethodDescriptor::getBareMethodName).toList();
+    var streams =
+        Stream.of(
+                AgentServiceGrpc.getServiceDescriptor(),
+                SetServiceGrpc.getServiceDescriptor(),
+                TransferServiceGrpc.getServiceDescriptor(),
+                BackupServiceGrpc.getServiceDescriptor(),
+                WatchServiceGrpc.getServiceDescriptor())
+            .flatMap(service -> service.getMethods().stream())
+            .filter(method -> method.getType() != MethodDescriptor.MethodType.UNARY)
+            .map(MethodDescriptor::getBareMethodName)
+            .toList();
 
-    assertThat(LastHour.NOT_COUNTED).containsAll(streams).contains(AgentServiceGrpc.getReportMethod().getBareMethodName()).doesNotContain("PrepareAssets", "ResolveAssets");
+    assertThat(LastHour.NOT_COUNTED)
+        .containsAll(streams)
+        .contains(AgentServiceGrpc.getReportMethod().getBareMethodName())
+        .doesNotContain("PrepareAssets", "ResolveAssets");
   }
 }

@@ -1,13 +1,12 @@
 package dev.assetmanagerd.cli.base;
 
-import java.util.Set;
-import io.grpc.Status;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.Endpoint;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.text.FileText;
 import dev.assetmanagerd.tls.ChannelSecurity;
+import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.time.Duration;
@@ -15,6 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -26,7 +26,13 @@ public abstract class RemoteCommand extends PrintingCommand {
   protected static final Duration ENDLESS = Duration.ofDays(3650);
 
   private static final Duration ADVICE_TIMEOUT = Duration.ofSeconds(5);
-  private static final Set<Status.Code> REJECTIONS = Set.of(Status.Code.INVALID_ARGUMENT, Status.Code.NOT_FOUND, Status.Code.ALREADY_EXISTS, Status.Code.PERMISSION_DENIED, Status.Code.FAILED_PRECONDITION);
+  private static final Set<Status.Code> REJECTIONS =
+      Set.of(
+          Status.Code.INVALID_ARGUMENT,
+          Status.Code.NOT_FOUND,
+          Status.Code.ALREADY_EXISTS,
+          Status.Code.PERMISSION_DENIED,
+          Status.Code.FAILED_PRECONDITION);
 
   @Option(
       names = "--endpoint",
@@ -134,7 +140,9 @@ public abstract class RemoteCommand extends PrintingCommand {
       return failure;
     }
     try (NodeClient brief = client.withNewDeadline(ADVICE_TIMEOUT)) {
-      return explain(brief, failure).map(text -> new CallFailedException(failure.code(), Table.shown(text))).orElse(failure);
+      return explain(brief, failure)
+          .map(text -> new CallFailedException(failure.code(), Table.shown(text)))
+          .orElse(failure);
     } catch (CallFailedException e) {
       return failure;
     }
@@ -142,9 +150,11 @@ public abstract class RemoteCommand extends PrintingCommand {
 
   /** Also says what to run next, or names the assets that the user may have meant. */
   final String errorLine(NodeClient client, CallFailedException failure) {
-    if (failure.reason() == ErrorReason.NOT_CONNECTED && String.valueOf(failure.getMessage()).contains("Connection refused")
+    if (failure.reason() == ErrorReason.NOT_CONNECTED
+        && String.valueOf(failure.getMessage()).contains("Connection refused")
         && client.lastEndpoint().host().matches("127\\.0\\.0\\.1|localhost")) {
-      return errorLine(failure) + ". If your cluster is elsewhere, give its address with --endpoint. To start a trial cluster here, run: assetmanagerd dev --agents 2";
+      return errorLine(failure)
+          + ". If your cluster is elsewhere, give its address with --endpoint. To start a trial cluster here, run: assetmanagerd dev --agents 2";
     }
     return errorLine(explained(client, failure)) + AssetNames.hint(spec, client, failure);
   }

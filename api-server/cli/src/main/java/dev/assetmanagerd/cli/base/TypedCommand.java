@@ -27,7 +27,8 @@ public record TypedCommand(ParseResult parsed) {
   }
 
   private List<String> arguments() {
-    return new ArrayList<>(parsed.commandSpec().root().commandLine().getParseResult().expandedArgs());
+    return new ArrayList<>(
+        parsed.commandSpec().root().commandLine().getParseResult().expandedArgs());
   }
 
   public String verb() {

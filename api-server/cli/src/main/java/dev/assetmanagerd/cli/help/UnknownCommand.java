@@ -86,6 +86,7 @@ public final class UnknownCommand {
       rest.add(1, "--checkpoint");
     }
     return List.of(
-        TypedCommand.format(ImmutableList.copyOf(Iterables.concat(List.of(path.split(" ")), rest))));
+        TypedCommand.format(
+            ImmutableList.copyOf(Iterables.concat(List.of(path.split(" ")), rest))));
   }
 }

@@ -103,8 +103,16 @@ public final class ImportCommand extends RemoteCommand {
       print(rows.summary(file, dryRun));
       return rows.skipped() > 0 && !acceptSkipped ? ExitCodes.CONFLICT : ExitCodes.OK;
     } catch (OldDatabaseException e) {
-      String advice = ". This command migrates the database of the single-node daemon. To import a disk or container image, run: " + typed().another("asset", "import", file.toString());
-      err().println("error: " + e.getMessage() + (String.valueOf(e.getMessage()).endsWith("not a SQLite database") ? advice : ""));
+      String advice =
+          ". This command migrates the database of the single-node daemon. To import a disk or container image, run: "
+              + typed().another("asset", "import", file.toString());
+      err()
+          .println(
+              "error: "
+                  + e.getMessage()
+                  + (String.valueOf(e.getMessage()).endsWith("not a SQLite database")
+                      ? advice
+                      : ""));
       return ExitCodes.USAGE;
     } catch (ImportReport.FailedException e) {
       return withoutReport(e);

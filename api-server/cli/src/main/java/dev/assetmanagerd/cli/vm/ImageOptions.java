@@ -1,22 +1,20 @@
 package dev.assetmanagerd.cli.vm;
 
-import com.google.common.base.Ascii;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
+import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.api.v1.GetAssetRequest;
 import dev.assetmanagerd.cli.asset.DiskOptions;
 import dev.assetmanagerd.cli.base.AssetNames;
 import dev.assetmanagerd.cli.base.TypedCommand;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.manifest.Manifests;
-import dev.assetmanagerd.manifest.SetContent;
 import dev.assetmanagerd.search.v1.FindAssetsRequest;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
-import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
-import dev.assetmanagerd.api.v1.AssetStatus;
-import dev.assetmanagerd.api.v1.AssetType;
-import dev.assetmanagerd.api.v1.GetAssetRequest;
 import io.grpc.Status;
 import java.io.PrintWriter;
 import java.util.ArrayList;
@@ -39,7 +37,10 @@ final class ImageOptions {
           "The kernel that boots the image, or \"none\" if it needs none. The VM gets the files vmlinux and rootfs.ext4 (disk.img for a disk image).")
   private String kernel = "";
 
-  @Option(names = "--initrd", paramLabel = "ID|CHANNEL", description = "The kernel's initrd. The VM gets it as the file initrd.")
+  @Option(
+      names = "--initrd",
+      paramLabel = "ID|CHANNEL",
+      description = "The kernel's initrd. The VM gets it as the file initrd.")
   private String initrd = "";
 
   @Mixin private DiskOptions disks = new DiskOptions();
@@ -49,7 +50,8 @@ final class ImageOptions {
   }
 
   /**
-   * Returns the set for a VM: the given reference, or a set built from it if these options are used.
+   * Returns the set for a VM: the given reference, or a set built from it if these options are
+   * used.
    *
    * @param store false if the call that follows cannot use a new set, which would be left over
    */
@@ -59,13 +61,16 @@ final class ImageOptions {
     }
     Asset image = reference.startsWith("vm:") ? null : asset(client, option, reference);
     if (image == null || !isImage(image)) {
-      throw CallFailedException.invalid(option, reference, "must be a rootfs or a disk image if you give --kernel, --initrd, --shared, --empty or --extend");
+      throw CallFailedException.invalid(
+          option,
+          reference,
+          "must be a rootfs or a disk image if you give --kernel, --initrd, --shared, --empty or --extend");
     }
     if (kernel.isEmpty()) {
       throw new CallFailedException(Status.Code.INVALID_ARGUMENT, "--kernel: is missing");
     }
     CreateSetRequest set = setOf(image, client);
-    if (store && AssetNames.find(client, FindAssetsRequest.newBuilder().addIds(set.getId())).getAssetsCount() == 0) {
+    if (store) {
       var unused = client.changeOnce(SetServiceGrpc.getCreateSetMethod(), set);
     }
     return set.getId();
@@ -74,30 +79,45 @@ final class ImageOptions {
   /** The id is derived from the content, so that all VMs with the same files share one set. */
   private CreateSetRequest setOf(Asset image, NodeClient client) {
     List<SetFile> files = new ArrayList<>();
-    files.add(file(image.getType() == AssetType.ASSET_TYPE_ROOTFS ? "rootfs.ext4" : "disk.img", image));
+    files.add(
+        file(image.getType() == AssetType.ASSET_TYPE_ROOTFS ? "rootfs.ext4" : "disk.img", image));
     if (!kernel.equals(NO_KERNEL)) {
       files.add(file("vmlinux", bootFile(client, "kernel", kernel, AssetType.ASSET_TYPE_KERNEL)));
     }
     if (!initrd.isEmpty()) {
       files.add(file("initrd", bootFile(client, "initrd", initrd, AssetType.ASSET_TYPE_INITRD)));
     }
-    var set = CreateSetRequest.newBuilder().setName(image.getName().length() > MAX_NAME_CHARS ? "" : "VM files for " + image.getName());
+    var set =
+        CreateSetRequest.newBuilder()
+            .setName(
+                image.getName().length() > MAX_NAME_CHARS ? "" : "VM files for " + image.getName());
     set.getManifestBuilder().addVariantsBuilder().addAllFiles(disks.applyTo(files));
-    return set.setId("set-" + Manifests.checksum(set.getManifest().toByteString()).substring(0, ID_DIGITS)).build();
+    return set.setId(
+            "set-" + Manifests.checksum(set.getManifest().toByteString()).substring(0, ID_DIGITS))
+        .build();
   }
 
   private static SetFile file(String name, Asset asset) {
-    return SetFile.newBuilder().setName(name).setAssetId(asset.getId()).setChecksum(asset.getChecksum()).setShared(!isImage(asset)).build();
+    return SetFile.newBuilder()
+        .setName(name)
+        .setAssetId(asset.getId())
+        .setChecksum(asset.getChecksum())
+        .setShared(!isImage(asset))
+        .build();
   }
 
   private static boolean isImage(Asset asset) {
-    return asset.getType() == AssetType.ASSET_TYPE_ROOTFS || asset.getType() == AssetType.ASSET_TYPE_DISK_IMAGE;
+    return asset.getType() == AssetType.ASSET_TYPE_ROOTFS
+        || asset.getType() == AssetType.ASSET_TYPE_DISK_IMAGE;
   }
 
   private static Asset bootFile(NodeClient client, String kind, String reference, AssetType type) {
     Asset asset = asset(client, "--" + kind, reference);
     if (asset.getType() != type) {
-      throw CallFailedException.invalid("--" + kind, reference, "must be an asset of type %1$s; see \"asset list --type %1$s\"".formatted(kind));
+      throw CallFailedException.invalid(
+          "--" + kind,
+          reference,
+          "must be an asset of type %1$s; see \"asset list --type %1$s\"".formatted(kind));
     }
     return asset;
   }
@@ -107,12 +127,17 @@ final class ImageOptions {
     try {
       return client.read(AssetManagerServiceGrpc.getGetAssetMethod(), request).getAsset();
     } catch (CallFailedException e) {
-      throw new CallFailedException(e.code(), e.reason(), false, String.valueOf(e.getMessage()).replaceFirst("^id:", option + ":"));
+      throw new CallFailedException(
+          e.code(),
+          e.reason(),
+          false,
+          String.valueOf(e.getMessage()).replaceFirst("^id:", option + ":"));
     }
   }
 
   /** If the option names a single image and --kernel is missing, returns the error to print. */
-  Optional<String> explainMissingKernel(String option, TypedCommand typed, NodeClient client, PrintWriter err) {
+  Optional<String> explainMissingKernel(
+      String option, TypedCommand typed, NodeClient client, PrintWriter err) {
     String reference = typed.option(option).orElse("");
     if (!kernel.isEmpty() || reference.isEmpty()) {
       return Optional.empty();
@@ -121,21 +146,40 @@ final class ImageOptions {
     if (!isImage(image)) {
       return Optional.empty();
     }
-    String problem = "%s: \"%s\" is a single image, so the VM also needs --kernel. ".formatted(option, reference);
+    String problem =
+        "%s: \"%s\" is a single image, so the VM also needs --kernel. "
+            .formatted(option, reference);
     if (image.getType() == AssetType.ASSET_TYPE_DISK_IMAGE) {
-      return Optional.of(problem + "If the disk has its own boot loader, run: " + typed.with("--kernel", NO_KERNEL));
+      return Optional.of(
+          problem
+              + "If the disk has its own boot loader, run: "
+              + typed.with("--kernel", NO_KERNEL));
     }
     String newest = newest(client, AssetType.ASSET_TYPE_KERNEL);
     if (newest == null) {
-      return Optional.of(problem + "Upload one with \"asset upload FILE --type kernel\", or, if your VMM brings its own, run: " + typed.with("--kernel", NO_KERNEL));
+      return Optional.of(
+          problem
+              + "Upload one with \"asset upload FILE --type kernel\", or, if your VMM brings its own, run: "
+              + typed.with("--kernel", NO_KERNEL));
     }
     String withInitrd = initrd.isEmpty() ? newest(client, AssetType.ASSET_TYPE_INITRD) : null;
-    return Optional.of(problem + "To use the newest kernel, run: "
-        + (withInitrd == null ? typed.with("--kernel", newest) : typed.with("--kernel", newest, "--initrd", withInitrd)));
+    return Optional.of(
+        problem
+            + "To use the newest kernel, run: "
+            + (withInitrd == null
+                ? typed.with("--kernel", newest)
+                : typed.with("--kernel", newest, "--initrd", withInitrd)));
   }
 
   private static @Nullable String newest(NodeClient client, AssetType type) {
-    var search = FindAssetsRequest.newBuilder().setType(type).setStatus(AssetStatus.ASSET_STATUS_AVAILABLE).setPageSize(1);
-    return AssetNames.find(client, search).getAssetsList().stream().map(Asset::getId).findFirst().orElse(null);
+    var search =
+        FindAssetsRequest.newBuilder()
+            .setType(type)
+            .setStatus(AssetStatus.ASSET_STATUS_AVAILABLE)
+            .setPageSize(1);
+    return AssetNames.find(client, search).getAssetsList().stream()
+        .map(Asset::getId)
+        .findFirst()
+        .orElse(null);
   }
 }

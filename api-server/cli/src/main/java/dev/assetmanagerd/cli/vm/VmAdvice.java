@@ -51,11 +51,15 @@ record VmAdvice(TypedCommand typed, NodeClient client, CallFailedException failu
     if (target.toString().equals(owner.getDirectory()) && message().contains("on this host")) {
       return Optional.of(
           "The files are already in place, so the VM can continue without a prepare. To return to its last save instead, stop it and run: "
-              + typed.another("vm", "release", name()) + " && " + typed.with("--target", unusedBeside(target)));
+              + typed.another("vm", "release", name())
+              + " && "
+              + typed.with("--target", unusedBeside(target)));
     }
     return Optional.of(
         "To move the VM with its disks, shut it down, and on host %s run: %s"
-            .formatted(owner.getHost(), typed.another("vm", "save", name(), "--release", "--endpoint", endpoint)));
+            .formatted(
+                owner.getHost(),
+                typed.another("vm", "save", name(), "--release", "--endpoint", endpoint)));
   }
 
   /** An agent does not overwrite a directory with unsaved changes. */
@@ -71,21 +75,35 @@ record VmAdvice(TypedCommand typed, NodeClient client, CallFailedException failu
   private Optional<String> withAllowedTarget(Path target) {
     List<Agent> agents = agents();
     for (Agent agent : agents) {
-      if (!hasCalledPort(agent) && agent.getPrepareRootsList().stream().anyMatch(target::startsWith)) {
-        return Optional.of("To call the agent for this directory, run: " + typed.with("--endpoint", endpointOf(agent)));
+      if (!hasCalledPort(agent)
+          && agent.getPrepareRootsList().stream().anyMatch(target::startsWith)) {
+        return Optional.of(
+            "To call the agent for this directory, run: "
+                + typed.with("--endpoint", endpointOf(agent)));
       }
     }
     return agents.stream()
-        .filter(agent -> calledANode() || message().contains(agent.getPrepareRootsList().toString()))
+        .filter(
+            agent -> calledANode() || message().contains(agent.getPrepareRootsList().toString()))
         .findFirst()
-        .map(agent -> "To use an allowed directory, run: " + typed.with("--target", directoryAt(agent), "--endpoint", endpointOf(agent)));
+        .map(
+            agent ->
+                "To use an allowed directory, run: "
+                    + typed.with("--target", directoryAt(agent), "--endpoint", endpointOf(agent)));
   }
 
   private Optional<String> afterSave() {
+    if (message().contains("--directory")) {
+      return Optional
+          .empty(); // this host has lost the VM, and the agent says how to keep its files
+    }
     Vm vm = vm();
     if (!isMisdirected()) {
-      return checkpointGivenAsFile(vm).map(word ->
-          "Words after the VM's name are files to save. To name a checkpoint, run: " + typed.withParameterAs("--checkpoint", word));
+      return checkpointGivenAsFile(vm)
+          .map(
+              word ->
+                  "Words after the VM's name are files to save. To name a checkpoint, run: "
+                      + typed.withParameterAs("--checkpoint", word));
     }
     if (vm.hasOwner()) {
       return atOwner(vm);
@@ -93,18 +111,29 @@ record VmAdvice(TypedCommand typed, NodeClient client, CallFailedException failu
     Agent agent = agents().stream().findFirst().orElse(Agent.getDefaultInstance());
     return Optional.of(
         "A VM must be prepared on a host before it can be saved. To prepare it, run: "
-            + typed.another("vm", "prepare", name(), "--target", directoryAt(agent), "--endpoint", endpointOf(agent)));
+            + typed.another(
+                "vm",
+                "prepare",
+                name(),
+                "--target",
+                directoryAt(agent),
+                "--endpoint",
+                endpointOf(agent)));
   }
 
   private Optional<String> checkpointGivenAsFile(Vm vm) {
     List<String> files = typed.parameters().stream().skip(1).toList();
-    if (typed.option("--checkpoint").isPresent() || failure.code() == Status.Code.PERMISSION_DENIED) {
+    if (typed.option("--checkpoint").isPresent()
+        || failure.code() == Status.Code.PERMISSION_DENIED) {
       return Optional.empty();
     }
     // Memory and state come in pairs, so a single word such as "snapshot-1" is neither.
     return files.stream()
         .filter(word -> !word.contains("=") && message().contains(word))
-        .filter(word -> FileRole.of(word, false) == FileRole.UNKNOWN || (files.size() == 1 && word.contains("snap")))
+        .filter(
+            word ->
+                FileRole.of(word, false) == FileRole.UNKNOWN
+                    || (files.size() == 1 && word.contains("snap")))
         .filter(word -> !Files.exists(Path.of(vm.getOwner().getDirectory(), word)))
         .findFirst();
   }
@@ -114,12 +143,15 @@ record VmAdvice(TypedCommand typed, NodeClient client, CallFailedException failu
     if (!vm.hasOwner() || owner.getReleasing() || typed.option("--directory").isPresent()) {
       return Optional.empty();
     }
-    return Optional.of("On host %s, run: %s".formatted(Table.shown(owner.getHost()), typed.with("--endpoint", endpointOf(owner))));
+    return Optional.of(
+        "On host %s, run: %s"
+            .formatted(Table.shown(owner.getHost()), typed.with("--endpoint", endpointOf(owner))));
   }
 
   /** Whether the call went to a node, or conflicts with the VM's owner. */
   private boolean isMisdirected() {
-    return calledANode() || (failed(Status.Code.FAILED_PRECONDITION, "name:") && message().contains("owner"));
+    return calledANode()
+        || (failed(Status.Code.FAILED_PRECONDITION, "name:") && message().contains("owner"));
   }
 
   private boolean calledANode() {
@@ -144,8 +176,10 @@ record VmAdvice(TypedCommand typed, NodeClient client, CallFailedException failu
 
   /** The connected agents, starting with those that may have received the call. */
   private List<Agent> agents() {
-    return client.read(PrefetchServiceGrpc.getListHostsMethod(), ListHostsRequest.getDefaultInstance())
-        .getAgentsList().stream()
+    return client
+        .read(PrefetchServiceGrpc.getListHostsMethod(), ListHostsRequest.getDefaultInstance())
+        .getAgentsList()
+        .stream()
         .filter(Agent::getConnected)
         .sorted(Comparator.comparing(agent -> !hasCalledPort(agent)))
         .toList();
@@ -161,12 +195,17 @@ record VmAdvice(TypedCommand typed, NodeClient client, CallFailedException failu
 
   private String endpointOf(Owner owner) {
     return endpointOf(
-        agents().stream().filter(agent -> agent.getId().equals(owner.getHost())).findAny().orElse(Agent.getDefaultInstance()));
+        agents().stream()
+            .filter(agent -> agent.getId().equals(owner.getHost()))
+            .findAny()
+            .orElse(Agent.getDefaultInstance()));
   }
 
   /** Agents serve only their own host. Older ones do not report their port. */
   private String endpointOf(Agent agent) {
     boolean https = typed.option("--endpoint").orElse("").startsWith("https://");
-    return (https ? "https://" : "") + "127.0.0.1:" + (agent.getApiPort() == 0 ? DEFAULT_AGENT_PORT : agent.getApiPort());
+    return (https ? "https://" : "")
+        + "127.0.0.1:"
+        + (agent.getApiPort() == 0 ? DEFAULT_AGENT_PORT : agent.getApiPort());
   }
 }

@@ -1,13 +1,13 @@
 package dev.assetmanagerd.cli.vm;
 
-import dev.assetmanagerd.client.CallFailedException;
-import java.util.Optional;
 import dev.assetmanagerd.cli.base.ChangeCommand;
+import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.vm.v1.VmResponse;
 import io.grpc.MethodDescriptor;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /** A command that changes one VM, and prints it. */

@@ -1,15 +1,13 @@
 package dev.assetmanagerd.cli.vm;
 
-import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.cli.asset.DiskOptions;
 import dev.assetmanagerd.cli.base.AssetNames;
 import dev.assetmanagerd.cli.base.PagedCommand;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.Values;
-import dev.assetmanagerd.cli.set.RequireOption;
 import dev.assetmanagerd.cli.set.SnapshotCommands;
+import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
-import dev.assetmanagerd.vm.v1.CreateVmRequest;
 import dev.assetmanagerd.vm.v1.GetVmRequest;
 import dev.assetmanagerd.vm.v1.ListVmsRequest;
 import dev.assetmanagerd.vm.v1.RestoreVmRequest;
@@ -17,7 +15,6 @@ import dev.assetmanagerd.vm.v1.UndeleteVmRequest;
 import dev.assetmanagerd.vm.v1.UpdateVmRequest;
 import dev.assetmanagerd.vm.v1.VmResponse;
 import dev.assetmanagerd.vm.v1.VmServiceGrpc;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -168,10 +165,13 @@ public final class VmCommands {
       if (options.ttl != null) {
         request.setTtlSeconds(seconds("--ttl", options.ttl));
       }
-      require(image != null || !imageOptions.areGiven(), "the options for kernels and disks need --image");
+      require(
+          image != null || !imageOptions.areGiven(),
+          "the options for kernels and disks need --image");
       if (image != null) {
         require(!image.isEmpty(), "--image: must not be empty");
-        request.setImage(imageOptions.setFor("--image", AssetNames.resolve(image, client, err()), client, true));
+        request.setImage(
+            imageOptions.setFor("--image", AssetNames.resolve(image, client, err()), client, true));
       }
       grown.forEach(disk -> request.putDiskBytes(disk.name(), disk.bytes()));
       require(request.getDiskBytesCount() == grown.size(), "--grow: a disk is given twice");
@@ -182,7 +182,9 @@ public final class VmCommands {
 
     @Override
     protected Optional<String> explain(NodeClient client, CallFailedException failure) {
-      return String.valueOf(failure.getMessage()).matches("(image|--kernel): .*") ? imageOptions.explainMissingKernel("--image", typed(), client, err()) : Optional.empty();
+      return String.valueOf(failure.getMessage()).matches("(image|--kernel): .*")
+          ? imageOptions.explainMissingKernel("--image", typed(), client, err())
+          : Optional.empty();
     }
   }
 
@@ -217,7 +219,11 @@ public final class VmCommands {
         description = "Only the VMs that this host owns.")
     private String owner = "";
 
-    @Option(names = "--owned", arity = "0..1", paramLabel = "true|false", description = "Only VMs that have an owner, or with false, only those that have none.")
+    @Option(
+        names = "--owned",
+        arity = "0..1",
+        paramLabel = "true|false",
+        description = "Only VMs that have an owner, or with false, only those that have none.")
     private @Nullable Boolean owned;
 
     @Override

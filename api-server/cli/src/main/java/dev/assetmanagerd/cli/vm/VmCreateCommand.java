@@ -1,28 +1,15 @@
 package dev.assetmanagerd.cli.vm;
 
-import io.grpc.Status;
-import dev.assetmanagerd.manifest.VmRequests;
-import dev.assetmanagerd.client.CallFailedException;
-import dev.assetmanagerd.cli.asset.DiskOptions;
 import dev.assetmanagerd.cli.base.AssetNames;
-import dev.assetmanagerd.cli.base.PagedCommand;
-import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.cli.set.RequireOption;
-import dev.assetmanagerd.cli.set.SnapshotCommands;
+import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.manifest.VmRequests;
 import dev.assetmanagerd.vm.v1.CreateVmRequest;
-import dev.assetmanagerd.vm.v1.GetVmRequest;
-import dev.assetmanagerd.vm.v1.ListVmsRequest;
-import dev.assetmanagerd.vm.v1.RestoreVmRequest;
-import dev.assetmanagerd.vm.v1.UndeleteVmRequest;
-import dev.assetmanagerd.vm.v1.UpdateVmRequest;
-import dev.assetmanagerd.vm.v1.VmResponse;
 import dev.assetmanagerd.vm.v1.VmServiceGrpc;
+import io.grpc.Status;
 import java.nio.file.Path;
-import java.time.Duration;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -31,87 +18,94 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** {@code vm create}. */
-  @Command(
-      name = "create",
+@Command(
+    name = "create",
+    description =
+        "Creates a VM from an image, a set, another VM or a prepared directory. No data is copied.")
+final class VmCreateCommand extends VmCommand {
+  @Parameters(index = "0", paramLabel = "NAME", description = "The name of the VM.")
+  private String name = "";
+
+  @Option(
+      names = "--from",
+      paramLabel = "SET|CHANNEL",
       description =
-          "Creates a VM from an image, a set, another VM or a prepared directory. No data is copied.")
-  final class VmCreateCommand extends VmCommand {
-    @Parameters(index = "0", paramLabel = "NAME", description = "The name of the VM.")
-    private String name = "";
+          "The id or channel of a set, or of an image if you also give --kernel. Use vm:NAME to fork another VM.")
+  private String from = "";
 
-    @Option(
-        names = "--from",
-        paramLabel = "SET|CHANNEL",
-        description =
-            "The id or channel of a set, or of an image if you also give --kernel. Use vm:NAME to fork another VM.")
-    private String from = "";
+  @Option(
+      names = "--checkpoint",
+      paramLabel = "TEXT",
+      description =
+          "The checkpoint to fork from, with --from vm:NAME. Default: that VM's latest save.")
+  private String checkpoint = "";
 
-    @Option(
-        names = "--checkpoint",
-        paramLabel = "TEXT",
-        description =
-            "The checkpoint to fork from, with --from vm:NAME. Default: that VM's latest save.")
-    private String checkpoint = "";
+  @Option(
+      names = "--directory",
+      paramLabel = "DIR",
+      description =
+          "Instead of --from: adopts a directory in which an agent has prepared a set. Call that agent. The directory becomes the VM's owner.")
+  private @Nullable Path directory;
 
-    @Option(
-        names = "--directory",
-        paramLabel = "DIR",
-        description =
-            "Instead of --from: adopts a directory in which an agent has prepared a set. Call that agent. The directory becomes the VM's owner.")
-    private @Nullable Path directory;
+  @Mixin private ImageOptions image = new ImageOptions();
+  @Mixin private VmCommands.RecordOptions options = new VmCommands.RecordOptions();
+  @Mixin private RequireOption requires = new RequireOption();
 
-    @Mixin private ImageOptions image = new ImageOptions();
-    @Mixin private VmCommands.RecordOptions options = new VmCommands.RecordOptions();
-    @Mixin private RequireOption requires = new RequireOption();
-
-    @Override
-    protected int run(NodeClient client) {
-      require(from.isEmpty() != (directory == null), "give either --from or --directory");
-      require(options.keep == null || options.keep > 0, "--keep: must be 1 or more");
-      require(directory == null || !image.areGiven(), "--directory excludes the options for kernels and disks");
-      var request =
-          CreateVmRequest.newBuilder()
-              .setName(name)
-              .setFrom(AssetNames.resolve(from, client, err()))
-              .setCheckpoint(checkpoint)
-              .setDirectory(absolute(directory))
-              .putAllLabels(Values.Label.map(options.labels))
-              .setTtlSeconds(seconds("--ttl", options.ttl))
-              .putAllRequires(requires.all());
-      Optional.ofNullable(options.keep).ifPresent(request::setKeep);
-      Optional.ofNullable(options.host).ifPresent(request::setHost);
-      Optional.ofNullable(options.monitor).ifPresent(request::setMonitor);
-      if (image.areGiven()) {
-        var unused = VmRequests.options(request.build()); // rejects bad options before a set is made
-        request.setFrom(image.setFor("--from", request.getFrom(), client, !exists(client, name)));
-      }
-      return changeAndPrint(client, VmServiceGrpc.getCreateVmMethod(), request.build());
+  @Override
+  protected int run(NodeClient client) {
+    require(from.isEmpty() != (directory == null), "give either --from or --directory");
+    require(options.keep == null || options.keep > 0, "--keep: must be 1 or more");
+    require(
+        directory == null || !image.areGiven(),
+        "--directory excludes the options for kernels and disks");
+    var request =
+        CreateVmRequest.newBuilder()
+            .setName(name)
+            .setFrom(AssetNames.resolve(from, client, err()))
+            .setCheckpoint(checkpoint)
+            .setDirectory(absolute(directory))
+            .putAllLabels(Values.Label.map(options.labels))
+            .setTtlSeconds(seconds("--ttl", options.ttl))
+            .putAllRequires(requires.all());
+    Optional.ofNullable(options.keep).ifPresent(request::setKeep);
+    Optional.ofNullable(options.host).ifPresent(request::setHost);
+    Optional.ofNullable(options.monitor).ifPresent(request::setMonitor);
+    if (image.areGiven()) {
+      var unused = VmRequests.options(request.build()); // rejects bad options before a set is made
+      request.setFrom(image.setFor("--from", request.getFrom(), client, !exists(client, name)));
     }
+    return changeAndPrint(client, VmServiceGrpc.getCreateVmMethod(), request.build());
+  }
 
-    private static boolean exists(NodeClient client, String vm) {
-      try {
-        return VmCommands.get(client, vm).hasVm();
-      } catch (CallFailedException e) {
-        if (e.code() == Status.Code.NOT_FOUND || e.code() == Status.Code.INVALID_ARGUMENT) {
-          return false;
-        }
-        throw e;
+  private static boolean exists(NodeClient client, String vm) {
+    try {
+      return VmCommands.get(client, vm).hasVm();
+    } catch (CallFailedException e) {
+      if (e.code() == Status.Code.NOT_FOUND || e.code() == Status.Code.INVALID_ARGUMENT) {
+        return false;
       }
-    }
-
-    @Override
-    protected Optional<String> explain(NodeClient client, CallFailedException failure) {
-      String message = String.valueOf(failure.getMessage());
-      if (failure.code() == Status.Code.ALREADY_EXISTS && directory == null) {
-        return Optional.of(message + ". Choose another name. To look at the existing VM, run: " + typed().another("vm", "get", name));
-      }
-      if (!message.matches("(from|checkpoint|--kernel): .*") || failure.code() == Status.Code.FAILED_PRECONDITION) {
-        return Optional.empty();
-      }
-      if (!image.areGiven() && exists(client, from)) {
-        return Optional.of("--from: \"%s\" is a VM, not a set. To fork it, run: %s".formatted(from, typed().with("--from", "vm:" + from)));
-      }
-      return image.explainMissingKernel("--from", typed(), client, err());
+      throw e;
     }
   }
 
+  @Override
+  protected Optional<String> explain(NodeClient client, CallFailedException failure) {
+    String message = String.valueOf(failure.getMessage());
+    if (failure.code() == Status.Code.ALREADY_EXISTS && directory == null) {
+      return Optional.of(
+          message
+              + ". Choose another name. To look at the existing VM, run: "
+              + typed().another("vm", "get", name));
+    }
+    if (!message.matches("(from|checkpoint|--kernel): .*")
+        || failure.code() == Status.Code.FAILED_PRECONDITION) {
+      return Optional.empty();
+    }
+    if (!image.areGiven() && exists(client, from)) {
+      return Optional.of(
+          "--from: \"%s\" is a VM, not a set. To fork it, run: %s"
+              .formatted(from, typed().with("--from", "vm:" + from)));
+    }
+    return image.explainMissingKernel("--from", typed(), client, err());
+  }
+}

@@ -1,7 +1,5 @@
 package dev.assetmanagerd.cli.vm;
 
-import dev.assetmanagerd.cli.base.Table;
-import java.nio.file.Files;
 import com.google.common.collect.Lists;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
@@ -13,6 +11,7 @@ import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.cli.base.AssetNames;
 import dev.assetmanagerd.cli.base.Progress;
 import dev.assetmanagerd.cli.base.RemoteCommand;
+import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.manifest.Manifests;
@@ -32,6 +31,7 @@ import dev.assetmanagerd.vm.v1.VmResponse;
 import dev.assetmanagerd.vm.v1.VmServiceGrpc;
 import io.grpc.Status;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -91,7 +91,11 @@ final class VmImportCommand extends RemoteCommand {
   @Override
   protected int run(NodeClient client) throws IOException {
     if (Files.isRegularFile(path) && !path.endsWith("vm.json")) {
-      throw CallFailedException.invalid("DIR", Table.shown(path.toString()), "is a file, but this command takes a directory from \"vm export\". To import a disk or container image, run: " + typed().another("asset", "import", path.toString()));
+      throw CallFailedException.invalid(
+          "DIR",
+          Table.shown(path.toString()),
+          "is a file, but this command takes a directory from \"vm export\". To import a disk or container image, run: "
+              + typed().another("asset", "import", path.toString()));
     }
     ExportDirectory directory = new ExportDirectory(path);
     ExportedVm vm = directory.read();

@@ -35,7 +35,9 @@ final class VmTables {
           vm.getName(),
           vm.getState() + (vm.getHead().getDamaged() ? ", damaged" : ""),
           vm.getOwner().getHost(),
-          vm.hasHead() && !vm.getHead().getInitial() ? new Table.Worded(Table.age(saved), Table.time(saved)) : "",
+          vm.hasHead() && !vm.getHead().getInitial()
+              ? new Table.Worded(Table.age(saved), Table.time(saved))
+              : "",
           new Table.Worded(
               vm.getPendingCount() + (lost > 0 ? " (" + lost + " lost)" : ""),
               String.valueOf(vm.getPendingCount())),
