@@ -1,5 +1,6 @@
 package dev.assetmanagerd.registry;
 
+import dev.assetmanagerd.vm.v1.HostState;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.RegisterSet;
@@ -93,12 +94,19 @@ public final class FormatLevels {
         || !set.getSnapshot().getPublication().isEmpty()) {
       kind = Math.max(kind, Feature.VMS.level());
     }
-    return command.hasRaiseFormatLevel()
+    if (isAboutRuns(command)) { kind = Math.max(kind, Feature.VM_RUNS.level()); }
+return command.hasRaiseFormatLevel()
         ? Math.max(kind, command.getRaiseFormatLevel().getLevel())
         : kind;
   }
 
-  private static boolean isAboutUndeleting(Command command) {
+  private static boolean isAboutRuns(Command command) {
+HostState state = command.getSyncVm().getState();
+return state.getStep() == HostState.Step.STEP_RECLAIM || !state.getUid().isEmpty() || state.getOwner().getRun() != 0
+ || !command.getForceRelease().getOwnershipToken().isEmpty() || !command.getForceRelease().getDirectory().isEmpty();
+}
+
+private static boolean isAboutUndeleting(Command command) {
     return command.getMarkDeleting().getUndeleteMillis() != 0
         || command.getMarkDeleting().getPurgeDeleted();
   }

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.manifest;
 
+import dev.assetmanagerd.model.OwnershipTokens;
 import com.google.common.collect.Sets;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.call.ApiErrors;
@@ -61,5 +62,14 @@ public final class VmRequests {
   /** Checks the host that a VM is assigned to; empty for none. */
   public static String host(String host) {
     return Fields.text("host", host, Fields.MAX_NAME_CHARS);
+  }
+
+  /** Checks an ownership token; empty for none. */
+  @CanIgnoreReturnValue
+  public static String ownershipToken(String token) {
+    if (!token.isEmpty() && !OwnershipTokens.isWellFormed(token)) {
+      throw ApiErrors.invalid("ownership_token", token, "is not a token that PrepareVm or GetVm has returned");
+    }
+    return token;
   }
 }

@@ -1,5 +1,7 @@
 package dev.assetmanagerd.fleet;
 
+import dev.assetmanagerd.vm.v1.HostState;
+import java.util.stream.Stream;
 import com.google.common.cache.CacheBuilder;
 import com.google.common.collect.Maps;
 import dev.assetmanagerd.agent.v1.ReportRequest;
@@ -42,6 +44,7 @@ public final class AgentDirectory implements AutoCloseable {
   private static final class Known {
     Agent agent = Agent.getDefaultInstance();
     Map<String, Host> holdings = Map.of();
+Map<String, HostState> claims = Map.of();
     HeldSnapshots snapshots = HeldSnapshots.UNKNOWN;
     long reportedNanos;
 
@@ -92,7 +95,7 @@ public final class AgentDirectory implements AutoCloseable {
     }
     known.agent = agent.toBuilder().setNodeId(nodeId).clearSilentMillis().build();
     sightings.add(known.agent);
-    known.holdings = report.getHoldingsMap();
+    known.holdings = report.getHoldingsMap(); known.claims = report.getClaimsMap();
     known.snapshots =
         report.hasSnapshots()
             ? known.snapshots.after(report.getSnapshots())
@@ -133,8 +136,8 @@ public final class AgentDirectory implements AutoCloseable {
   synchronized ListAgentsResponse list(ListAgentsRequest request) {
     HostSelector selector = HostSelector.parse(request.getHosts());
     ListAgentsResponse.Builder response = ListAgentsResponse.newBuilder();
-    for (Known known : agents.values()) {
-      boolean connected = isConnected(known);
+    boolean withClaims = !request.getClaimsOf().isEmpty();
+for (Known known : withClaims ? Stream.ofNullable(agents.get(request.getClaimsOf())).toList() : agents.values()) { boolean connected = isConnected(known);
       if (!selector.chooses(known.agent.getId(), known.agent.getLabelsMap())
           || silence(known).compareTo(request.hasAsset() ? CONNECTED : REMEMBERED) > 0) {
         continue;
@@ -144,7 +147,8 @@ public final class AgentDirectory implements AutoCloseable {
           known.agent.toBuilder()
               .setConnected(connected)
               .setSilentMillis(silence(known).toMillis()));
-      if (request.getPrefetch()) {
+      if (withClaims) { entry.putAllClaims(known.claims); }
+if (request.getPrefetch()) {
         order(known, request.getAsset());
       }
       if (request.hasAsset()) {

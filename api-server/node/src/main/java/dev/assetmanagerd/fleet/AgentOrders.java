@@ -1,5 +1,7 @@
 package dev.assetmanagerd.fleet;
 
+import java.util.List;
+import dev.assetmanagerd.vm.v1.HostState;
 import dev.assetmanagerd.agent.v1.ReportRequest;
 import dev.assetmanagerd.agent.v1.ReportResponse;
 import dev.assetmanagerd.call.RegistryAccess;
@@ -44,4 +46,10 @@ public record AgentOrders(
           return orders.build();
         });
   }
+
+/** The VMs that a host believes it owns, but whose claims do not hold on this node. */
+List<String> doubtedVms(ReportRequest report) {
+ return report.getClaimsCount() == 0 || ownership.mayRefuse() ? List.of() : registry.readLocal(view -> report.getClaimsMap().values().stream()
+   .filter(claim -> view.snapshots().vms().get(claim.getName()).getClaim() != claim.getClaim()).map(HostState::getName).toList());
+}
 }

@@ -1,5 +1,9 @@
 package dev.assetmanagerd.fleet;
 
+import java.util.Collections;
+import dev.assetmanagerd.access.Caller;
+import java.util.Set;
+import dev.assetmanagerd.access.Role;
 import com.google.common.net.InetAddresses;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.access.AccessControl;
@@ -127,8 +131,8 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
   @Override
   public void report(ReportRequest request, StreamObserver<ReportResponse> response) {
     String host = CallingHost.current().name();
-    Answers.answer(
-        request,
+boolean mayOwnVms = !Collections.disjoint(Caller.current().roles(), Set.of(Role.SNAPSHOTTER, Role.OPERATOR));
+Answers.answer(mayOwnVms ? request : request.toBuilder().clearClaims().build(),
         response,
         (scope, report) -> {
           ReportResponse news = standing.of(report);
@@ -145,7 +149,7 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
               .thenApplyAsync(
                   orders ->
                       response(orders, host, agent.getId()).toBuilder()
-                          .mergeFrom(standing.of(report))
+                          .mergeFrom(standing.of(report)).addAllDoubtedVms(standing.doubtedVms(report))
                           .build(),
                   answering);
         });

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.fleet;
 
+import dev.assetmanagerd.vm.v1.HostState;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.base.Await;
@@ -98,7 +99,10 @@ public final class Fleet {
     return agents.list(selector).join();
   }
 
-  private List<String> members() {
+  /** The claims in a host's last report. Blocks. */
+public List<HostState> claimsOf(String host) { return agents.claimsOf(host).join(); }
+
+private List<String> members() {
     return Stream.concat(Stream.of(self.nodeId()), links.otherIds().stream()).sorted().toList();
   }
 

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.fleet;
 
+import dev.assetmanagerd.vm.v1.HostState;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.cluster.peer.NodeLinks;
@@ -47,7 +48,12 @@ record FleetAgents(String nodeId, AgentDirectory own, NodeLinks links) {
         .thenApply(answers -> withUnreported(answers.entries(), selector));
   }
 
-  private List<Entry> withUnreported(List<Entry> reported, HostSelector selector) {
+  /** The claims in a host's last report. */
+CompletableFuture<List<HostState>> claimsOf(String host) {
+ return ask(ListAgentsRequest.newBuilder().setClaimsOf(host).build()).thenApply(answers -> answers.entries().stream().flatMap(entry -> entry.getClaimsMap().values().stream()).toList());
+}
+
+private List<Entry> withUnreported(List<Entry> reported, HostSelector selector) {
     Set<String> ids =
         reported.stream().map(entry -> entry.getAgent().getId()).collect(Collectors.toSet());
     List<Entry> all = new ArrayList<>(reported);

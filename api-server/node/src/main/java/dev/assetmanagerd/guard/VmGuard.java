@@ -1,5 +1,6 @@
 package dev.assetmanagerd.guard;
 
+import dev.assetmanagerd.vm.v1.ClaimHistory;
 import com.google.common.collect.ImmutableSet;
 import com.google.protobuf.Message;
 import dev.assetmanagerd.access.Caller;
@@ -129,7 +130,7 @@ public record VmGuard(RegistryAccess registry, StoreOwnership ownership, boolean
       // This node may not know of a new assignment or a new snapshot yet.
       registry.awaitLinearizable();
       if (request instanceof HostState state && judge(rules -> rules.hasEnded(state))) {
-        tellOfEnd();
+        tellOfEnd(state);
       } else {
         judge(rules -> rules.refusal(method, request))
             .ifPresent(
@@ -141,9 +142,10 @@ public record VmGuard(RegistryAccess registry, StoreOwnership ownership, boolean
 
     /** A host must learn that its claim is over, although the VM is another's now. */
     @SuppressWarnings("unchecked") // the request is that of SyncVm
-    private void tellOfEnd() {
+    private void tellOfEnd(HostState state) {
+ClaimHistory history = registry.readLocal(view -> view.snapshots().vms().history(state.getName(), state.getClaim()));
       sendHeaders(new Metadata());
-      sendMessage((S) SyncVmResponse.getDefaultInstance());
+      sendMessage((S) SyncVmResponse.newBuilder().setHistory(history).build());
       cutOff(Status.OK.asRuntimeException());
     }
 

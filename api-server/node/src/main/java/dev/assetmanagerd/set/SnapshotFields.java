@@ -1,5 +1,7 @@
 package dev.assetmanagerd.set;
 
+import dev.assetmanagerd.client.ErrorReason;
+import io.grpc.StatusRuntimeException;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
@@ -94,13 +96,17 @@ final class SnapshotFields {
   static CheckSnapshotResponse verdict(RegistryView view, RegisterSetOrBuilder command) {
     String name = command.getSnapshot().getVm();
     VmRows vms = view.snapshots().vms();
-    Optional<String> conflict = view.snapshots().conflict(command);
+    if (command.getClaim() != 0 && !vms.get(name).hasOwner() && !vms.history(name, command.getClaim()).getEnded()) {
+// A recovery may still restore this claim, so the save waits on its host, as in an outage.
+return CheckSnapshotResponse.getDefaultInstance();
+}
+Optional<String> conflict = view.snapshots().conflict(command);
     if (conflict.isPresent()
         && (command.getClaim() != 0 || vms.live(name).filter(VmRecord::getManaged).isPresent())) {
-      throw ApiErrors.failedPrecondition(
-          "vm: "
+      StatusRuntimeException error = ApiErrors.failedPrecondition("vm: "
               + conflict.get()
               + ". To keep this directory as a VM, use \"vm create NEW --directory DIR\"");
+throw command.getClaim() == 0 || command.getClaim() == vms.get(name).getClaim() ? error : ErrorReason.CLAIM_REJECTED.addTo(error);
     }
     if (!command.getSnapshot().getNote().getCheckpoint().isEmpty()
         && view.snapshots().kept(name).size() >= SnapshotRequests.MAX_SAVES) {

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.vm;
 
+import dev.assetmanagerd.model.OwnershipTokens;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.common.collect.Maps;
@@ -56,17 +57,15 @@ public record VmViews(RegistryView view, long nowSeconds) {
   }
 
   /** Describes a VM that has a record, with all its saves. */
-  public Vm.Builder describe(String name) {
+  public Vm.Builder describe(String name) { return describe(name, view.snapshots().kept(name)); }
+
+private Vm.Builder describe(String name, List<String> saves) {
     VmRecord record = rows().get(name);
     long left = record.getEndsAt() - view.clusterTimeMillis();
     Vm.Builder vm =
         Vm.newBuilder()
             .setName(name)
-            .setUid(
-                UUID.nameUUIDFromBytes(
-                        (name + " " + record.getFirstNumber() + " " + record.getCreatedAt())
-                            .getBytes(UTF_8))
-                    .toString())
+            .setUid(VmRows.uid(name, record))
             .setState(left <= 0 ? "deleted" : state(record))
             .setOptions(options(name))
             .setOrigin(record.getOrigin())
@@ -75,10 +74,9 @@ public record VmViews(RegistryView view, long nowSeconds) {
             .setExpiresAt(record.getEndsAt() == Long.MAX_VALUE ? 0 : nowSeconds + left / 1000)
             .addAllPending(VmRows.pending(record));
     if (record.hasOwner()) {
-      vm.setOwner(record.getOwner());
+      vm.setOwner(record.getOwner()).setOwnershipToken(view.has(Feature.VM_RUNS) ? OwnershipTokens.ofRun(record.getClaim(), record.getOwner().getRun()) : OwnershipTokens.ofClaim(record.getClaim()));
     }
-    view.snapshots()
-        .kept(name)
+saves
         .forEach(id -> vm.addSaves(save(id).toBuilder().setInitial(isInitial(record, id))));
     vm.getSavesList().stream().findFirst().ifPresent(vm::setHead);
     return vm.setStoredBytes(vm.getSavesList().stream().mapToLong(Save::getStoredBytes).sum());
@@ -188,16 +186,13 @@ public record VmViews(RegistryView view, long nowSeconds) {
 
   /** Answers a host. */
   public SyncVmResponse forHost(HostState state) {
-    return rows()
-        .live(state.getName())
-        .map(
-            vm ->
-                SyncVmResponse.newBuilder()
-                    .setOwns(vm.hasOwner() && vm.getClaim() == state.getClaim())
-                    .setVm(describe(state.getName()).clearSaves())
-                    .build())
-        .orElse(SyncVmResponse.getDefaultInstance());
-  }
+String name = state.getName();
+SyncVmResponse.Builder response = SyncVmResponse.newBuilder().setHistory(rows().history(name, state.getClaim()));
+// A VM may have thousands of checkpoints, and only an adoption shows their size to a caller.
+List<String> saves = state.getStep() == HostState.Step.STEP_ADOPT ? view.snapshots().kept(name) : view.snapshots().newest(name).stream().toList();
+rows().live(name).ifPresent(vm -> response.setOwns(vm.hasOwner() && vm.getClaim() == state.getClaim()).setVm(describe(name, saves).clearSaves()));
+return response.build();
+}
 
   ListVmsResponse list(ListVmsRequest request) {
     Fields.labels("labels", request.getLabelsMap());

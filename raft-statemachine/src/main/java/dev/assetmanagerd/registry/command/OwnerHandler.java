@@ -1,5 +1,6 @@
 package dev.assetmanagerd.registry.command;
 
+import dev.assetmanagerd.registry.table.AssetRows;
 import static dev.assetmanagerd.registry.command.CommandType.command;
 
 import dev.assetmanagerd.log.v1.ForceRelease;
@@ -67,7 +68,8 @@ final class OwnerHandler {
     long before = vms.get(state.getName()).getClaim();
     switch (state.getStep()) {
       case STEP_CLAIM, STEP_ADOPT -> claim(vms, command, time);
-      case STEP_RELEASE -> release(vms, state);
+      case STEP_RECLAIM -> reclaim(vms, command);
+case STEP_RELEASE -> release(vms, state);
       case STEP_REPORT -> report(vms, state, time);
       case STEP_READ, UNRECOGNIZED -> {}
     }
@@ -94,15 +96,10 @@ final class OwnerHandler {
                         || !Collections.disjoint(
                             state.getAncestorsList(), vms.snapshots().names(head)))
             .orElse(adopts);
-    boolean allowed =
-        !command.getConfined()
-            || vms.live(name)
-                .filter(vm -> vm.getHost().equals(command.getProvedHost()))
-                .isPresent();
-    if (!fits
-        || vms.live(name).filter(VmRecord::getDiverged).isPresent()
-        || !allowed
-        || VmRows.busy(name, old).isPresent()) {
+
+    
+    if (!fits || vms.live(name).filter(VmRecord::getDiverged).isPresent() || !isAssigned(vms, command) || VmRows.busy(name, old).isPresent()) {
+
       release(vms, state);
       return;
     }
@@ -110,12 +107,40 @@ final class OwnerHandler {
         vms.live(name).isPresent()
             ? old.toBuilder()
             : VmHandler.create(vms, name, state.getOptions(), time);
-    if (!vm.getManaged()) {
+    grant(vms, command, vm, time.wallSeconds());
+}
+
+private static boolean isAssigned(VmRows vms, SyncVm command) {
+ return !command.getConfined() || vms.live(command.getState().getName()).filter(vm -> vm.getHost().equals(command.getProvedHost())).isPresent();
+}
+
+/** Takes a host's word for a claim that a recovery has lost. A failure records nothing, because a newer recovery record may still confirm the claim. */
+private void reclaim(VmRows vms, SyncVm command) {
+ HostState state = command.getState();
+ String name = state.getName();
+ VmRecord old = vms.live(name).orElse(null);
+ if (old == null || old.getClaim() == state.getClaim() || old.getEndedClaimsList().contains(state.getClaim())
+   || !VmRows.uid(name, old).equals(state.getUid()) || !isAssigned(vms, command)) {
+  return;
+ }
+ long granted = state.getOwner().getSince();
+ boolean claimedSince = old.hasOwner() && old.getOwner().getSince() >= granted;
+ boolean savedSince = vms.snapshots().newest(name).filter(head -> !head.equals(state.getLastSave()))
+   .flatMap(head -> AssetRows.find(sql, head)).filter(head -> head.getCreatedAt() >= granted).isPresent();
+ if (!claimedSince && !savedSince) {
+  grant(vms, command, old.toBuilder().clearSaveNumber(), granted);
+ }
+}
+
+private static void grant(VmRows vms, SyncVm command, VmRecord.Builder vm, long since) {
+HostState state = command.getState();
+String name = state.getName();
+if (!vm.getManaged()) {
       vm.setManaged(true)
           .setOptions(
               command.getOfHead().toBuilder()
-                  .mergeFrom(old.getOptions())
-                  .setKeep(Math.max(VmRows.DEFAULT_KEEP, old.getOptions().getKeep())));
+                  .mergeFrom(vm.getOptions())
+                  .setKeep(Math.max(VmRows.DEFAULT_KEEP, vm.getOptions().getKeep())));
     }
     String host = state.getOwner().getHost();
     List<String> owners =
@@ -131,7 +156,7 @@ final class OwnerHandler {
             .setHost(command.getProvedHost().isEmpty() ? host : command.getProvedHost())
             .setGivenSave(command.getConfined() ? vms.snapshots().newest(name).orElse("") : "")
             .setClaim(state.getClaim())
-            .setOwner(state.getOwner().toBuilder().setSince(time.wallSeconds())));
+            .setOwner(state.getOwner().toBuilder().setSince(since)));
   }
 
   private static void release(VmRows vms, HostState state) {
@@ -184,8 +209,9 @@ final class OwnerHandler {
     vm.clearPending()
         .addAllPending(Stream.concat(own.stream(), others).limit(MAX_PENDING).toList());
     if (vm.hasOwner() && vm.getClaim() == state.getClaim()) {
-      vm.setOwner(state.getOwner().toBuilder().setSince(old.getOwner().getSince()));
-    }
+// A late report of an earlier run must not make that run's token valid again.
+long run = Math.max(state.getOwner().getRun(), old.getOwner().getRun());
+vm.setOwner(state.getOwner().toBuilder().setSince(old.getOwner().getSince()).setRun(run)); }
     vms.put(name, vm);
   }
 
@@ -203,7 +229,12 @@ final class OwnerHandler {
           "expected_head",
           "the head is \"%s\", not \"%s\"".formatted(head, command.getExpectedHead()));
     }
-    if (VmRows.busy(name, old).isPresent()) {
+    Optional<String> otherOwner = VmRows.otherOwner(command, old);
+if (otherOwner.isPresent()) { return Outcomes.rejected(Rule.RULE_VM_STATE, "name", otherOwner.get()); }
+if (!old.hasOwner() && !command.getOwnershipToken().isEmpty()) {
+ return VmHandler.changed(List.of()); // a repetition must not clear the list of lost saves
+}
+if (VmRows.busy(name, old).isPresent()) {
       VmRecord.Builder vm = old.toBuilder();
       VmRows.endClaim(vm, old.getClaim());
       vm.getPendingBuilderList().forEach(reported -> reported.getSaveBuilder().setLost(true));

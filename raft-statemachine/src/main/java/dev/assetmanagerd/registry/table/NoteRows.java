@@ -42,7 +42,7 @@ public record NoteRows(Sql sql, int formatLevel, long clockMillis) {
   public static VmRecord essentials(VmRecord record) {
     VmRecord.Builder vm = record.toBuilder().clearEndsAt().clearPending().clearEndedClaims();
     if (vm.hasOwner()) {
-      vm.getOwnerBuilder().clearReleasing();
+      vm.getOwnerBuilder().clearReleasing().clearRun();
     }
     return vm.build();
   }
