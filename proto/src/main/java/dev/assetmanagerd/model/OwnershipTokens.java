@@ -6,7 +6,10 @@ import java.util.regex.Pattern;
 /**
  * Ownership tokens, with which a caller names one run of a VM.
  *
- * <p>A token is a hash of the host's claim, which is itself secret, and the number of the run. One claim covers several runs if the host prepares the VM again before it has become free. A token without a number stands for all of them. The state machine compares tokens, so their form must not change.
+ * <p>A token is a hash of the host's claim, which is itself secret, and the number of the run. One
+ * claim covers several runs if the host prepares the VM again before it has become free. A token
+ * without a number stands for all of them. The state machine compares tokens, so their form must
+ * not change.
  */
 public final class OwnershipTokens {
   private static final int HASH_DIGITS = 16;
@@ -26,9 +29,15 @@ public final class OwnershipTokens {
     return FORM.matcher(token).matches();
   }
 
-  /** Whether a caller's token, which may be empty, permits a call about this run. The token of a later run does, because the cluster has not heard of runs that started in an outage. */
+  /**
+   * Whether a caller's token, which may be empty, permits a call about this run. The token of a
+   * later run does, because the cluster has not heard of runs that started in an outage.
+   */
   public static boolean permits(String token, long claim, long run) {
-    return token.isEmpty() || (isWellFormed(token) && token.startsWith(ofClaim(claim))
-      && (token.length() == HASH_DIGITS || Long.parseLong(token.substring(HASH_DIGITS + 1)) >= run));
+    return token.isEmpty()
+        || (isWellFormed(token)
+            && token.startsWith(ofClaim(claim))
+            && (token.length() == HASH_DIGITS
+                || Long.parseLong(token.substring(HASH_DIGITS + 1)) >= run));
   }
 }

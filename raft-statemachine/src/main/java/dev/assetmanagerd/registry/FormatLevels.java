@@ -1,6 +1,5 @@
 package dev.assetmanagerd.registry;
 
-import dev.assetmanagerd.vm.v1.HostState;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.RegisterSet;
@@ -11,6 +10,7 @@ import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.model.Outcomes;
 import dev.assetmanagerd.registry.table.QuotaBook;
 import dev.assetmanagerd.registry.table.StoreRows;
+import dev.assetmanagerd.vm.v1.HostState;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
@@ -94,19 +94,24 @@ public final class FormatLevels {
         || !set.getSnapshot().getPublication().isEmpty()) {
       kind = Math.max(kind, Feature.VMS.level());
     }
-    if (isAboutRuns(command)) { kind = Math.max(kind, Feature.VM_RUNS.level()); }
-return command.hasRaiseFormatLevel()
+    if (isAboutRuns(command)) {
+      kind = Math.max(kind, Feature.VM_RUNS.level());
+    }
+    return command.hasRaiseFormatLevel()
         ? Math.max(kind, command.getRaiseFormatLevel().getLevel())
         : kind;
   }
 
   private static boolean isAboutRuns(Command command) {
-HostState state = command.getSyncVm().getState();
-return state.getStep() == HostState.Step.STEP_RECLAIM || !state.getUid().isEmpty() || state.getOwner().getRun() != 0
- || !command.getForceRelease().getOwnershipToken().isEmpty() || !command.getForceRelease().getDirectory().isEmpty();
-}
+    HostState state = command.getSyncVm().getState();
+    return state.getStep() == HostState.Step.STEP_RECLAIM
+        || !state.getUid().isEmpty()
+        || state.getOwner().getRun() != 0
+        || !command.getForceRelease().getOwnershipToken().isEmpty()
+        || !command.getForceRelease().getDirectory().isEmpty();
+  }
 
-private static boolean isAboutUndeleting(Command command) {
+  private static boolean isAboutUndeleting(Command command) {
     return command.getMarkDeleting().getUndeleteMillis() != 0
         || command.getMarkDeleting().getPurgeDeleted();
   }

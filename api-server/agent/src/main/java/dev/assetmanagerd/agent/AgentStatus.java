@@ -59,6 +59,7 @@ final class AgentStatus {
         .setPendingSnapshots(vms.snapshots.countPending())
         .addAllWarnings(warnings());
     orders.addTo(report);
+    report.putAllClaims(vms.service.claims());
     return report;
   }
 
@@ -72,6 +73,7 @@ final class AgentStatus {
       policyVersion = response.getPolicyVersion();
       follower.describeAll();
     }
+    vms.service.confirmClaims(response.getDoubtedVmsList());
     orders.take(response);
   }
 

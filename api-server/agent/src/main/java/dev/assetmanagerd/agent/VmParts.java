@@ -24,6 +24,7 @@ final class VmParts {
   private static final Duration SWEEP_INTERVAL = Duration.ofSeconds(3);
   private static final int FETCH_THREADS = 64;
   private static final int REPORT_THREADS = 4;
+  private static final int AWAITED_REPORTS = 256;
 
   final HostImages images;
   final Preparation preparation;
@@ -63,7 +64,8 @@ final class VmParts {
                 assets.lookup,
                 journal,
                 assets.leaseQueue,
-                settings.snapshotUploads(),
+                Threads.pool("agent-snapshot-%d", settings.snapshotUploads()),
+                with.clock(),
                 with.failPoints(),
                 with.meters()));
 
@@ -96,7 +98,17 @@ final class VmParts {
         with.threads(
             Executors.newScheduledThreadPool(REPORT_THREADS, Threads.named("agent-vm-%d")));
     service =
-        new HostVms(settings, preparation, hostAssets, snapshots, with.placement(), reporters);
+        new HostVms(
+            settings,
+            preparation,
+            hostAssets,
+            snapshots,
+            with.placement(),
+            new HostVms.Environment(
+                with.clock(),
+                with.bootId(),
+                reporters,
+                with.threads(Threads.unqueued("agent-vm-awaited-%d", AWAITED_REPORTS))));
   }
 
   private static ThreadPoolExecutor fetchers(HostAgent.Resources with) {
@@ -107,7 +119,7 @@ final class VmParts {
 
   void start() {
     images.start();
-    snapshots.uploads().start();
+
     service.start();
   }
 }

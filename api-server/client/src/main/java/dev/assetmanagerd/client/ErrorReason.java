@@ -29,8 +29,8 @@ public enum ErrorReason {
   /** The node belongs to another cluster than the agent. */
   OTHER_CLUSTER,
 
-/** The host that saves a VM is not its owner. */
-CLAIM_REJECTED,
+  /** The host that saves a VM is not its owner. */
+  CLAIM_REJECTED,
   /** Within a command: the connection or its handshake has failed. */
   NOT_CONNECTED,
   /** Within a command: it has sent plain text to a port with TLS. */

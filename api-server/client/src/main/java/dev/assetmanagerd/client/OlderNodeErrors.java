@@ -28,8 +28,10 @@ final class OlderNodeErrors {
     if (status.getCode() == Status.Code.RESOURCE_EXHAUSTED && words.contains("the quota of ")) {
       return ErrorReason.QUOTA_EXCEEDED;
     }
-    if (words.startsWith("vm: this host has lost the VM ")) { return ErrorReason.CLAIM_REJECTED; }
-if (words.startsWith("this node belongs to the cluster ")) {
+    if (words.startsWith("vm: this host has lost the VM ")) {
+      return ErrorReason.CLAIM_REJECTED;
+    }
+    if (words.startsWith("this node belongs to the cluster ")) {
       return ErrorReason.OTHER_CLUSTER;
     }
     // All versions send this as a page, and gRPC passes on only its text.

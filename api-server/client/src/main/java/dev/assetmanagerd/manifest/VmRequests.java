@@ -1,10 +1,10 @@
 package dev.assetmanagerd.manifest;
 
-import dev.assetmanagerd.model.OwnershipTokens;
 import com.google.common.collect.Sets;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.model.OwnershipTokens;
 import dev.assetmanagerd.vm.v1.CreateVmRequest;
 import dev.assetmanagerd.vm.v1.VmOptions;
 
@@ -68,7 +68,8 @@ public final class VmRequests {
   @CanIgnoreReturnValue
   public static String ownershipToken(String token) {
     if (!token.isEmpty() && !OwnershipTokens.isWellFormed(token)) {
-      throw ApiErrors.invalid("ownership_token", token, "is not a token that PrepareVm or GetVm has returned");
+      throw ApiErrors.invalid(
+          "ownership_token", token, "is not a token that PrepareVm or GetVm has returned");
     }
     return token;
   }

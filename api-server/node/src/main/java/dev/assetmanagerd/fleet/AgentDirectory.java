@@ -1,7 +1,5 @@
 package dev.assetmanagerd.fleet;
 
-import dev.assetmanagerd.vm.v1.HostState;
-import java.util.stream.Stream;
 import com.google.common.cache.CacheBuilder;
 import com.google.common.collect.Maps;
 import dev.assetmanagerd.agent.v1.ReportRequest;
@@ -13,6 +11,7 @@ import dev.assetmanagerd.node.v1.ListAgentsResponse;
 import dev.assetmanagerd.node.v1.ListAgentsResponse.Entry;
 import dev.assetmanagerd.prefetch.v1.Agent;
 import dev.assetmanagerd.prefetch.v1.Host;
+import dev.assetmanagerd.vm.v1.HostState;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -23,6 +22,7 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
+import java.util.stream.Stream;
 
 /**
  * The agents that report to this node. Reports stay in memory: a log entry for each would make
@@ -44,7 +44,7 @@ public final class AgentDirectory implements AutoCloseable {
   private static final class Known {
     Agent agent = Agent.getDefaultInstance();
     Map<String, Host> holdings = Map.of();
-Map<String, HostState> claims = Map.of();
+    Map<String, HostState> claims = Map.of();
     HeldSnapshots snapshots = HeldSnapshots.UNKNOWN;
     long reportedNanos;
 
@@ -95,7 +95,8 @@ Map<String, HostState> claims = Map.of();
     }
     known.agent = agent.toBuilder().setNodeId(nodeId).clearSilentMillis().build();
     sightings.add(known.agent);
-    known.holdings = report.getHoldingsMap(); known.claims = report.getClaimsMap();
+    known.holdings = report.getHoldingsMap();
+    known.claims = report.getClaimsMap();
     known.snapshots =
         report.hasSnapshots()
             ? known.snapshots.after(report.getSnapshots())
@@ -137,7 +138,11 @@ Map<String, HostState> claims = Map.of();
     HostSelector selector = HostSelector.parse(request.getHosts());
     ListAgentsResponse.Builder response = ListAgentsResponse.newBuilder();
     boolean withClaims = !request.getClaimsOf().isEmpty();
-for (Known known : withClaims ? Stream.ofNullable(agents.get(request.getClaimsOf())).toList() : agents.values()) { boolean connected = isConnected(known);
+    for (Known known :
+        withClaims
+            ? Stream.ofNullable(agents.get(request.getClaimsOf())).toList()
+            : agents.values()) {
+      boolean connected = isConnected(known);
       if (!selector.chooses(known.agent.getId(), known.agent.getLabelsMap())
           || silence(known).compareTo(request.hasAsset() ? CONNECTED : REMEMBERED) > 0) {
         continue;
@@ -147,8 +152,10 @@ for (Known known : withClaims ? Stream.ofNullable(agents.get(request.getClaimsOf
           known.agent.toBuilder()
               .setConnected(connected)
               .setSilentMillis(silence(known).toMillis()));
-      if (withClaims) { entry.putAllClaims(known.claims); }
-if (request.getPrefetch()) {
+      if (withClaims) {
+        entry.putAllClaims(known.claims);
+      }
+      if (request.getPrefetch()) {
         order(known, request.getAsset());
       }
       if (request.hasAsset()) {

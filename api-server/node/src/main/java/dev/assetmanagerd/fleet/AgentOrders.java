@@ -1,13 +1,13 @@
 package dev.assetmanagerd.fleet;
 
-import java.util.List;
-import dev.assetmanagerd.vm.v1.HostState;
 import dev.assetmanagerd.agent.v1.ReportRequest;
 import dev.assetmanagerd.agent.v1.ReportResponse;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.recovery.StoreOwnership;
 import dev.assetmanagerd.registry.command.RevocationHandler;
 import dev.assetmanagerd.vm.v1.Erasure;
+import dev.assetmanagerd.vm.v1.HostState;
+import java.util.List;
 
 /**
  * The revocations and the erasures that an agent has yet to hear of.
@@ -47,9 +47,18 @@ public record AgentOrders(
         });
   }
 
-/** The VMs that a host believes it owns, but whose claims do not hold on this node. */
-List<String> doubtedVms(ReportRequest report) {
- return report.getClaimsCount() == 0 || ownership.mayRefuse() ? List.of() : registry.readLocal(view -> report.getClaimsMap().values().stream()
-   .filter(claim -> view.snapshots().vms().get(claim.getName()).getClaim() != claim.getClaim()).map(HostState::getName).toList());
-}
+  /** The VMs that a host believes it owns, but whose claims do not hold on this node. */
+  List<String> doubtedVms(ReportRequest report) {
+    return report.getClaimsCount() == 0 || ownership.mayRefuse()
+        ? List.of()
+        : registry.readLocal(
+            view ->
+                report.getClaimsMap().values().stream()
+                    .filter(
+                        claim ->
+                            view.snapshots().vms().get(claim.getName()).getClaim()
+                                != claim.getClaim())
+                    .map(HostState::getName)
+                    .toList());
+  }
 }

@@ -1,12 +1,10 @@
 package dev.assetmanagerd.fleet;
 
-import java.util.Collections;
-import dev.assetmanagerd.access.Caller;
-import java.util.Set;
-import dev.assetmanagerd.access.Role;
 import com.google.common.net.InetAddresses;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.access.AccessControl;
+import dev.assetmanagerd.access.Caller;
+import dev.assetmanagerd.access.Role;
 import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
 import dev.assetmanagerd.agent.v1.DescribeAssetsRequest;
 import dev.assetmanagerd.agent.v1.DescribeAssetsResponse;
@@ -57,9 +55,11 @@ import io.grpc.stub.StreamObserver;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadPoolExecutor;
@@ -131,8 +131,10 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
   @Override
   public void report(ReportRequest request, StreamObserver<ReportResponse> response) {
     String host = CallingHost.current().name();
-boolean mayOwnVms = !Collections.disjoint(Caller.current().roles(), Set.of(Role.SNAPSHOTTER, Role.OPERATOR));
-Answers.answer(mayOwnVms ? request : request.toBuilder().clearClaims().build(),
+    boolean mayOwnVms =
+        !Collections.disjoint(Caller.current().roles(), Set.of(Role.SNAPSHOTTER, Role.OPERATOR));
+    Answers.answer(
+        mayOwnVms ? request : request.toBuilder().clearClaims().build(),
         response,
         (scope, report) -> {
           ReportResponse news = standing.of(report);
@@ -149,7 +151,8 @@ Answers.answer(mayOwnVms ? request : request.toBuilder().clearClaims().build(),
               .thenApplyAsync(
                   orders ->
                       response(orders, host, agent.getId()).toBuilder()
-                          .mergeFrom(standing.of(report)).addAllDoubtedVms(standing.doubtedVms(report))
+                          .mergeFrom(standing.of(report))
+                          .addAllDoubtedVms(standing.doubtedVms(report))
                           .build(),
                   answering);
         });

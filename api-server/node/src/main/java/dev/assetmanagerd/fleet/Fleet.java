@@ -1,6 +1,5 @@
 package dev.assetmanagerd.fleet;
 
-import dev.assetmanagerd.vm.v1.HostState;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.base.Await;
@@ -16,6 +15,7 @@ import dev.assetmanagerd.node.v1.HostServiceGrpc;
 import dev.assetmanagerd.node.v1.ListAgentsResponse.Entry;
 import dev.assetmanagerd.prefetch.v1.Host;
 import dev.assetmanagerd.prefetch.v1.ListHostsResponse;
+import dev.assetmanagerd.vm.v1.HostState;
 import io.grpc.MethodDescriptor;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -100,9 +100,11 @@ public final class Fleet {
   }
 
   /** The claims in a host's last report. Blocks. */
-public List<HostState> claimsOf(String host) { return agents.claimsOf(host).join(); }
+  public List<HostState> claimsOf(String host) {
+    return agents.claimsOf(host).join();
+  }
 
-private List<String> members() {
+  private List<String> members() {
     return Stream.concat(Stream.of(self.nodeId()), links.otherIds().stream()).sorted().toList();
   }
 

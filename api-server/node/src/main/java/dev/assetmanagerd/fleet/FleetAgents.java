@@ -1,6 +1,5 @@
 package dev.assetmanagerd.fleet;
 
-import dev.assetmanagerd.vm.v1.HostState;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.cluster.peer.NodeLinks;
@@ -11,6 +10,7 @@ import dev.assetmanagerd.node.v1.ListAgentsResponse;
 import dev.assetmanagerd.node.v1.ListAgentsResponse.Entry;
 import dev.assetmanagerd.prefetch.v1.Agent;
 import dev.assetmanagerd.prefetch.v1.ListHostsResponse;
+import dev.assetmanagerd.vm.v1.HostState;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -49,11 +49,16 @@ record FleetAgents(String nodeId, AgentDirectory own, NodeLinks links) {
   }
 
   /** The claims in a host's last report. */
-CompletableFuture<List<HostState>> claimsOf(String host) {
- return ask(ListAgentsRequest.newBuilder().setClaimsOf(host).build()).thenApply(answers -> answers.entries().stream().flatMap(entry -> entry.getClaimsMap().values().stream()).toList());
-}
+  CompletableFuture<List<HostState>> claimsOf(String host) {
+    return ask(ListAgentsRequest.newBuilder().setClaimsOf(host).build())
+        .thenApply(
+            answers ->
+                answers.entries().stream()
+                    .flatMap(entry -> entry.getClaimsMap().values().stream())
+                    .toList());
+  }
 
-private List<Entry> withUnreported(List<Entry> reported, HostSelector selector) {
+  private List<Entry> withUnreported(List<Entry> reported, HostSelector selector) {
     Set<String> ids =
         reported.stream().map(entry -> entry.getAgent().getId()).collect(Collectors.toSet());
     List<Entry> all = new ArrayList<>(reported);

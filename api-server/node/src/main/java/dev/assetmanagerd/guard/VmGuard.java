@@ -1,6 +1,5 @@
 package dev.assetmanagerd.guard;
 
-import dev.assetmanagerd.vm.v1.ClaimHistory;
 import com.google.common.collect.ImmutableSet;
 import com.google.protobuf.Message;
 import dev.assetmanagerd.access.Caller;
@@ -10,6 +9,7 @@ import dev.assetmanagerd.access.Role;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.recovery.StoreOwnership;
+import dev.assetmanagerd.vm.v1.ClaimHistory;
 import dev.assetmanagerd.vm.v1.GetVmRequest;
 import dev.assetmanagerd.vm.v1.HostState;
 import dev.assetmanagerd.vm.v1.SyncVmResponse;
@@ -143,7 +143,9 @@ public record VmGuard(RegistryAccess registry, StoreOwnership ownership, boolean
     /** A host must learn that its claim is over, although the VM is another's now. */
     @SuppressWarnings("unchecked") // the request is that of SyncVm
     private void tellOfEnd(HostState state) {
-ClaimHistory history = registry.readLocal(view -> view.snapshots().vms().history(state.getName(), state.getClaim()));
+      ClaimHistory history =
+          registry.readLocal(
+              view -> view.snapshots().vms().history(state.getName(), state.getClaim()));
       sendHeaders(new Metadata());
       sendMessage((S) SyncVmResponse.newBuilder().setHistory(history).build());
       cutOff(Status.OK.asRuntimeException());

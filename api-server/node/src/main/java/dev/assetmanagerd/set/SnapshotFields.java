@@ -1,10 +1,9 @@
 package dev.assetmanagerd.set;
 
-import dev.assetmanagerd.client.ErrorReason;
-import io.grpc.StatusRuntimeException;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.log.v1.RegisterSet;
 import dev.assetmanagerd.log.v1.RegisterSetOrBuilder;
 import dev.assetmanagerd.log.v1.SnapshotRecord;
@@ -17,6 +16,7 @@ import dev.assetmanagerd.registry.table.VmRows;
 import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.SetFile;
+import io.grpc.StatusRuntimeException;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -96,17 +96,23 @@ final class SnapshotFields {
   static CheckSnapshotResponse verdict(RegistryView view, RegisterSetOrBuilder command) {
     String name = command.getSnapshot().getVm();
     VmRows vms = view.snapshots().vms();
-    if (command.getClaim() != 0 && !vms.get(name).hasOwner() && !vms.history(name, command.getClaim()).getEnded()) {
-// A recovery may still restore this claim, so the save waits on its host, as in an outage.
-return CheckSnapshotResponse.getDefaultInstance();
-}
-Optional<String> conflict = view.snapshots().conflict(command);
+    if (command.getClaim() != 0
+        && !vms.get(name).hasOwner()
+        && !vms.history(name, command.getClaim()).getEnded()) {
+      // A recovery may still restore this claim, so the save waits on its host, as in an outage.
+      return CheckSnapshotResponse.getDefaultInstance();
+    }
+    Optional<String> conflict = view.snapshots().conflict(command);
     if (conflict.isPresent()
         && (command.getClaim() != 0 || vms.live(name).filter(VmRecord::getManaged).isPresent())) {
-      StatusRuntimeException error = ApiErrors.failedPrecondition("vm: "
-              + conflict.get()
-              + ". To keep this directory as a VM, use \"vm create NEW --directory DIR\"");
-throw command.getClaim() == 0 || command.getClaim() == vms.get(name).getClaim() ? error : ErrorReason.CLAIM_REJECTED.addTo(error);
+      StatusRuntimeException error =
+          ApiErrors.failedPrecondition(
+              "vm: "
+                  + conflict.get()
+                  + ". To keep this directory as a VM, use \"vm create NEW --directory DIR\"");
+      throw command.getClaim() == 0 || command.getClaim() == vms.get(name).getClaim()
+          ? error
+          : ErrorReason.CLAIM_REJECTED.addTo(error);
     }
     if (!command.getSnapshot().getNote().getCheckpoint().isEmpty()
         && view.snapshots().kept(name).size() >= SnapshotRequests.MAX_SAVES) {

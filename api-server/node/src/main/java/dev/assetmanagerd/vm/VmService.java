@@ -1,6 +1,5 @@
 package dev.assetmanagerd.vm;
 
-import dev.assetmanagerd.registry.model.Feature;
 import com.google.common.collect.Comparators;
 import com.google.common.util.concurrent.Uninterruptibles;
 import com.google.protobuf.Message;
@@ -27,6 +26,7 @@ import dev.assetmanagerd.manifest.VmRequests;
 import dev.assetmanagerd.model.VmText;
 import dev.assetmanagerd.recovery.VmNotes;
 import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.table.Listing;
 import dev.assetmanagerd.registry.table.VmRows;
 import dev.assetmanagerd.set.SetService;
@@ -189,7 +189,12 @@ public record VmService(
         response,
         (scope, name) -> {
           VmRequests.ownershipToken(request.getOwnershipToken());
-if (request.getForce()) { return propose(scope, Command.newBuilder().setForceRelease(this.<ForceRelease>read(vms -> forceRelease(vms, request)))); }
+          if (request.getForce()) {
+            return propose(
+                scope,
+                Command.newBuilder()
+                    .setForceRelease(this.<ForceRelease>read(vms -> forceRelease(vms, request))));
+          }
           awaitRelease(name);
           Optional<String> busy = read(vms -> VmRows.busy(name, vms.live("name", name)));
           if (busy.isPresent()) {
@@ -200,18 +205,26 @@ if (request.getForce()) { return propose(scope, Command.newBuilder().setForceRel
   }
 
   private static ForceRelease forceRelease(VmViews vms, ReleaseVmRequest request) {
-ForceRelease command = ForceRelease.newBuilder().setName(request.getName())
- .setExpectedHead(Fields.optionalId("expected_head", request.getExpectedHead()))
- .setOwnershipToken(request.getOwnershipToken())
- .setDirectory(Fields.text("directory", request.getDirectory(), Fields.MAX_LOCATION_CHARS)).build();
-if (vms.view().has(Feature.VM_RUNS)) { return command; }
-// At this format level the command cannot carry the preconditions, so check them just before.
-Optional<String> otherOwner = VmRows.otherOwner(command, vms.rows().get(request.getName()));
-if (otherOwner.isPresent()) { throw ApiErrors.failedPrecondition("name: " + otherOwner.get()); }
-return command.toBuilder().clearOwnershipToken().clearDirectory().build();
-}
+    ForceRelease command =
+        ForceRelease.newBuilder()
+            .setName(request.getName())
+            .setExpectedHead(Fields.optionalId("expected_head", request.getExpectedHead()))
+            .setOwnershipToken(request.getOwnershipToken())
+            .setDirectory(
+                Fields.text("directory", request.getDirectory(), Fields.MAX_LOCATION_CHARS))
+            .build();
+    if (vms.view().has(Feature.VM_RUNS)) {
+      return command;
+    }
+    // At this format level the command cannot carry the preconditions, so check them just before.
+    Optional<String> otherOwner = VmRows.otherOwner(command, vms.rows().get(request.getName()));
+    if (otherOwner.isPresent()) {
+      throw ApiErrors.failedPrecondition("name: " + otherOwner.get());
+    }
+    return command.toBuilder().clearOwnershipToken().clearDirectory().build();
+  }
 
-@Override
+  @Override
   public void deleteVm(DeleteVmRequest request, StreamObserver<VmResponse> response) {
     change(
         request,
@@ -325,7 +338,8 @@ return command.toBuilder().clearOwnershipToken().clearDirectory().build();
         "name",
         response,
         () -> {
-          if (Collections.disjoint(Caller.current().roles(), Set.of(Role.SNAPSHOTTER, Role.OPERATOR))) {
+          if (Collections.disjoint(
+              Caller.current().roles(), Set.of(Role.SNAPSHOTTER, Role.OPERATOR))) {
             throw ApiErrors.permissionDenied(
                 "this host's agent needs the role snapshotter to own VMs");
           }
@@ -333,9 +347,10 @@ return command.toBuilder().clearOwnershipToken().clearDirectory().build();
           Fields.id("owner.host", state.getOwner().getHost());
           Fields.size("the request's size", state.getSerializedSize(), MAX_STATE_BYTES);
           VmRequests.checked(state.getOptions());
-          if (hasUnknownClaim(state)) { notes.refresh(name); // the store may know it
-}
-if (state.getStep() == HostState.Step.STEP_READ || isFromAnotherRegistry(state)) {
+          if (hasUnknownClaim(state)) {
+            notes.refresh(name); // the store may know it
+          }
+          if (state.getStep() == HostState.Step.STEP_READ || isFromAnotherRegistry(state)) {
             return read(vms -> vms.forHost(state));
           }
           SyncVm.Builder sync =
@@ -346,14 +361,16 @@ if (state.getStep() == HostState.Step.STEP_READ || isFromAnotherRegistry(state))
           if (state.getStep() == HostState.Step.STEP_CLAIM
               || state.getStep() == HostState.Step.STEP_ADOPT) {
             awaitRelease(name);
-notes.requireResumable(name);
-            }
-if (state.getStep() != HostState.Step.STEP_REPORT && state.getStep() != HostState.Step.STEP_RELEASE) { sync.setOfHead(this.<VmOptions>read(vms -> vms.ofHead(name)));
-
+            notes.requireResumable(name);
           }
-if (state.getOwner().getRun() != 0 && !this.<Boolean>read(vms -> vms.view().has(Feature.VM_RUNS))) {
- sync.getStateBuilder().getOwnerBuilder().clearRun(); // restored from an older backup
-}
+          if (state.getStep() != HostState.Step.STEP_REPORT
+              && state.getStep() != HostState.Step.STEP_RELEASE) {
+            sync.setOfHead(this.<VmOptions>read(vms -> vms.ofHead(name)));
+          }
+          if (state.getOwner().getRun() != 0
+              && !this.<Boolean>read(vms -> vms.view().has(Feature.VM_RUNS))) {
+            sync.getStateBuilder().getOwnerBuilder().clearRun(); // restored from an older backup
+          }
           CallScope scope = CallScope.current();
           var unused =
               registry.proposeAndWait(
@@ -368,20 +385,33 @@ if (state.getOwner().getRun() != 0 && !this.<Boolean>read(vms -> vms.view().has(
   }
 
   private boolean hasUnknownClaim(HostState state) {
- long claim = state.getClaim();
- if (claim == 0 || state.getStep() == HostState.Step.STEP_CLAIM || state.getStep() == HostState.Step.STEP_ADOPT) { return false; }
- VmRecord vm = registry.readLocal(view -> view.snapshots().vms().get(state.getName()));
- return vm.getClaim() != claim && !vm.getEndedClaimsList().contains(claim);
-}
+    long claim = state.getClaim();
+    if (claim == 0
+        || state.getStep() == HostState.Step.STEP_CLAIM
+        || state.getStep() == HostState.Step.STEP_ADOPT) {
+      return false;
+    }
+    VmRecord vm = registry.readLocal(view -> view.snapshots().vms().get(state.getName()));
+    return vm.getClaim() != claim && !vm.getEndedClaimsList().contains(claim);
+  }
 
-/** Whether a host reports or releases a VM that has never had an owner here, as in a cluster that was started on the wrong store. Recording that would end a claim that still holds elsewhere. */
-private boolean isFromAnotherRegistry(HostState state) {
- boolean granted = state.getStep() == HostState.Step.STEP_RELEASE ? !state.getLastSave().isEmpty() : state.getStep() == HostState.Step.STEP_REPORT && state.getClaim() != 0;
- Function<RegistryView, Boolean> unknown = view -> !view.snapshots().vms().get(state.getName()).getManaged();
-return granted && registry.readLocal(unknown) && registry.readLinearizableAndWait(registry.deadline(), unknown);
-}
+  /**
+   * Whether a host reports or releases a VM that has never had an owner here, as in a cluster that
+   * was started on the wrong store. Recording that would end a claim that still holds elsewhere.
+   */
+  private boolean isFromAnotherRegistry(HostState state) {
+    boolean granted =
+        state.getStep() == HostState.Step.STEP_RELEASE
+            ? !state.getLastSave().isEmpty()
+            : state.getStep() == HostState.Step.STEP_REPORT && state.getClaim() != 0;
+    Function<RegistryView, Boolean> unknown =
+        view -> !view.snapshots().vms().get(state.getName()).getManaged();
+    return granted
+        && registry.readLocal(unknown)
+        && registry.readLinearizableAndWait(registry.deadline(), unknown);
+  }
 
-private void change(
+  private void change(
       Message request, String name, StreamObserver<VmResponse> response, Change change) {
     Answers.answerOn(
         threads,

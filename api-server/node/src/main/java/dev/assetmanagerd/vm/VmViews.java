@@ -1,8 +1,5 @@
 package dev.assetmanagerd.vm;
 
-import dev.assetmanagerd.model.OwnershipTokens;
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import com.google.common.collect.Maps;
 import com.google.common.collect.Sets;
 import com.google.protobuf.ByteString;
@@ -14,6 +11,7 @@ import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.manifest.FileRole;
 import dev.assetmanagerd.manifest.HostFacts;
 import dev.assetmanagerd.manifest.SetContent;
+import dev.assetmanagerd.model.OwnershipTokens;
 import dev.assetmanagerd.model.VmText;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.Feature;
@@ -30,7 +28,6 @@ import dev.assetmanagerd.vm.v1.Vm;
 import dev.assetmanagerd.vm.v1.VmOptions;
 import java.util.List;
 import java.util.Map;
-import java.util.UUID;
 
 /**
  * Describes VMs for callers.
@@ -57,9 +54,11 @@ public record VmViews(RegistryView view, long nowSeconds) {
   }
 
   /** Describes a VM that has a record, with all its saves. */
-  public Vm.Builder describe(String name) { return describe(name, view.snapshots().kept(name)); }
+  public Vm.Builder describe(String name) {
+    return describe(name, view.snapshots().kept(name));
+  }
 
-private Vm.Builder describe(String name, List<String> saves) {
+  private Vm.Builder describe(String name, List<String> saves) {
     VmRecord record = rows().get(name);
     long left = record.getEndsAt() - view.clusterTimeMillis();
     Vm.Builder vm =
@@ -74,10 +73,13 @@ private Vm.Builder describe(String name, List<String> saves) {
             .setExpiresAt(record.getEndsAt() == Long.MAX_VALUE ? 0 : nowSeconds + left / 1000)
             .addAllPending(VmRows.pending(record));
     if (record.hasOwner()) {
-      vm.setOwner(record.getOwner()).setOwnershipToken(view.has(Feature.VM_RUNS) ? OwnershipTokens.ofRun(record.getClaim(), record.getOwner().getRun()) : OwnershipTokens.ofClaim(record.getClaim()));
+      vm.setOwner(record.getOwner())
+          .setOwnershipToken(
+              view.has(Feature.VM_RUNS)
+                  ? OwnershipTokens.ofRun(record.getClaim(), record.getOwner().getRun())
+                  : OwnershipTokens.ofClaim(record.getClaim()));
     }
-saves
-        .forEach(id -> vm.addSaves(save(id).toBuilder().setInitial(isInitial(record, id))));
+    saves.forEach(id -> vm.addSaves(save(id).toBuilder().setInitial(isInitial(record, id))));
     vm.getSavesList().stream().findFirst().ifPresent(vm::setHead);
     return vm.setStoredBytes(vm.getSavesList().stream().mapToLong(Save::getStoredBytes).sum());
   }
@@ -186,13 +188,23 @@ saves
 
   /** Answers a host. */
   public SyncVmResponse forHost(HostState state) {
-String name = state.getName();
-SyncVmResponse.Builder response = SyncVmResponse.newBuilder().setHistory(rows().history(name, state.getClaim()));
-// A VM may have thousands of checkpoints, and only an adoption shows their size to a caller.
-List<String> saves = state.getStep() == HostState.Step.STEP_ADOPT ? view.snapshots().kept(name) : view.snapshots().newest(name).stream().toList();
-rows().live(name).ifPresent(vm -> response.setOwns(vm.hasOwner() && vm.getClaim() == state.getClaim()).setVm(describe(name, saves).clearSaves()));
-return response.build();
-}
+    String name = state.getName();
+    SyncVmResponse.Builder response =
+        SyncVmResponse.newBuilder().setHistory(rows().history(name, state.getClaim()));
+    // A VM may have thousands of checkpoints, and only an adoption shows their size to a caller.
+    List<String> saves =
+        state.getStep() == HostState.Step.STEP_ADOPT
+            ? view.snapshots().kept(name)
+            : view.snapshots().newest(name).stream().toList();
+    rows()
+        .live(name)
+        .ifPresent(
+            vm ->
+                response
+                    .setOwns(vm.hasOwner() && vm.getClaim() == state.getClaim())
+                    .setVm(describe(name, saves).clearSaves()));
+    return response.build();
+  }
 
   ListVmsResponse list(ListVmsRequest request) {
     Fields.labels("labels", request.getLabelsMap());

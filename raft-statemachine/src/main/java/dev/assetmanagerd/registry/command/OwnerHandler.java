@@ -1,6 +1,5 @@
 package dev.assetmanagerd.registry.command;
 
-import dev.assetmanagerd.registry.table.AssetRows;
 import static dev.assetmanagerd.registry.command.CommandType.command;
 
 import dev.assetmanagerd.log.v1.ForceRelease;
@@ -15,6 +14,7 @@ import dev.assetmanagerd.registry.model.EntryTime;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.model.Outcomes;
 import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.AssetRows;
 import dev.assetmanagerd.registry.table.VmRows;
 import dev.assetmanagerd.vm.v1.HostState;
 import dev.assetmanagerd.vm.v1.ReportedSave;
@@ -69,7 +69,7 @@ final class OwnerHandler {
     switch (state.getStep()) {
       case STEP_CLAIM, STEP_ADOPT -> claim(vms, command, time);
       case STEP_RECLAIM -> reclaim(vms, command);
-case STEP_RELEASE -> release(vms, state);
+      case STEP_RELEASE -> release(vms, state);
       case STEP_REPORT -> report(vms, state, time);
       case STEP_READ, UNRECOGNIZED -> {}
     }
@@ -97,8 +97,10 @@ case STEP_RELEASE -> release(vms, state);
                             state.getAncestorsList(), vms.snapshots().names(head)))
             .orElse(adopts);
 
-    
-    if (!fits || vms.live(name).filter(VmRecord::getDiverged).isPresent() || !isAssigned(vms, command) || VmRows.busy(name, old).isPresent()) {
+    if (!fits
+        || vms.live(name).filter(VmRecord::getDiverged).isPresent()
+        || !isAssigned(vms, command)
+        || VmRows.busy(name, old).isPresent()) {
 
       release(vms, state);
       return;
@@ -108,34 +110,48 @@ case STEP_RELEASE -> release(vms, state);
             ? old.toBuilder()
             : VmHandler.create(vms, name, state.getOptions(), time);
     grant(vms, command, vm, time.wallSeconds());
-}
+  }
 
-private static boolean isAssigned(VmRows vms, SyncVm command) {
- return !command.getConfined() || vms.live(command.getState().getName()).filter(vm -> vm.getHost().equals(command.getProvedHost())).isPresent();
-}
+  private static boolean isAssigned(VmRows vms, SyncVm command) {
+    return !command.getConfined()
+        || vms.live(command.getState().getName())
+            .filter(vm -> vm.getHost().equals(command.getProvedHost()))
+            .isPresent();
+  }
 
-/** Takes a host's word for a claim that a recovery has lost. A failure records nothing, because a newer recovery record may still confirm the claim. */
-private void reclaim(VmRows vms, SyncVm command) {
- HostState state = command.getState();
- String name = state.getName();
- VmRecord old = vms.live(name).orElse(null);
- if (old == null || old.getClaim() == state.getClaim() || old.getEndedClaimsList().contains(state.getClaim())
-   || !VmRows.uid(name, old).equals(state.getUid()) || !isAssigned(vms, command)) {
-  return;
- }
- long granted = state.getOwner().getSince();
- boolean claimedSince = old.hasOwner() && old.getOwner().getSince() >= granted;
- boolean savedSince = vms.snapshots().newest(name).filter(head -> !head.equals(state.getLastSave()))
-   .flatMap(head -> AssetRows.find(sql, head)).filter(head -> head.getCreatedAt() >= granted).isPresent();
- if (!claimedSince && !savedSince) {
-  grant(vms, command, old.toBuilder().clearSaveNumber(), granted);
- }
-}
+  /**
+   * Takes a host's word for a claim that a recovery has lost. A failure records nothing, because a
+   * newer recovery record may still confirm the claim.
+   */
+  private void reclaim(VmRows vms, SyncVm command) {
+    HostState state = command.getState();
+    String name = state.getName();
+    VmRecord old = vms.live(name).orElse(null);
+    if (old == null
+        || old.getClaim() == state.getClaim()
+        || old.getEndedClaimsList().contains(state.getClaim())
+        || !VmRows.uid(name, old).equals(state.getUid())
+        || !isAssigned(vms, command)) {
+      return;
+    }
+    long granted = state.getOwner().getSince();
+    boolean claimedSince = old.hasOwner() && old.getOwner().getSince() >= granted;
+    boolean savedSince =
+        vms.snapshots()
+            .newest(name)
+            .filter(head -> !head.equals(state.getLastSave()))
+            .flatMap(head -> AssetRows.find(sql, head))
+            .filter(head -> head.getCreatedAt() >= granted)
+            .isPresent();
+    if (!claimedSince && !savedSince) {
+      grant(vms, command, old.toBuilder().clearSaveNumber(), granted);
+    }
+  }
 
-private static void grant(VmRows vms, SyncVm command, VmRecord.Builder vm, long since) {
-HostState state = command.getState();
-String name = state.getName();
-if (!vm.getManaged()) {
+  private static void grant(VmRows vms, SyncVm command, VmRecord.Builder vm, long since) {
+    HostState state = command.getState();
+    String name = state.getName();
+    if (!vm.getManaged()) {
       vm.setManaged(true)
           .setOptions(
               command.getOfHead().toBuilder()
@@ -209,9 +225,10 @@ if (!vm.getManaged()) {
     vm.clearPending()
         .addAllPending(Stream.concat(own.stream(), others).limit(MAX_PENDING).toList());
     if (vm.hasOwner() && vm.getClaim() == state.getClaim()) {
-// A late report of an earlier run must not make that run's token valid again.
-long run = Math.max(state.getOwner().getRun(), old.getOwner().getRun());
-vm.setOwner(state.getOwner().toBuilder().setSince(old.getOwner().getSince()).setRun(run)); }
+      // A late report of an earlier run must not make that run's token valid again.
+      long run = Math.max(state.getOwner().getRun(), old.getOwner().getRun());
+      vm.setOwner(state.getOwner().toBuilder().setSince(old.getOwner().getSince()).setRun(run));
+    }
     vms.put(name, vm);
   }
 
@@ -230,11 +247,13 @@ vm.setOwner(state.getOwner().toBuilder().setSince(old.getOwner().getSince()).set
           "the head is \"%s\", not \"%s\"".formatted(head, command.getExpectedHead()));
     }
     Optional<String> otherOwner = VmRows.otherOwner(command, old);
-if (otherOwner.isPresent()) { return Outcomes.rejected(Rule.RULE_VM_STATE, "name", otherOwner.get()); }
-if (!old.hasOwner() && !command.getOwnershipToken().isEmpty()) {
- return VmHandler.changed(List.of()); // a repetition must not clear the list of lost saves
-}
-if (VmRows.busy(name, old).isPresent()) {
+    if (otherOwner.isPresent()) {
+      return Outcomes.rejected(Rule.RULE_VM_STATE, "name", otherOwner.get());
+    }
+    if (!old.hasOwner() && !command.getOwnershipToken().isEmpty()) {
+      return VmHandler.changed(List.of()); // a repetition must not clear the list of lost saves
+    }
+    if (VmRows.busy(name, old).isPresent()) {
       VmRecord.Builder vm = old.toBuilder();
       VmRows.endClaim(vm, old.getClaim());
       vm.getPendingBuilderList().forEach(reported -> reported.getSaveBuilder().setLost(true));

@@ -1,25 +1,25 @@
 package dev.assetmanagerd.registry.table;
 
-import java.util.UUID;
 import static java.nio.charset.StandardCharsets.UTF_8;
-import dev.assetmanagerd.vm.v1.ClaimHistory;
-import dev.assetmanagerd.log.v1.StoreOwner;
-import dev.assetmanagerd.log.v1.ForceRelease;
-import dev.assetmanagerd.vm.v1.Owner;
-import dev.assetmanagerd.model.OwnershipTokens;
+
 import com.google.common.base.Splitter;
 import com.google.common.collect.Lists;
 import com.google.common.math.LongMath;
+import dev.assetmanagerd.log.v1.ForceRelease;
 import dev.assetmanagerd.log.v1.SnapshotRecord;
+import dev.assetmanagerd.log.v1.StoreOwner;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.log.v1.VmRecordOrBuilder;
+import dev.assetmanagerd.model.OwnershipTokens;
 import dev.assetmanagerd.model.VmText;
 import dev.assetmanagerd.prefetch.v1.PendingVm;
 import dev.assetmanagerd.registry.model.EntryTime;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.sql.StoredMessages;
+import dev.assetmanagerd.vm.v1.ClaimHistory;
 import dev.assetmanagerd.vm.v1.ListVmsRequest;
+import dev.assetmanagerd.vm.v1.Owner;
 import dev.assetmanagerd.vm.v1.PendingSave;
 import dev.assetmanagerd.vm.v1.VmOptions;
 import java.util.ArrayList;
@@ -28,6 +28,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.UUID;
 
 /** The records of VMs, also of deleted ones. Below their format level, there are none. */
 public record VmRows(Sql sql, int formatLevel, long clockMillis) {
@@ -257,40 +258,52 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
   }
 
   /** Distinguishes a VM from earlier and later ones of the same name. */
-public static String uid(String name, VmRecordOrBuilder vm) {
- return UUID.nameUUIDFromBytes((name + " " + vm.getFirstNumber() + " " + vm.getCreatedAt()).getBytes(UTF_8)).toString();
-}
+  public static String uid(String name, VmRecordOrBuilder vm) {
+    return UUID.nameUUIDFromBytes(
+            (name + " " + vm.getFirstNumber() + " " + vm.getCreatedAt()).getBytes(UTF_8))
+        .toString();
+  }
 
-/** What this registry remembers of a claim. */
-public ClaimHistory history(String name, long claim) {
- VmRecord vm = get(name);
- return ClaimHistory.newBuilder().setEnded(vm.getEndedClaimsList().contains(claim))
-  .setTruncated(vm.getEndedClaimsCount() >= MAX_ENDED_CLAIMS)
-  .setRegistry(notes().owner().map(StoreOwner::getMarker).orElse(""))
-  .setSequence(notes().state(name).map(NoteRows.State::sequence).orElse(0L))
-  .setFirstRevision(vm.getDeletedRevision())
-  .setSupportsRuns(Feature.VM_RUNS.isIn(formatLevel)).build();
-}
+  /** What this registry remembers of a claim. */
+  public ClaimHistory history(String name, long claim) {
+    VmRecord vm = get(name);
+    return ClaimHistory.newBuilder()
+        .setEnded(vm.getEndedClaimsList().contains(claim))
+        .setTruncated(vm.getEndedClaimsCount() >= MAX_ENDED_CLAIMS)
+        .setRegistry(notes().owner().map(StoreOwner::getMarker).orElse(""))
+        .setSequence(notes().state(name).map(NoteRows.State::sequence).orElse(0L))
+        .setFirstRevision(vm.getDeletedRevision())
+        .setSupportsRuns(Feature.VM_RUNS.isIn(formatLevel))
+        .build();
+  }
 
-/** Says why a forced release was meant for another owner; empty if it may proceed. */
-public static Optional<String> otherOwner(ForceRelease command, VmRecord vm) {
- Owner owner = vm.getOwner();
- boolean meant = OwnershipTokens.permits(command.getOwnershipToken(), vm.getClaim(), owner.getRun())
-   && (command.getDirectory().isEmpty() || components(command.getDirectory()).equals(components(owner.getDirectory())));
- return meant || !vm.hasOwner() ? Optional.empty() : Optional.of(
-   "the run that this release names has ended. The owner of the VM \"%s\" is now %s".formatted(command.getName(), VmText.owner(owner)));
-}
+  /** Says why a forced release was meant for another owner; empty if it may proceed. */
+  public static Optional<String> otherOwner(ForceRelease command, VmRecord vm) {
+    Owner owner = vm.getOwner();
+    boolean meant =
+        OwnershipTokens.permits(command.getOwnershipToken(), vm.getClaim(), owner.getRun())
+            && (command.getDirectory().isEmpty()
+                || components(command.getDirectory()).equals(components(owner.getDirectory())));
+    return meant || !vm.hasOwner()
+        ? Optional.empty()
+        : Optional.of(
+            "the run that this release names has ended. The owner of the VM \"%s\" is now %s"
+                .formatted(command.getName(), VmText.owner(owner)));
+  }
 
-private static List<String> components(String path) {
- return Splitter.on('/').omitEmptyStrings().splitToList(path);
-}
+  private static List<String> components(String path) {
+    return Splitter.on('/').omitEmptyStrings().splitToList(path);
+  }
 
-/** The hosts that own a VM, or were the last to own one. */
-public List<String> hosts() {
- return sql.list("SELECT DISTINCT iif(owner = '', host, owner) FROM vms WHERE host <> '' AND ends_at > ?", row -> row.text(1), clockMillis);
-}
+  /** The hosts that own a VM, or were the last to own one. */
+  public List<String> hosts() {
+    return sql.list(
+        "SELECT DISTINCT iif(owner = '', host, owner) FROM vms WHERE host <> '' AND ends_at > ?",
+        row -> row.text(1),
+        clockMillis);
+  }
 
-/** Ends a claim, whether or not it holds. */
+  /** Ends a claim, whether or not it holds. */
   public static void endClaim(VmRecord.Builder vm, long claim) {
     if (claim == vm.getClaim()) {
       vm.clearOwner().clearClaim().clearSaveNumber();

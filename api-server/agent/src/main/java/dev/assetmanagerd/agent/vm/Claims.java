@@ -18,17 +18,20 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * This host's claims, with a file for each. Thread-safe, but the caller takes turns for each VM.
+ * Stores this host's claims, one file per VM. Thread-safe, but a caller that changes a claim must
+ * hold the VM's lock.
  */
-public final class Claims {
+final class Claims {
   private static final Logger log = LoggerFactory.getLogger(Claims.class);
 
   private final Path root;
+  private final SpaceReserve disk;
   private final SnapshotJournal journal;
   private final Map<String, Claim> byName = new ConcurrentHashMap<>();
 
-  public Claims(Path root, SnapshotJournal journal) throws IOException {
+  Claims(Path root, SpaceReserve disk, SnapshotJournal journal) throws IOException {
     this.root = root;
+    this.disk = disk;
     this.journal = journal;
     for (Path file : CheckedFiles.list(root)) {
       if (!file.toString().endsWith(".tmp")) {
@@ -42,18 +45,19 @@ public final class Claims {
         }
       }
     }
+    byName.keySet().forEach(this::flush);
   }
 
-  /** As they were stored. */
-  public Collection<Claim> all() {
+  /** The claims as they are on disk. */
+  Collection<Claim> all() {
     return byName.values();
   }
 
   /**
-   * Returns a claim with what the journal has accepted under it. So one write accepts a save and
-   * its release.
+   * Returns a claim, updated with the saves that the journal has accepted under it. That lets a
+   * single write to the journal accept both a save and its release.
    */
-  public Optional<Claim> find(String name) {
+  Optional<Claim> find(String name) {
     Claim stored = byName.get(name);
     if (stored == null) {
       return Optional.empty();
@@ -74,7 +78,7 @@ public final class Claims {
               }
             });
     if (journal.find(claim.getLastSave()).filter(Publication::getDiscarded).isPresent()) {
-      // The discarded one may have reached the cluster.
+      // The discarded save may have reached the cluster, so the head is unknown.
       claim.setLastSave(
           journal
               .latest(own.and(entry -> !entry.getDiscarded()))
@@ -82,22 +86,29 @@ public final class Claims {
               .map(Publication::getToken)
               .orElse(""));
     }
-    if (!claim.build().equals(stored)) {
-      try {
-        put(claim);
-      } catch (IOException e) {
-        log.warn("only the journal has the last save of the VM {}: {}", name, e.toString());
-      }
-    }
     return Optional.of(claim.build());
+  }
+
+  /** Copies what the journal knows into the claim's file, because the journal forgets old saves. */
+  void flush(String name) {
+    Optional<Claim> changed = find(name).filter(claim -> !claim.equals(byName.get(name)));
+    try {
+      if (changed.isPresent()) {
+        put(changed.get());
+      }
+    } catch (IOException e) {
+      log.warn("only the journal has the last save of the VM {}: {}", name, e.toString());
+    }
   }
 
   /** When this returns, the claim survives a power cut. */
   @CanIgnoreReturnValue
-  Claim put(Claim.Builder changed) throws IOException {
-    Claim claim = changed.build();
-    CheckedFiles.createDirectory(root);
-    DurableFiles.write(fileOf(claim), CheckedFiles.encode(claim));
+  Claim put(Claim claim) throws IOException {
+    if (claim.getDisputed() || Ownership.isReleased(claim)) {
+      disk.writeEvenIfFull(fileOf(claim), claim);
+    } else {
+      disk.write(fileOf(claim), claim);
+    }
     byName.put(claim.getName(), claim);
     return claim;
   }

@@ -1,29 +1,26 @@
 package dev.assetmanagerd.agent.vm;
 
-import com.google.common.cache.Cache;
-import com.google.common.cache.CacheBuilder;
 import com.google.common.util.concurrent.Striped;
-import dev.assetmanagerd.agent.catalog.OfflineAnswers;
 import dev.assetmanagerd.agent.cluster.Cluster;
 import dev.assetmanagerd.agent.settings.AgentSettings;
 import dev.assetmanagerd.agent.snapshot.HostAssets;
 import dev.assetmanagerd.agent.snapshot.Snapshots;
 import dev.assetmanagerd.agent.snapshot.inventory.VmDirectories;
-import dev.assetmanagerd.agent.snapshot.journal.Lineage;
 import dev.assetmanagerd.agent.snapshot.journal.SnapshotJournal;
+import dev.assetmanagerd.agent.v1.AnsweredCall;
 import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.Publication;
-import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Threads;
-import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.prepare.Preparation;
 import dev.assetmanagerd.host.prepare.VmDirectory;
 import dev.assetmanagerd.manifest.VmRequests;
+import dev.assetmanagerd.model.OwnershipTokens;
 import dev.assetmanagerd.model.VmText;
 import dev.assetmanagerd.set.v1.PublishSnapshotRequest;
 import dev.assetmanagerd.set.v1.PublishSnapshotResponse;
@@ -33,7 +30,7 @@ import dev.assetmanagerd.text.FileText;
 import dev.assetmanagerd.vm.v1.AwaitVmRequest;
 import dev.assetmanagerd.vm.v1.CreateVmRequest;
 import dev.assetmanagerd.vm.v1.DeleteVmRequest;
-import dev.assetmanagerd.vm.v1.GetVmRequest;
+import dev.assetmanagerd.vm.v1.HostState;
 import dev.assetmanagerd.vm.v1.PrepareVmRequest;
 import dev.assetmanagerd.vm.v1.PrepareVmResponse;
 import dev.assetmanagerd.vm.v1.ReleaseVmRequest;
@@ -53,46 +50,49 @@ import java.security.SecureRandom;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
-import java.util.UUID;
-import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.locks.Lock;
+import java.util.function.Predicate;
 
 /** Answers the calls of VmService that concern this host. Thread-safe; blocks. */
 public final class HostVms {
-  private static final Duration REPORT_INTERVAL = Duration.ofSeconds(1);
-  private static final int MAX_KEYS = 4096;
+  private static final Duration EXPIRY_INTERVAL = Duration.ofMinutes(1);
+
+  /** Keeps a report below the size that nodes accept. */
+  private static final int MAX_REPORTED_CLAIMS = 5000;
+
+  /** What the service takes from its process. See {@link ReportSchedule} for the executors. */
+  public record Environment(
+      Clock clock, String bootId, ScheduledExecutorService background, Executor awaited) {}
 
   private final VmPlacement.Shared host;
   private final Snapshots snapshots;
   private final Ownership ownership;
   private final VmReports reports;
-  private final ScheduledExecutorService threads;
+  private final ReportSchedule schedule;
+  private final VmWaits waits;
+  private final Runs runs;
   private final Striped<Lock> targets = Striped.lazyWeakLock(1 << 20);
 
-  /** By idempotency key, so that a late repetition does not release the VM's next run. */
-  private final Cache<List<Object>, VmResponse> releases =
-      CacheBuilder.newBuilder().maximumSize(MAX_KEYS).expireAfterWrite(Duration.ofHours(1)).build();
-
-  /**
-   * @param threads send reports and releases
-   */
   public HostVms(
       AgentSettings settings,
       Preparation preparation,
       HostAssets assets,
       Snapshots snapshots,
       Placement placement,
-      ScheduledExecutorService threads)
+      Environment environment)
       throws IOException {
     SnapshotJournal journal = snapshots.journal();
-    Claims claims = new Claims(settings.directory().resolve("claims"), journal);
+    SpaceReserve disk = new SpaceReserve(settings.directory().resolve("claims.reserve"));
+    Claims claims = new Claims(settings.directory().resolve("claims"), disk, journal);
     this.host =
         new VmPlacement.Shared(
             preparation, assets, new VmDirectories(assets.directories(), placement), claims);
     this.snapshots = snapshots;
-    this.threads = threads;
+
     this.ownership =
         new Ownership(
             settings.hostId(),
@@ -101,41 +101,47 @@ public final class HostVms {
             new ClusterRegistry(snapshots.cluster(), assets.cluster().offline()),
             new SecureRandom());
     this.reports =
-        new VmReports(ownership, claims, journal, snapshots.uploads()::refusal, Clock.systemUTC());
+        new VmReports(
+            ownership, claims, journal, snapshots.uploads()::refusal, environment.clock());
+    this.schedule =
+        new ReportSchedule(
+            reports,
+            () -> snapshots.cluster().nodes().outage().isEmpty(),
+            environment.background(),
+            environment.awaited());
+    this.waits = new VmWaits(snapshots, ownership, reports);
+    this.runs =
+        new Runs(
+            ownership,
+            new AnsweredCalls(settings.directory().resolve("calls"), disk, environment.clock()),
+            environment.bootId());
     claims.all().stream()
         .filter(Ownership::isHeld)
         .forEach(claim -> host.directories().recover(claim.getDirectory()));
   }
 
+  /** Starts the uploads and the reports. */
   public void start() {
+    snapshots.uploads().start(ownership::requireKnown);
+    schedule.start();
     Threads.repeat(
-        threads, REPORT_INTERVAL, REPORT_INTERVAL, () -> reports.due().forEach(this::report));
+        schedule.background(), EXPIRY_INTERVAL, EXPIRY_INTERVAL, runs.calls()::forgetExpired);
   }
 
-  /** In an outage a release stays unsent, so that this host can still resume the VM. */
-  private void report(String name) {
-    if (snapshots.cluster().nodes().outage().isEmpty()) {
-      reports.trySend(name);
-    }
+  /** The claims for the agent's periodic report, by VM name. */
+  public Map<String, HostState> claims() {
+    return ownership.activeClaims(MAX_REPORTED_CLAIMS);
   }
 
-  private CompletableFuture<Void> reportSoon(String name) {
-    reports.watch(name);
-    return CompletableFuture.runAsync(() -> report(name), threads);
-  }
-
-  /** The caller's next step may be on another host, but it does not wait long for the cluster. */
-  private void reportNow(String name) {
-    CompletableFuture<Void> sent = reportSoon(name);
-    if (snapshots.cluster().nodes().outage().isEmpty()) {
-      var unused = Await.failure(sent, OfflineAnswers.within(OfflineAnswers.WAIT));
-    }
+  /** Checks in the background the claims that a node has doubted. */
+  public void confirmClaims(List<String> names) {
+    names.forEach(schedule::checkSoon);
   }
 
   public PublishSnapshotResponse publish(PublishSnapshotRequest request, Metadata received) {
     PublishSnapshotResponse response = snapshots.publisher().publish(request, received);
     if (request.hasVm()) {
-      reportNow(request.getVm().getName());
+      schedule.sendNow(request.getVm().getName());
     }
     return response;
   }
@@ -143,20 +149,33 @@ public final class HostVms {
   public PrepareVmResponse prepare(PrepareVmRequest request) throws IOException {
     VmPlacement placement = new VmPlacement(host, request);
     String name = request.getName();
-    awaitPublished(name);
+    waits.awaitPublished(name);
     Lock target = targets.get(Path.of(request.getTargetPath()));
     target.lock();
     try {
-      Answers.checkAwaited();
-      ownership.prepare(name, request.getTargetPath(), placement::place);
+      AnsweredCall answer =
+          runs.start(
+              CallScope.current(),
+              name,
+              request,
+              () -> {
+                String token =
+                    Ownership.tokenOf(
+                        ownership.prepare(name, request.getTargetPath(), placement::place));
+
+                return AnsweredCall.newBuilder()
+                    .setOwnershipToken(token)
+                    .setPrepared(placement.response().toBuilder().setOwnershipToken(token))
+                    .build();
+              });
       if (placement.hasNewClaim()) {
         reports.claimed(name);
       } else {
-        var unused = reportSoon(name);
+        schedule.sendSoon(name);
       }
-      return placement.response();
+      return answer.getPrepared();
     } catch (IOException | RuntimeException e) {
-      reportNow(name); // gives a new claim back
+      schedule.sendNow(name); // gives a new claim back
       throw e instanceof PlacementException refusal
           ? VmDirectory.refused("target_path", refusal)
           : explained(e);
@@ -172,194 +191,113 @@ public final class HostVms {
         : ApiErrors.of(e);
   }
 
-  /** A claim would make losers of the VM's pending pauses from PublishSnapshot. */
-  private void awaitPublished(String name) {
-    for (Publication entry : snapshots.journal().pendingOf(name)) {
-      if (!entry.hasSave()
-          && !entry.getConflict()
-          && new Lineage(snapshots.journal()).lost(entry).isEmpty()) {
-        awaitDurable(entry);
-      }
-    }
-  }
-
-  private void awaitDurable(Publication entry) {
-    CallScope.current().doing("the save " + entry.getSet().getId() + " is being uploaded");
-    var unused = Cluster.await(snapshots.uploads().outcome(entry));
-    CallScope.current().done();
-  }
-
   public SaveVmResponse save(SaveVmRequest request, Metadata received) throws IOException {
     String name = Fields.id("name", request.getName());
-    Publication entry =
-        ownership.with(
-            name,
-            found -> {
-              Optional<Claim> claim =
-                  found
-                      .filter(Ownership::isHeld)
-                      .filter(held -> isOwner(held, request.getDirectory()));
-              if (claim.isPresent()) {
-                return snapshots.publisher().save(request, claim.get(), received);
-              }
-              host.directories().noteRefused(request);
-              return snapshots
-                  .publisher()
-                  .repeated(request)
-                  .orElseThrow(() -> notOwner(name, found));
-            });
-    var unused = snapshots.uploads().outcome(entry).thenCompose(durable -> reportSoon(name));
+    Publication entry = ownership.with(name, found -> accept(request, found, received));
+    var unused = snapshots.uploads().outcome(entry).thenRun(() -> schedule.sendSoon(name));
+    SaveVmResponse.Builder response =
+        SaveVmResponse.newBuilder()
+            .setSaveId(entry.getToken())
+            .setOwnershipToken(OwnershipTokens.ofClaim(entry.getSet().getClaim()))
+            .addAllWarnings(entry.getResponse().getWarningsList());
     if (request.getRelease()) {
-      reportNow(name);
+      schedule.announceRelease(name).ifPresent(response::addWarnings);
     } else {
-      unused = reportSoon(name);
+      schedule.sendSoon(name);
     }
-    return SaveVmResponse.newBuilder()
-        .setSaveId(entry.getToken())
-        .addAllWarnings(entry.getResponse().getWarningsList())
-        .build();
-  }
-
-  private static boolean isOwner(Claim claim, String directory) {
-    return directory.isEmpty()
-        || Path.of(Fields.text("directory", directory, Fields.MAX_LOCATION_CHARS))
-            .equals(Path.of(claim.getDirectory().getPath()));
-  }
-
-  private StatusRuntimeException notOwner(String name, Optional<Claim> claim) {
-    String why;
-    if (claim.isPresent()) {
-      why =
-          Ownership.isHeld(claim.get())
-              ? "its owner is the directory \"" + claim.get().getDirectory().getPath() + '"'
-              : "this host has released it";
-    } else if (snapshots.cluster().nodes().outage().isPresent()) {
-      why = "this host does not own it";
-    } else {
-      Vm vm = get(name).getVm();
-      why = vm.hasOwner() ? "its owner is " + VmText.owner(vm.getOwner()) : "it has no owner";
-    }
-    return ApiErrors.failedPrecondition(
-        "name: only its owner can save or release the VM %s, and %s. To keep a directory as a VM, use \"vm create NAME --directory DIR\""
-            .formatted(ApiErrors.quoted(name), why));
-  }
-
-  private VmResponse get(String name) {
-    VmResponse.Builder response =
-        snapshots
-            .cluster()
-            .ask(VmServiceGrpc.getGetVmMethod(), GetVmRequest.newBuilder().setName(name).build())
-            .toBuilder();
-    response.getVmBuilder().clearSaves();
     return response.build();
   }
 
-  public VmResponse await(AwaitVmRequest request) throws IOException {
-    String name = Fields.id("name", request.getName());
-    // A former owner must hear that its last save is lost.
-    Optional<Publication> last =
-        ownership.with(
-            name,
-            claim ->
-                claim.isPresent()
-                    ? ownership.pendingSave(claim.get())
-                    : snapshots
-                        .journal()
-                        .latest(entry -> entry.getSet().getVm().getName().equals(name))
-                        .filter(SnapshotJournal::isPending));
-    last.ifPresent(this::awaitDurable);
-    if (ownership.with(name, claim -> claim.filter(one -> !Ownership.isHeld(one)).isPresent())) {
-      var unused = get(name); // fails in an outage, before the release counts as sent
-      reports.send(name);
+  private Publication accept(SaveVmRequest request, Optional<Claim> found, Metadata received)
+      throws IOException {
+    Claim claim;
+    try {
+      claim = requireOwner(request, found);
+    } catch (StatusRuntimeException e) {
+      host.directories().noteRefused(request);
+      return snapshots
+          .publisher()
+          .repeated(request)
+          .orElseThrow(() -> found.isEmpty() ? notOwner(request.getName()) : e);
     }
-    VmResponse response = get(name);
-    if (response.getVm().getHead().getDamaged()) {
-      throw ApiErrors.dataLoss(
-          "name: the store has lost bytes of the save "
-              + ApiErrors.quoted(response.getVm().getHead().getId()));
+    try {
+      return snapshots.publisher().save(request, claim, received);
+    } catch (StatusRuntimeException e) {
+      if (ErrorReason.of(e) == ErrorReason.CLAIM_REJECTED) {
+        schedule.checkSoon(claim.getName());
+        ownership.dispute(claim);
+      }
+      throw e;
+    } finally {
+      host.claims().flush(claim.getName());
     }
-    if (response.getVm().getOwner().getReleasing()
-        && ownership.with(name, claim -> claim.filter(Ownership::isHeld).isEmpty())) {
-      throw ApiErrors.unchanged(
-          "name: the release by "
-              + VmText.owner(response.getVm().getOwner())
-              + " is under way; call again");
-    }
-    return response.getVm().hasOwner() && ownership.with(name, Optional::isEmpty)
-        ? ownedElsewhere(response)
-        : response;
   }
 
-  /** Only a host that has handed the VM on has something to confirm. */
-  private VmResponse ownedElsewhere(VmResponse response) {
-    Vm vm = response.getVm();
-    String why =
-        "this agent knows only its own saves, and the VM's owner is " + VmText.owner(vm.getOwner());
-    if (snapshots
-        .journal()
-        .latest(entry -> entry.getSave().getName().equals(vm.getName()))
-        .isEmpty()) {
-      throw ApiErrors.failedPrecondition("name: " + why);
+  private Claim requireOwner(SaveVmRequest request, Optional<Claim> found) throws IOException {
+    String name = request.getName();
+    Claim claim =
+        found
+            .filter(Ownership::isHeld)
+            .orElseThrow(() -> OwnerErrors.notOwner(name, "this host has released it"));
+    Optional<String> mismatch =
+        Runs.mismatch(
+            claim, request.getDirectory(), VmRequests.ownershipToken(request.getOwnershipToken()));
+    if (mismatch.isPresent()) {
+      throw OwnerErrors.notOwner(name, mismatch.get());
     }
-    return response.toBuilder().addWarnings(why).build();
+    ownership.requireOwn(claim);
+    return claim.getDisputed() ? ownership.verify(claim).orElseThrow(() -> notOwner(name)) : claim;
+  }
+
+  /** Asks the cluster who owns a VM for which this host has no claim. */
+  private StatusRuntimeException notOwner(String name) {
+    if (snapshots.cluster().nodes().outage().isPresent()) {
+      return OwnerErrors.notOwner(name, "this host does not own it");
+    }
+    Vm vm = waits.get(name).getVm();
+    return OwnerErrors.notOwner(
+        name, vm.hasOwner() ? "its owner is " + VmText.owner(vm.getOwner()) : "it has no owner");
+  }
+
+  public VmResponse await(AwaitVmRequest request) throws IOException {
+    return waits.await(request);
   }
 
   public VmResponse release(ReleaseVmRequest request, Metadata received) throws IOException {
     String name = Fields.id("name", request.getName());
+    String token = VmRequests.ownershipToken(request.getOwnershipToken());
+    var method = VmServiceGrpc.getReleaseVmMethod();
+    if (request.getForce()) {
+      return forward(
+          method,
+          name,
+          request,
+          received,
+          claim -> Runs.mismatch(claim, request.getDirectory(), token).isEmpty());
+    }
     CallScope scope = CallScope.current();
-    List<Object> key =
-        List.of(
-            scope.callerName(),
-            scope.idempotencyKey().orElseGet(() -> UUID.randomUUID().toString()),
-            request);
-    VmResponse before = releases.getIfPresent(key);
-    if (before != null) {
-      scope.replayed();
-      return before;
+    Optional<VmResponse> released = runs.release(scope, request, this::unsavedChanges);
+    if (released.isEmpty()) {
+      VmResponse response = forward(method, name, request, received, claim -> false);
+      runs.rememberRelease(scope, request, "", response);
+      return response;
     }
-    Optional<List<String>> unsaved =
-        request.getForce()
-            ? Optional.empty()
-            : ownership.with(
-                name,
-                claim ->
-                    claim.isPresent()
-                        ? Optional.of(release(claim.get(), request))
-                        : Optional.empty());
-    if (unsaved.isEmpty()) {
-      return forward(VmServiceGrpc.getReleaseVmMethod(), name, request, received);
+    VmResponse.Builder response = released.get().toBuilder();
+    schedule.announceRelease(name).ifPresent(response::addWarnings);
+    if (host.claims().find(name).filter(claim -> !Ownership.isHeld(claim)).isEmpty()) {
+      response.getVmBuilder().setState("free");
     }
-    reportNow(name);
-    VmResponse.Builder response =
-        VmResponse.newBuilder()
-            .setVm(
-                Vm.newBuilder()
-                    .setName(name)
-                    .setState(ownership.with(name, Optional::isPresent) ? "releasing" : "free"));
-    unsaved
-        .get()
-        .forEach(
-            file ->
-                response.addWarnings(
-                    "the changes to "
-                        + ApiErrors.quoted(file)
-                        + " since the last save are given up"));
-    releases.put(key, response.build());
     return response.build();
   }
 
-  /** Returns the files whose changes no save has. */
-  private List<String> release(Claim claim, ReleaseVmRequest request) throws IOException {
-    if (!Ownership.isHeld(claim)) {
-      return List.of();
-    }
-    if (!isOwner(claim, request.getDirectory())) {
-      throw notOwner(claim.getName(), Optional.of(claim));
-    }
+  private List<String> unsavedChanges(Claim claim) throws IOException {
     Optional<DirectoryRecord> owner = host.directories().current(claim.getDirectory());
-    List<String> unsaved = owner.isPresent() ? host.directories().unsaved(owner.get()) : List.of();
-    ownership.release(claim);
-    return unsaved;
+    List<String> files = owner.isPresent() ? host.directories().unsaved(owner.get()) : List.of();
+    return files.stream()
+        .map(
+            file ->
+                "the changes to " + ApiErrors.quoted(file) + " since the last save are given up")
+        .toList();
   }
 
   public VmResponse create(CreateVmRequest request, Metadata received) throws IOException {
@@ -368,13 +306,11 @@ public final class HostVms {
     if (request.getDirectory().isEmpty()) {
       Optional<String> other = Fields.vmOf(request.getFrom());
       if (other.isPresent()) {
-        ownership
-            .with(other.get(), claim -> claim.flatMap(ownership::pendingSave))
-            .ifPresent(this::awaitDurable);
+        waits.awaitSaved(other.get());
       }
-      return forward(VmServiceGrpc.getCreateVmMethod(), name, request, received);
+      return forward(VmServiceGrpc.getCreateVmMethod(), name, request, received, claim -> false);
     }
-    awaitPublished(name);
+    waits.awaitPublished(name);
     try {
       host.preparation().open(CallScope.current(), request.getDirectory()).close();
       DirectoryRecord record =
@@ -391,30 +327,65 @@ public final class HostVms {
         }
       }
       VmPlacement.requireNoOtherVm(host.claims(), "directory", record, name);
-      return VmResponse.newBuilder().setVm(ownership.adopt(name, record, options)).build();
+      return runs.start(
+              CallScope.current(),
+              name,
+              request,
+              () -> {
+                Vm vm = ownership.adopt(name, record, options);
+                return AnsweredCall.newBuilder()
+                    .setOwnershipToken(vm.getOwnershipToken())
+                    .setVm(VmResponse.newBuilder().setVm(vm))
+                    .build();
+              })
+          .getVm();
     } catch (PlacementException e) {
       throw VmDirectory.refused("directory", e);
     } catch (NoSuchFileException e) {
       throw ApiErrors.notFound("directory: " + e.getFile() + " does not exist");
     } finally {
-      reportNow(name);
+      schedule.sendNow(name);
     }
   }
 
   public VmResponse delete(DeleteVmRequest request, Metadata received) throws IOException {
-    return forward(
-        VmServiceGrpc.getDeleteVmMethod(), Fields.id("name", request.getName()), request, received);
+    String name = Fields.id("name", request.getName());
+    VmResponse response =
+        forward(VmServiceGrpc.getDeleteVmMethod(), name, request, received, claim -> true);
+    if (request.getErase() || !response.getVm().getState().equals("deleted")) {
+      return response;
+    }
+    // The cluster names only the pending saves that this host has already reported.
+    String named = String.join(" ", response.getWarningsList());
+    return response.toBuilder()
+        .addAllWarnings(
+            snapshots.journal().pendingOf(name).stream()
+                .filter(save -> !named.contains(save.getSet().getId()))
+                .map(VmWaits::leftBehind)
+                .toList())
+        .build();
   }
 
-  /** Passes on a call that may end this host's claim. */
+  /**
+   * Passes on a call that may end this host's claim.
+   *
+   * @param ends whether the caller means to end a claim, even one that the cluster does not know
+   */
   private <Q> VmResponse forward(
-      MethodDescriptor<Q, VmResponse> method, String name, Q request, Metadata received)
+      MethodDescriptor<Q, VmResponse> method,
+      String name,
+      Q request,
+      Metadata received,
+      Predicate<Claim> ends)
       throws IOException {
+    Optional<Claim> ended = host.claims().find(name).filter(Ownership::isActive).filter(ends);
     var reply =
         Cluster.await(
             snapshots.cluster().call(method, request, Cluster.passedOn(method, received)));
     if (reply.headers().containsKey(CallHeaders.REPLAYED)) {
       CallScope.current().replayed();
+    } else if (ended.isPresent()) {
+      ownership.abandon(ended.get());
     }
     ownership.confirm(name);
     return reply.message();

@@ -4,8 +4,10 @@ import com.google.common.base.Ascii;
 import com.google.common.cache.Cache;
 import com.google.common.cache.CacheBuilder;
 import com.google.common.util.concurrent.Striped;
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.agent.snapshot.journal.Lineage;
 import dev.assetmanagerd.agent.snapshot.journal.SnapshotJournal;
+import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.client.CallFailure;
@@ -31,17 +33,28 @@ import org.slf4j.event.Level;
  * Sends the releases that are due, and tells the cluster which saves only this host has.
  * Thread-safe.
  */
-public final class VmReports {
+final class VmReports {
   private static final Logger log = LoggerFactory.getLogger(VmReports.class);
   private static final int MAX_REPORTED = 16;
   private static final int MAX_PROBLEM_CHARS = 256;
 
-  /** Most saves are durable sooner, and cost no report. Their claim keeps other hosts away. */
+  /**
+   * Younger saves are not reported: most become durable first, and the claim keeps other hosts
+   * away.
+   */
   private static final long QUIET_SECONDS = 3;
 
-  private static final Duration AFTER_REFUSAL = Duration.ofMinutes(1);
+  private static final Duration AFTER_REFUSAL = Duration.ofSeconds(10);
+
+  enum Result {
+    SENT,
+    /** A call is working on the VM. */
+    BUSY,
+    FAILED
+  }
 
   private final Ownership ownership;
+  private final Claims claims;
   private final SnapshotJournal journal;
   private final Function<Publication, String> refusals;
   private final Clock clock;
@@ -50,22 +63,28 @@ public final class VmReports {
   private final Set<String> watched = ConcurrentHashMap.newKeySet();
 
   /** What the cluster knows of the VMs that this host owns, or has pending saves of. */
-  private final Map<String, HostState> told = new ConcurrentHashMap<>();
+  private final Map<String, HostState> reported = new ConcurrentHashMap<>();
 
+  /** The VMs whose claims a node has doubted since their last report. */
+  private final Set<String> doubted = ConcurrentHashMap.newKeySet();
+
+  /** The VMs that the background rounds skip for a while. */
   private final Cache<String, String> refused =
       CacheBuilder.newBuilder().expireAfterWrite(AFTER_REFUSAL).build();
-  private final Striped<Lock> turns = Striped.lazyWeakLock(1 << 20);
+
+  private final Striped<Lock> locks = Striped.lazyWeakLock(1 << 20);
 
   /**
    * @param refusals says why the cluster refuses a pending save, if it does
    */
-  public VmReports(
+  VmReports(
       Ownership ownership,
       Claims claims,
       SnapshotJournal journal,
       Function<Publication, String> refusals,
       Clock clock) {
     this.ownership = ownership;
+    this.claims = claims;
     this.journal = journal;
     this.refusals = refusals;
     this.clock = clock;
@@ -76,12 +95,27 @@ public final class VmReports {
   }
 
   /** Call this after each change to a VM. */
-  public void watch(String name) {
+  void watch(String name) {
     refused.invalidate(name);
     watched.add(name);
   }
 
-  /** A new claim has told the cluster its directory. */
+  /**
+   * Makes the next report reach the cluster even if nothing has changed. Returns whether to send it
+   * now.
+   */
+  boolean doubt(String name) {
+    // Nodes repeat their doubt about a disputed claim with every answer.
+    if (claims.find(name).filter(Claim::getDisputed).isPresent()
+        && refused.asMap().putIfAbsent(name, name) != null) {
+      return false;
+    }
+    doubted.add(name);
+    watched.add(name);
+    return true;
+  }
+
+  /** Avoids a report after a new claim, which has already told the cluster its directory. */
   void claimed(String name) throws IOException {
     ownership
         .next(name)
@@ -90,18 +124,19 @@ public final class VmReports {
                 state.getStep() == HostState.Step.STEP_REPORT
                     && !state.getOwner().getReleasing()
                     && journal.pendingOf(name).isEmpty())
-        .ifPresent(state -> told.putIfAbsent(name, state));
+        .ifPresent(state -> reported.putIfAbsent(name, state));
   }
 
   /** The VMs to {@link #send}. */
-  public List<String> due() {
+  List<String> due() {
     return watched.stream().filter(name -> refused.getIfPresent(name) == null).sorted().toList();
   }
 
   /** Like {@link #send}, but leaves a failure to the next round. */
-  public void trySend(String name) {
+  @CanIgnoreReturnValue
+  Result trySend(String name) {
     try {
-      send(name);
+      return send(name);
     } catch (IOException | StatusRuntimeException e) {
       if (e instanceof StatusRuntimeException error
           && !CallFailure.of(error).isNodeFailure()
@@ -110,31 +145,39 @@ public final class VmReports {
       }
       log.atLevel(e instanceof IOException || ApiErrors.isDataLoss(e) ? Level.WARN : Level.DEBUG)
           .log("the cluster has not taken the state of the VM {}: {}", name, e.getMessage());
+      return Result.FAILED;
     }
   }
 
   /** Blocks until the cluster knows the VM's state on this host. */
-  public void send(String name) throws IOException {
-    Lock turn = turns.get(name);
-    turn.lock();
+  @CanIgnoreReturnValue
+  Result send(String name) throws IOException {
+    Lock lock = locks.get(name);
+    lock.lock();
     boolean settled = false;
     try {
       watched.remove(name);
       HostState state = ownership.next(name).orElse(null);
-      if (state != null && state.getStep() == HostState.Step.STEP_RELEASE) {
-        ownership.sync(state);
-        state = ownership.next(name).orElse(null);
+      for (HostState.Step step : List.of(HostState.Step.STEP_READ, HostState.Step.STEP_RELEASE)) {
+        if (state != null && state.getStep() == step) {
+          ownership.sync(state);
+          state = ownership.next(name).orElse(null);
+        }
       }
-      settled = state != null && state.getStep() == HostState.Step.STEP_REPORT && report(state);
+      if (state == null || state.getStep() == HostState.Step.STEP_RELEASE) {
+        return Result.BUSY;
+      }
+      settled = state.getStep() == HostState.Step.STEP_READ || report(state);
+      return Result.SENT;
     } finally {
       if (!settled) {
         watched.add(name);
       }
-      turn.unlock();
+      lock.unlock();
     }
   }
 
-  /** Returns whether nothing more will happen by itself. */
+  /** Relocks whether nothing more will happen by itself. */
   private boolean report(HostState plain) throws IOException {
     String name = plain.getName();
     List<Publication> pending = journal.pendingOf(name);
@@ -148,9 +191,10 @@ public final class VmReports {
                     || plain.getOwner().getReleasing()
                     || entry.getAcceptedAt() <= quietSince)
         .forEach(entry -> state.addPending(describe(entry, plain.getOwner().getHost())));
-    HostState known = told.remove(name);
+    HostState known = reported.remove(name);
     // The cluster drops a save from its list when that becomes durable.
-    if (known == null
+    if (doubted.remove(name)
+        || known == null
         || (plain.getClaim() != 0 && !known.getOwner().equals(plain.getOwner()))
         || !known.getPendingList().stream()
             .filter(save -> !isDurable(save))
@@ -159,7 +203,7 @@ public final class VmReports {
       ownership.sync(state.build());
     }
     if (plain.getClaim() != 0 || !pending.isEmpty()) {
-      told.put(name, state.build());
+      reported.put(name, state.build());
     }
     return pending.isEmpty() && !plain.getOwner().getReleasing();
   }
@@ -174,7 +218,7 @@ public final class VmReports {
         .isPresent();
   }
 
-  private ReportedSave.Builder describe(Publication entry, String host) {
+  private ReportedSave describe(Publication entry, String host) {
     return ReportedSave.newBuilder()
         .setPublication(SnapshotRequests.markOf(entry.getToken()))
         .setClaim(entry.getSet().getClaim())
@@ -185,6 +229,7 @@ public final class VmReports {
                 .setHost(host)
                 .setAcceptedAt(entry.getAcceptedAt())
                 .setProblem(Ascii.truncate(refusals.apply(entry), MAX_PROBLEM_CHARS, "…"))
-                .setLost(entry.getConflict() || new Lineage(journal).lost(entry).isPresent()));
+                .setLost(entry.getConflict() || new Lineage(journal).lost(entry).isPresent()))
+        .build();
   }
 }

@@ -72,8 +72,9 @@ record AgentWait(NodeClient client, Optional<Duration> timeout, PrintWriter err)
   }
 
   /** Waits until the last save is durable, and a release is done. */
-  VmResponse untilDurable(String name) {
-    var request = AwaitVmRequest.newBuilder().setName(name).build();
+  VmResponse untilDurable(String name, String ownershipToken) {
+    var request =
+        AwaitVmRequest.newBuilder().setName(name).setOwnershipToken(ownershipToken).build();
     try {
       return repeat(agent -> agent.read(VmServiceGrpc.getAwaitVmMethod(), request));
     } catch (CallFailedException e) {

@@ -134,6 +134,13 @@ final class OwnerCommands {
     private @Nullable Path directory;
 
     @Option(
+        names = "--ownership-token",
+        paramLabel = "TOKEN",
+        description =
+            "Refuses if the VM is in another run than the one for which \"vm prepare -o json\" or \"vm get\" has shown this token.")
+    private String token = "";
+
+    @Option(
         names = "--no-wait",
         description = "Ends as soon as the files are copied. See \"vm wait\".")
     private boolean noWait;
@@ -152,6 +159,7 @@ final class OwnerCommands {
               .addAllFiles(marks.applyTo(files))
               .addAllOmit(marks.omitted())
               .setRelease(release)
+              .setOwnershipToken(token)
               .setDirectory(absolute(directory));
       Optional.ofNullable(checkpoint).ifPresent(request::setCheckpoint);
       var response = change(client, VmServiceGrpc.getSaveVmMethod(), request.build());
@@ -165,7 +173,10 @@ final class OwnerCommands {
                       + "; waiting until the save is durable");
           err().flush();
         }
-        warn(new AgentWait(client, givenTimeout(), err()).untilDurable(name).getWarningsList());
+        warn(
+            new AgentWait(client, givenTimeout(), err())
+                .untilDurable(name, response.getOwnershipToken())
+                .getWarningsList());
       }
       Table table = new Table("SAVE", "STATE");
       table.add(response.getSaveId(), noWait ? "uploading" : "durable");
@@ -183,6 +194,13 @@ final class OwnerCommands {
     @Parameters(index = "0", paramLabel = "VM", description = "The name of the VM.")
     private String name = "";
 
+    @Option(
+        names = "--ownership-token",
+        paramLabel = "TOKEN",
+        description =
+            "Waits for the saves of this run, even if the VM has been taken over or replaced since.")
+    private String token = "";
+
     @Override
     public Duration defaultTimeout() {
       return TIMEOUT;
@@ -190,7 +208,7 @@ final class OwnerCommands {
 
     @Override
     protected int run(NodeClient client) {
-      VmResponse response = new AgentWait(client, givenTimeout(), err()).untilDurable(name);
+      VmResponse response = new AgentWait(client, givenTimeout(), err()).untilDurable(name, token);
       warn(response.getWarningsList());
       return print(response, VmTables.of(List.of(response.getVm())));
     }
@@ -210,6 +228,13 @@ final class OwnerCommands {
     private boolean force;
 
     @Option(
+        names = "--ownership-token",
+        paramLabel = "TOKEN",
+        description =
+            "Refuses if the VM is in another run than the one for which \"vm prepare -o json\" or \"vm get\" has shown this token.")
+    private String token = "";
+
+    @Option(
         names = "--directory",
         paramLabel = "DIR",
         description = "Refuses unless this directory is the owner.")
@@ -217,11 +242,12 @@ final class OwnerCommands {
 
     @Override
     protected int run(NodeClient client) {
-      require(!force || directory == null, "--force excludes --directory");
+
       var request =
           ReleaseVmRequest.newBuilder()
               .setName(name)
               .setForce(force)
+              .setOwnershipToken(token)
               .setDirectory(absolute(directory));
       if (force) { // a save that arrives meanwhile shows that the owner lives
         request.setExpectedHead(VmCommands.get(client, name).getVm().getHead().getId());

@@ -67,6 +67,9 @@ final class VmTables {
     table.add("name", vm.getName());
     table.add("state", vm.getState());
     table.add("owner", vm.hasOwner() ? VmText.owner(vm.getOwner()) : "");
+    if (!vm.getOwnershipToken().isEmpty()) {
+      table.add("token", vm.getOwnershipToken());
+    }
     table.add("host", vm.getHost());
     table.add("created", Table.time(vm.getCreatedAt()));
     table.add("origin", vm.getOrigin());

@@ -16,12 +16,14 @@ import dev.assetmanagerd.agent.snapshot.journal.PendingPack;
 import dev.assetmanagerd.agent.snapshot.journal.SnapshotJournal;
 import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
 import dev.assetmanagerd.agent.v1.DescribeAssetsRequest;
+import dev.assetmanagerd.agent.v1.KnownAsset;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.agent.v1.Publication.Checksum;
 import dev.assetmanagerd.agent.v1.PublicationOrBuilder;
 import dev.assetmanagerd.agent.v1.ResolveAssetsResponse;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.Deadlines;
@@ -31,6 +33,7 @@ import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.host.prepare.AssetSource.Found;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SetUpload;
+import dev.assetmanagerd.manifest.SnapshotRequests;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.set.v1.SetFile;
@@ -84,7 +87,7 @@ public final class UploadAttempt implements AutoCloseable {
   /** What the cluster has under the ids that the snapshot or its parent name. */
   private final Map<String, Asset> existing = new HashMap<>();
 
-  /** By which the node has verified the uploaded files, by their names. */
+  /** The digest that the node verified for each uploaded file, by file name. */
   private final Map<String, String> sparseDigests = new HashMap<>();
 
   /** The files whose copies this attempt has found intact. */
@@ -129,15 +132,40 @@ public final class UploadAttempt implements AutoCloseable {
     return plain.path();
   }
 
+  /**
+   * Like {@link #askCluster()}, but only a cluster that knows the save's claim may declare members
+   * lost. Repacking cannot be undone, and an earlier attempt may have stored the old packs.
+   */
+  void askCluster(ClaimCheck claims) throws IOException {
+    requireKnownClaim(claims);
+    askCluster();
+    if (!existing.keySet().containsAll(memberIds())) {
+      requireKnownClaim(claims); // the cluster may have been replaced in between
+    }
+  }
+
+  private void requireKnownClaim(ClaimCheck claims) throws IOException {
+    try {
+      if (entry.getSet().getClaim() != 0) {
+        claims.requireKnown(entry.getSet());
+      }
+    } catch (StatusRuntimeException e) {
+      throw UploadQueue.isRefusal(e) ? ErrorReason.CLAIM_REJECTED.addTo(e) : e;
+    }
+  }
+
+  private List<String> memberIds() {
+    return Stream.of(entry.getContent(), parent)
+        .flatMap(set -> set.getMembersList().stream())
+        .map(Asset::getId)
+        .distinct()
+        .toList();
+  }
+
   /** Finds a node that answers, and learns which members still exist. Call it before planning. */
   public void askCluster() {
     existing.clear();
-    List<String> ids =
-        Stream.of(entry.getContent(), parent)
-            .flatMap(set -> set.getMembersList().stream())
-            .map(Asset::getId)
-            .distinct()
-            .toList();
+    List<String> ids = memberIds();
     for (List<String> some : ids.isEmpty() ? List.of(ids) : Lists.partition(ids, IDS_PER_CALL)) {
       var reply =
           Cluster.await(
@@ -227,7 +255,7 @@ public final class UploadAttempt implements AutoCloseable {
   }
 
   /** Blocks until the set is durable. */
-  public Asset send(Variant plan) throws IOException {
+  Asset send(Variant plan, ClaimCheck claims) throws IOException {
     Map<String, SetUpload.NewFile> sent = new LinkedHashMap<>();
     for (SetFile file : Iterables.filter(plan.getFilesList(), Manifests::isNew)) {
       String name = file.getName();
@@ -268,6 +296,10 @@ public final class UploadAttempt implements AutoCloseable {
         assets.cluster().nodes().avoid(node);
         throw e;
       }
+      requireKnownClaim(claims); // what follows cannot be undone
+      if (e.getStatus().getCode() == Status.Code.ALREADY_EXISTS) {
+        return storedEarlier().orElseThrow(() -> e);
+      }
       if (ErrorReason.of(e) == ErrorReason.BASE_UNREADABLE) {
         Optional<String> lost = ErrorReason.subjectOf(e).filter(existing::containsKey);
         journal.update(entry, next -> lost.ifPresent(next::addLostIds));
@@ -283,6 +315,26 @@ public final class UploadAttempt implements AutoCloseable {
           ? e
           : ApiErrors.unavailable("a file of its parent has just been deleted");
     }
+  }
+
+  /** Finds this very snapshot, if an earlier attempt has stored it with other packs. */
+  private Optional<Asset> storedEarlier() {
+    return assets
+        .cluster()
+        .ask(
+            AgentServiceGrpc.getDescribeAssetsMethod(),
+            DescribeAssetsRequest.newBuilder().addAssetIds(entry.getSet().getId()).build())
+        .getAssetsList()
+        .stream()
+        .filter(
+            known ->
+                known
+                    .getSnapshot()
+                    .getPublication()
+                    .equals(SnapshotRequests.markOf(entry.getToken())))
+        .map(KnownAsset::getAsset)
+        .filter(set -> set.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE)
+        .findAny();
   }
 
   private Optional<Asset> viaBucket(
@@ -333,7 +385,7 @@ public final class UploadAttempt implements AutoCloseable {
    * Leaves the files of the durable set in the cache, and returns it with the checksums that the
    * node has computed.
    */
-  public KnownSet keep(Asset set) {
+  KnownSet keep(Asset set, ClaimCheck claims) throws IOException {
     ResolveAssetsResponse reply;
     try {
       reply = Cluster.await(assets.online(List.of(set.getId()))).message();
@@ -342,6 +394,7 @@ public final class UploadAttempt implements AutoCloseable {
         throw ApiErrors.unavailable(
             "the cluster has not described it: " + e.getStatus().getDescription());
       }
+      requireKnownClaim(claims);
       return entry.getContent(); // somebody has deleted it already
     }
     Found found = ClusterAssets.found(reply.getAssets(0), reply.getMembersList());

@@ -1,9 +1,12 @@
 package dev.assetmanagerd.agent.snapshot.upload;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.assetmanagerd.agent.catalog.ClusterAssets;
 import dev.assetmanagerd.agent.lease.LeaseQueue;
 import dev.assetmanagerd.agent.snapshot.journal.Lineage;
 import dev.assetmanagerd.agent.snapshot.journal.SnapshotJournal;
+import dev.assetmanagerd.agent.snapshot.upload.UploadJob.Obstacle;
+import dev.assetmanagerd.agent.snapshot.upload.UploadJob.State;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.api.v1.Asset;
@@ -15,19 +18,16 @@ import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
-import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.PendingSnapshot;
 import dev.assetmanagerd.set.v1.Variant;
 import dev.assetmanagerd.telemetry.Meters;
 import io.grpc.Context;
-import io.grpc.Deadline;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.micrometer.core.instrument.Counter;
 import java.io.IOException;
 import java.time.Clock;
 import java.time.Duration;
-import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -51,58 +51,6 @@ public final class UploadQueue implements AutoCloseable {
   private static final Backoff AFTER_REFUSALS =
       new Backoff(Duration.ofSeconds(2), Duration.ofMinutes(5));
 
-  /** The attempts for one snapshot. This object's lock guards them. */
-  private static final class Job {
-    final Publication accepted;
-
-    /** Ends with the snapshot, or with the next refusal. */
-    CompletableFuture<Asset> outcome = new CompletableFuture<>();
-
-    Context.@Nullable CancellableContext running;
-    Deadline due = Deadlines.after(Duration.ZERO);
-    int failures;
-    String problem = "";
-    boolean refused;
-    boolean discarding;
-    boolean damaged;
-    boolean ended;
-
-    /** Whether it has failed in an outage. It is not tried again while that lasts. */
-    boolean away;
-
-    /** The jobs that it may have to wait for. */
-    List<Job> earlier;
-
-    Job(Publication accepted, Collection<Job> others) {
-      this.accepted = accepted;
-      this.damaged = accepted.getDamaged();
-      this.earlier =
-          others.stream()
-              .filter(
-                  other ->
-                      isParent(other)
-                          || Lineage.isOfSameVm(accepted.getSet(), other.accepted.getSet()))
-              .toList();
-    }
-
-    private boolean isParent(Job other) {
-      return other.accepted.getToken().equals(accepted.getParent().getPublication());
-    }
-
-    /** A VM's snapshots become durable in their order. Others wait only to get a base. */
-    boolean waitsFor(Job earlier) {
-      CreateSetRequest own = accepted.getSet();
-      CreateSetRequest other = earlier.accepted.getSet();
-      boolean sameVm = Lineage.isOfSameVm(own, other);
-      return earlier.accepted.getNumber() < accepted.getNumber()
-          && !earlier.damaged
-          && !earlier.ended
-          && (sameVm
-              ? !earlier.refused || SnapshotJournal.comesFrom(accepted, earlier.accepted)
-              : !earlier.refused && isParent(earlier));
-    }
-  }
-
   private final ClusterAssets assets;
   private final SnapshotJournal journal;
   private final LeaseQueue leases;
@@ -111,16 +59,21 @@ public final class UploadQueue implements AutoCloseable {
   private final ThreadPoolExecutor threads;
 
   /** By the numbers of their entries. */
-  private final Map<Long, Job> jobs = new TreeMap<>();
+  @GuardedBy("this")
+  private final Map<Long, UploadJob> jobs = new TreeMap<>();
 
+  /**
+   * @param threads each uploads one save at a time; the queue shuts them down
+   */
   public UploadQueue(
       ClusterAssets assets,
       SnapshotJournal journal,
       LeaseQueue leases,
-      int uploadsAtOnce,
+      ThreadPoolExecutor threads,
+      Clock clock,
       FailPoints failPoints,
       Meters meters) {
-    this.threads = Threads.pool("agent-snapshot-%d", uploadsAtOnce);
+    this.threads = threads;
     this.assets = assets;
     this.journal = journal;
     this.leases = leases;
@@ -140,38 +93,37 @@ public final class UploadQueue implements AutoCloseable {
             Stream.concat(
                     journal.pending().stream().map(Publication::getAcceptedAt),
                     journal.unknown().list().stream().map(PendingSnapshot::getAcceptedAt))
-                .mapToLong(accepted -> Clock.systemUTC().instant().getEpochSecond() - accepted)
+                .mapToLong(accepted -> clock.instant().getEpochSecond() - accepted)
                 .max()
                 .orElse(0));
   }
 
-  public void start() {
+  public void start(ClaimCheck claims) {
     wake();
     for (int i = 0; i < threads.getMaximumPoolSize(); i++) {
-      threads.execute(this::work);
+      threads.execute(() -> work(claims));
     }
   }
 
-  /** Takes up the entries that the journal has accepted. */
+  /** Queues the saves that the journal has accepted. */
   public synchronized void wake() {
-    journal
-        .pending()
-        .forEach(
-            entry ->
-                jobs.computeIfAbsent(
-                    entry.getNumber(), number -> new Job(entry, List.copyOf(jobs.values()))));
+    for (Publication entry : journal.pending()) {
+      if (!jobs.containsKey(entry.getNumber())) {
+        jobs.put(entry.getNumber(), new UploadJob(entry, jobs.values()));
+      }
+    }
     notifyAll();
   }
 
-  private void work() {
+  private void work(ClaimCheck claims) {
     try {
       while (!threads.isShutdown()) {
         try (Context.CancellableContext context = Context.ROOT.withCancellation()) {
-          Job job = take(context);
+          UploadJob job = take(context);
           context.run(
               () -> {
                 try {
-                  Asset set = upload(job);
+                  Asset set = upload(job, claims);
                   ended(job).complete(set);
 
                 } catch (IOException | RuntimeException e) {
@@ -185,16 +137,14 @@ public final class UploadQueue implements AutoCloseable {
     }
   }
 
-  private synchronized Job take(Context.CancellableContext context) throws InterruptedException {
+  private synchronized UploadJob take(Context.CancellableContext context)
+      throws InterruptedException {
     while (true) {
-      boolean away = assets.cluster().nodes().outage().isPresent();
-      for (Job job : jobs.values()) {
-        if (job.running == null
-            && !job.discarding
-            && job.due.isExpired()
-            && !(away && job.away)
-            && job.earlier.stream().noneMatch(job::waitsFor)) {
-          job.running = context;
+      boolean offline = assets.cluster().nodes().outage().isPresent();
+      for (UploadJob job : jobs.values()) {
+        if (job.isReady(offline)) {
+          job.state = State.RUNNING;
+          job.cancelAttempt = context::close;
           return job;
         }
       }
@@ -202,7 +152,7 @@ public final class UploadQueue implements AutoCloseable {
     }
   }
 
-  private Asset upload(Job job) throws IOException {
+  private Asset upload(UploadJob job, ClaimCheck claims) throws IOException {
     Publication entry = journal.find(job.accepted.getToken()).orElseThrow();
     try (UploadAttempt upload =
         new UploadAttempt(assets, journal, entry, journal.files(entry).orElseThrow())) {
@@ -215,7 +165,7 @@ public final class UploadQueue implements AutoCloseable {
       if (outage.isPresent()) {
         throw ApiErrors.unavailable(outage.get());
       }
-      upload.askCluster();
+      upload.askCluster(claims);
       Variant plan = upload.validPlan().orElse(null);
       if (plan == null) {
         if (entry.hasPlan()) {
@@ -226,9 +176,9 @@ public final class UploadQueue implements AutoCloseable {
         plan = made;
       }
       failPoints.hit(FailPoint.PUBLISH_AFTER_PLAN);
-      Asset set = upload.send(plan);
+      Asset set = upload.send(plan, claims);
       failPoints.hit(FailPoint.PUBLISH_AFTER_UPLOAD);
-      KnownSet stored = upload.keep(set);
+      KnownSet stored = upload.keep(set, claims);
       journal.end(entry, ended -> releaseLease(ended.setDurable(set).setContent(stored)));
       return set;
     } catch (StatusRuntimeException e) {
@@ -246,51 +196,60 @@ public final class UploadQueue implements AutoCloseable {
     }
   }
 
-  private synchronized CompletableFuture<Asset> ended(Job job) {
+  private synchronized CompletableFuture<Asset> ended(UploadJob job) {
     jobs.remove(job.accepted.getNumber());
-    job.ended = true;
-    job.earlier = List.of();
-    job.running = null;
+    job.end();
     notifyAll();
     return job.outcome;
   }
 
-  private synchronized void failed(Job job, Exception failure) {
+  private synchronized void failed(UploadJob job, Exception failure) {
     Status status =
         failure instanceof StatusRuntimeException error
             ? error.getStatus()
             : Status.UNAVAILABLE.withDescription(failure.toString());
     String problem = String.valueOf(status.getDescription());
-    String id = job.accepted.getSet().getId();
+    String id = job.id();
     boolean refused = failure instanceof StatusRuntimeException refusal && isRefusal(refusal);
-    boolean away = assets.cluster().nodes().outage().isPresent();
-    if (!away && !problem.equals(job.problem) && !job.discarding && !threads.isShutdown()) {
+    boolean offline = assets.cluster().nodes().outage().isPresent();
+    if (!offline
+        && !problem.equals(job.problem)
+        && job.state == State.RUNNING
+        && !threads.isShutdown()) {
       log.warn("snapshot {} stays pending: {}", id, problem);
     }
-    if (refused && !job.refused) {
+    if (refused && job.obstacle == Obstacle.NONE) {
       refusals.increment();
     }
     job.problem = problem;
-    job.refused = refused;
-    job.away = away && !refused;
-    job.damaged |= status.getCode() == Status.Code.DATA_LOSS;
-    job.running = null;
+    if (status.getCode() == Status.Code.DATA_LOSS) {
+      job.obstacle = Obstacle.DAMAGED;
+    } else if (job.obstacle != Obstacle.DAMAGED) {
+      job.obstacle = refused ? Obstacle.REFUSED : Obstacle.NONE;
+    }
+    if (job.state == State.CANCELLING) {
+      job.state = State.DISCARDING;
+    } else {
+      job.state = offline && !refused ? State.OFFLINE : State.QUEUED;
+    }
+    // Asking about a claim is cheap, and its saves should become durable soon after a recovery.
+    boolean costly = refused && ErrorReason.of(ApiErrors.of(failure)) != ErrorReason.CLAIM_REJECTED;
     job.due =
-        Deadlines.after((refused ? AFTER_REFUSALS : RETRIES).pause(away ? 1 : job.failures++));
-    for (Job told : jobs.values()) {
-      if (refused && (told == job || told.waitsFor(job))) {
-        told.outcome.completeExceptionally(
+        Deadlines.after((costly ? AFTER_REFUSALS : RETRIES).pause(offline ? 1 : job.failures++));
+    for (UploadJob waiting : jobs.values()) {
+      if (refused && (waiting == job || waiting.waitsFor(job))) {
+        waiting.outcome.completeExceptionally(
             status
                 .withDescription(
                     "snapshot " + ApiErrors.quoted(id) + " stays pending on this host: " + problem)
                 .asRuntimeException());
-        told.outcome = new CompletableFuture<>();
+        waiting.outcome = new CompletableFuture<>();
       }
     }
     notifyAll();
   }
 
-  /** Whether somebody has to act. A busy node or a full store may be over in a moment. */
+  /** Whether somebody has to act. A busy node or a full store may recover by itself. */
   public static boolean isRefusal(StatusRuntimeException error) {
     return switch (error.getStatus().getCode()) {
       case RESOURCE_EXHAUSTED -> ErrorReason.of(error) == ErrorReason.QUOTA_EXCEEDED;
@@ -309,15 +268,15 @@ public final class UploadQueue implements AutoCloseable {
   /** Ends when the snapshot is durable, discarded, or refused once more. */
   public synchronized CompletableFuture<Asset> outcome(Publication entry) {
     wake();
-    Job job = jobs.get(entry.getNumber());
+    UploadJob job = jobs.get(entry.getNumber());
     if (job == null) {
       Publication ended = journal.find(entry.getToken()).orElse(entry);
       return ended.hasDurable()
           ? CompletableFuture.completedFuture(ended.getDurable())
           : CompletableFuture.failedFuture(discarded(entry));
     }
-    Stream.concat(job.earlier.stream(), Stream.of(job))
-        .filter(other -> other.refused && (other == job || job.waitsFor(other)))
+    Stream.concat(job.blockers(), Stream.of(job))
+        .filter(other -> other.obstacle != Obstacle.NONE)
         .forEach(other -> other.due = Deadlines.after(Duration.ZERO));
     return job.outcome.copy();
   }
@@ -329,62 +288,64 @@ public final class UploadQueue implements AutoCloseable {
 
   /** Why a snapshot is not durable yet; empty if nothing has failed. */
   public synchronized String problem(Publication entry) {
-    Job job = jobs.get(entry.getNumber());
+    UploadJob job = jobs.get(entry.getNumber());
     return job == null
         ? ""
-        : job.earlier.stream()
-            .filter(job::waitsFor)
+        : job.blockers()
             .findFirst()
-            .map(earlier -> "it waits for " + earlier.accepted.getSet().getId())
+            .map(earlier -> "it waits for " + earlier.id())
             .orElse(job.problem);
   }
 
   /** Why somebody has to act for a snapshot; empty if nobody has. */
   public synchronized String refusal(Publication entry) {
-    Job job = jobs.get(entry.getNumber());
-    return job != null && job.refused ? job.problem : "";
+    UploadJob job = jobs.get(entry.getNumber());
+    return job != null && job.obstacle != Obstacle.NONE ? job.problem : "";
   }
 
   /** The ids of the snapshots that the cluster refuses. */
   public synchronized List<String> refused() {
     return jobs.values().stream()
-        .filter(job -> job.refused && !job.damaged)
-        .map(job -> job.accepted.getSet().getId())
+        .filter(job -> job.obstacle == Obstacle.REFUSED)
+        .map(UploadJob::id)
         .toList();
   }
 
   /** Stops the upload, and deletes the snapshot. Returns false if it has become durable. */
   public boolean discard(Publication entry) throws IOException {
-    Job job = halt(entry);
+    UploadJob job = stopForDiscard(entry);
     if (job != null) {
       try {
         journal.end(entry, ended -> releaseLease(ended.setDiscarded(true)));
         ended(job).completeExceptionally(discarded(entry));
       } finally {
         synchronized (this) {
-          job.discarding = false;
+          if (job.state == State.DISCARDING) {
+            job.state = State.QUEUED; // the journal could not be written
+          }
         }
       }
     }
     return journal.find(entry.getToken()).filter(Publication::getDiscarded).isPresent();
   }
 
-  private synchronized @Nullable Job halt(Publication entry) throws IOException {
+  private synchronized @Nullable UploadJob stopForDiscard(Publication entry) throws IOException {
     wake();
-    Job job = jobs.get(entry.getNumber());
+    UploadJob job = jobs.get(entry.getNumber());
     try {
-      while (job != null) {
-        job.discarding = true;
-        if (job.running == null) {
-          break;
-        }
-        job.running.cancel(null);
+      while (job != null && (job.state == State.RUNNING || job.state == State.CANCELLING)) {
+        job.state = State.CANCELLING;
+        job.cancelAttempt.run();
         wait();
       }
     } catch (InterruptedException e) {
       throw Await.interrupted("for an upload", e);
     }
-    return jobs.get(entry.getNumber());
+    if (job == null || job.state == State.ENDED) {
+      return null;
+    }
+    job.state = State.DISCARDING;
+    return job;
   }
 
   /** Whether waiting may make a snapshot durable. */
@@ -392,9 +353,7 @@ public final class UploadQueue implements AutoCloseable {
     wake();
     return assets.cluster().nodes().outage().isEmpty()
         && jobs.values().stream()
-            .anyMatch(
-                job ->
-                    !job.refused && !job.damaged && job.earlier.stream().noneMatch(job::waitsFor));
+            .anyMatch(job -> job.obstacle == Obstacle.NONE && job.blockers().findAny().isEmpty());
   }
 
   @Override

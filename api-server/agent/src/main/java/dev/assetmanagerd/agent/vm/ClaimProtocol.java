@@ -1,0 +1,129 @@
+package dev.assetmanagerd.agent.vm;
+
+import dev.assetmanagerd.agent.v1.Claim;
+import dev.assetmanagerd.vm.v1.ClaimHistory;
+import dev.assetmanagerd.vm.v1.HostState;
+import dev.assetmanagerd.vm.v1.Owner;
+import dev.assetmanagerd.vm.v1.SyncVmResponse;
+import dev.assetmanagerd.vm.v1.Vm;
+import java.util.Optional;
+
+/**
+ * Builds the messages about a claim, and interprets the cluster's answers. It stores nothing.
+ *
+ * <p>A registry that does not know a claim may be outdated, or the wrong one. So a claim counts as
+ * ended only if the registry has seen it end.
+ *
+ * @param host this agent's HOST_ID
+ */
+record ClaimProtocol(String host, Ownership.Registry registry) {
+  enum Standing {
+    HOLDS,
+    /** It was released, perhaps by force, or its VM was deleted. This is final. */
+    ENDED,
+    /** The cluster does not confirm it for this host, but may do so after a recovery. */
+    UNCONFIRMED
+  }
+
+  record Verdict(Standing standing, SyncVmResponse answer) {}
+
+  HostState message(Claim claim, HostState.Step step) {
+    boolean supportsRuns = claim.getGrant().getHistory().getSupportsRuns();
+    return HostState.newBuilder()
+        .setName(claim.getName())
+        .setClaim(claim.getId())
+        .setStep(step)
+        .setLastSave(step == HostState.Step.STEP_RELEASE ? claim.getLastSave() : "")
+        .setOwner(
+            Owner.newBuilder()
+                .setHost(host)
+                .setDirectory(claim.getDirectory().getPath())
+                .setReleasing(claim.getState() == Claim.State.STATE_RELEASING)
+                .setRun(supportsRuns ? claim.getRun() : 0))
+        .build();
+  }
+
+  /** Has all that a registry needs to restore the claim. */
+  HostState reclaim(Claim claim) {
+    Claim.Grant grant = claim.getGrant();
+    HostState.Builder state = message(claim, HostState.Step.STEP_RECLAIM).toBuilder();
+    state
+        .setUid(grant.getUid())
+        .setLastSave(grant.getHead())
+        .getOwnerBuilder()
+        .setSince(grant.getSince());
+    return state.build();
+  }
+
+  /** Whether the claim came with a copy of another host's AGENT_DIR. */
+  boolean isForeign(Claim claim) {
+    return claim.hasGrant() && !claim.getGrant().getHost().equals(host);
+  }
+
+  Verdict send(Claim claim, HostState.Step step) {
+    return judge(claim, registry.send(message(claim, step)));
+  }
+
+  /** Empty if the cluster is unreachable. */
+  Optional<Verdict> read(Claim claim) {
+    return registry
+        .read(message(claim, HostState.Step.STEP_READ))
+        .map(answer -> judge(claim, answer));
+  }
+
+  /** Interprets an answer. If the registry has lost the claim, this first tries to restore it. */
+  Verdict judge(Claim claim, SyncVmResponse first) {
+    SyncVmResponse answer = mayReclaim(claim, first) ? registry.send(reclaim(claim)) : first;
+    if (answer.getOwns()) {
+      return new Verdict(
+          isForeign(updated(claim, answer)) ? Standing.UNCONFIRMED : Standing.HOLDS, answer);
+    }
+    return new Verdict(hasEnded(claim, answer) ? Standing.ENDED : Standing.UNCONFIRMED, answer);
+  }
+
+  private boolean mayReclaim(Claim claim, SyncVmResponse answer) {
+    return !answer.getOwns()
+        && !answer.getHistory().getEnded()
+        && answer.getHistory().getSupportsRuns()
+        && answer.hasVm()
+        && answer.getVm().getUid().equals(claim.getGrant().getUid())
+        && Ownership.isActive(claim)
+        && !isForeign(claim);
+  }
+
+  private static boolean hasEnded(Claim claim, SyncVmResponse answer) {
+    ClaimHistory then = claim.getGrant().getHistory();
+    ClaimHistory now = answer.getHistory();
+    // The registry that granted a claim has seen its end, even if it has forgotten that since.
+    boolean forgotten =
+        now.getTruncated()
+            && now.getRegistry().equals(then.getRegistry())
+            && now.getSequence() > then.getSequence();
+    return now.getEnded() || forgotten || !answer.hasHistory(); // older nodes cannot tell
+  }
+
+  /** Returns the claim with what an answer says about it. */
+  Claim updated(Claim claim, SyncVmResponse answer) {
+    Vm vm = answer.getVm();
+    Claim.Grant.Builder grant = claim.getGrant().toBuilder();
+    if (!claim.hasGrant()) {
+      grant.setHost(answer.getOwns() ? vm.getOwner().getHost() : host);
+    }
+    if (answer.getOwns() && !grant.getUid().equals(vm.getUid())) {
+      grant.setUid(vm.getUid()).setSince(vm.getOwner().getSince()).setHead(vm.getHead().getId());
+    }
+    ClaimHistory now = answer.getHistory();
+    if (answer.getOwns()
+        && answer.hasHistory()
+        && (!now.getRegistry().equals(grant.getHistory().getRegistry())
+            || now.getSupportsRuns() != grant.getHistory().getSupportsRuns())) {
+      grant.setHistory(now);
+    }
+    // With CONFINE_VMS, only the sequence shows that the VM exists on another host.
+    boolean known = answer.hasVm() || now.getSequence() != 0;
+    return claim.toBuilder()
+        .setGrant(grant)
+        .setDisputed(!answer.getOwns() && (known || claim.getDisputed()))
+        .build();
+  }
+}
