@@ -3,7 +3,6 @@ package dev.assetmanagerd.server;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.google.common.collect.MoreCollectors;
 import com.google.common.io.MoreFiles;
 import com.google.common.io.RecursiveDeleteOption;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
@@ -28,6 +27,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Properties;
@@ -119,22 +119,21 @@ class DataDirectoryOfAnOlderProgramTest {
   @ValueSource(ints = {2, 3, 4, 5, 6, 7, 8})
   void oldLogIsReplayedToTheSameHash(int level) throws IOException {
     unpack(level);
-    Path segment;
-    try (Stream<Path> files = Files.walk(directory.resolve("data/raft"))) {
-      segment =
-          files
-              .filter(file -> file.endsWith("log_inprogress_0"))
-              .collect(MoreCollectors.onlyElement());
-    }
     List<LogEntryProto> entries = new ArrayList<>();
-    int unused =
-        LogSegment.readSegmentFile(
-            segment.toFile(),
-            LogSegmentPath.matchLogSegment(segment).getStartEnd(),
-            SizeInBytes.valueOf("4MB"),
-            CorruptionPolicy.EXCEPTION,
-            null,
-            entries::add);
+    try (Stream<Path> files = Files.walk(directory.resolve("data/raft"))) {
+      for (Path segment :
+          files.filter(file -> file.getFileName().toString().startsWith("log_")).toList()) {
+        int unused =
+            LogSegment.readSegmentFile(
+                segment.toFile(),
+                LogSegmentPath.matchLogSegment(segment).getStartEnd(),
+                SizeInBytes.valueOf("4MB"),
+                CorruptionPolicy.EXCEPTION,
+                null,
+                entries::add);
+      }
+    }
+    entries.sort(Comparator.comparingLong(LogEntryProto::getIndex));
 
     try (RegistryDatabase registry = RegistryDatabase.open(directory.resolve("replayed.db"))) {
       registry.writer().begin();
@@ -287,9 +286,9 @@ class DataDirectoryOfAnOlderProgramTest {
           agent,
           Map.of(
               "free", "free 2", "fork", "free 1", "pending", "pending 2", "deleted", "deleted 1"));
-      VmFixture.pause(agent, "free", "free 3");
+      VmFixture.pause(agent, "free", "%-8192s".formatted("free 3"));
       VmFixture.save(agent, "free", VmFixture.PAUSED + VmFixture.RELEASE);
-      assertThat(VmFixture.begin(agent, "free", "next")).isEqualTo("resume free 3");
+      assertThat(VmFixture.begin(agent, "free", "next")).startsWith("resume free 3");
       assertThat(server.terminated()).isNotDone();
     }
   }
