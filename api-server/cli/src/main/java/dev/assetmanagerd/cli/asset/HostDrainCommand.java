@@ -98,7 +98,7 @@ final class HostDrainCommand extends RemoteCommand {
     }
     if (agent.getPendingSnapshots() > 0) {
       return agent.getPendingSnapshots()
-          + " of its snapshots are pending; \"set pending\" at its agent says why";
+          + " of its snapshots are pending; \"vm pending\" at its agent says why";
     }
     // A report from before this command may miss a pause.
     return agent.getSilentMillis() > waited.toMillis()

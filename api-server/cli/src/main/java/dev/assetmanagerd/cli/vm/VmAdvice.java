@@ -93,10 +93,6 @@ record VmAdvice(TypedCommand typed, NodeClient client, CallFailedException failu
   }
 
   private Optional<String> afterSave() {
-    if (message().contains("--directory")) {
-      return Optional
-          .empty(); // this host has lost the VM, and the agent says how to keep its files
-    }
     Vm vm = vm();
     if (!isMisdirected()) {
       return checkpointGivenAsFile(vm)

@@ -37,7 +37,7 @@ public final class UnknownFiles {
   }
 
   void addFiles(Path path) {
-    log.error("no entry describes the pending files {}; they stay until `set discard`", path);
+    log.error("no entry describes the pending files {}; they stay until `vm discard`", path);
     CacheRoom room = cache.room();
     try (Stream<Path> all = Files.walk(path)) {
       for (Path file :
