@@ -29,6 +29,9 @@ final class TestAgent implements AutoCloseable {
   private @Nullable AgentServer server;
   private int vms;
 
+/** Takes effect at the next start. */
+FailPoints failPoints = FailPoints.off();
+
   TestAgent(Path parent, String id, TestNode node) {
     this.directory = parent.resolve(id);
     this.api = new TestNode(directory);
@@ -53,7 +56,7 @@ final class TestAgent implements AutoCloseable {
   @CanIgnoreReturnValue
   TestAgent start() throws Exception {
     close();
-    server = AgentServer.start(AgentConfig.read(environment), false, FailPoints.off());
+    server = AgentServer.start(AgentConfig.read(environment), false, failPoints);
     return this;
   }
 

@@ -45,7 +45,7 @@ public final class GarbageFeature {
       BlobStore blobs,
       BlobParts parts,
       StoredContent content,
-      VmNotes notes) {
+      VmNotes notes, Supplier<List<String>> hostClaims) {
 
     Executor threads = node.threads(Threads.pool("blob-delete-%d", Reaper.S3_AT_ONCE));
     RegistryAccess registry = node.registry();
@@ -78,7 +78,7 @@ public final class GarbageFeature {
     node.serve(
         RecoveryServiceGrpc.bindService(
             new RecoveryService(
-                new VmRecovery(registry, notes, List::of),
+                new VmRecovery(registry, notes, hostClaims),
                 new StoreCheck(node, backend, blobs, missing, notes, threads)::run)));
     node.serve(
         GarbageServiceGrpc.bindService(

@@ -1,5 +1,8 @@
 package dev.assetmanagerd.server;
 
+import dev.assetmanagerd.vm.OwnerService;
+import java.util.function.Supplier;
+import java.util.List;
 import dev.assetmanagerd.asset.AccessTracker;
 import dev.assetmanagerd.asset.AssetIndexes;
 import dev.assetmanagerd.asset.AssetQueries;
@@ -94,7 +97,7 @@ record AssetFeature(
       String lineage) {}
 
   /** Starts the feature. A stop drops times of access that are not stored yet. */
-  static AssetFeature start(NodeContext node, Inputs in) {
+  static AssetFeature start(NodeContext node, Inputs in, Supplier<List<String>> hostClaims) {
     Executor closers = node.threads(Threads.pool("asset-close-%d", CLOSING_THREADS));
     ThreadPoolExecutor fetchers = node.threads(Threads.unqueued("asset-fetch-%d", FETCH_THREADS));
     // When all are busy, a call fetches on its own thread: it never waits for the bytes of others.
@@ -147,7 +150,7 @@ record AssetFeature(
     notes.start();
     var garbage =
         new GarbageFeature(
-            node, config.garbage(), assets::backend, blobs, in.transfers().parts(), content, notes);
+            node, config.garbage(), assets::backend, blobs, in.transfers().parts(), content, notes, hostClaims);
     AccessTracker access =
         node.closeAtStop(new AccessTracker(in.registry(), timer, ACCESS_FLUSH_INTERVAL));
     var leases =
@@ -214,11 +217,11 @@ record AssetFeature(
             in.signatures(),
             notes,
             new VmEraser(calls, erasures, garbage::reap),
-            config.values().get(AccessOptions.CONFINE_VMS),
+            
             node.clock(),
             node.threads(Threads.unqueued("vm-%d", WAITING_THREADS)));
     node.serve(VmServiceGrpc.bindService(vms));
-    node.serve(OwnerServiceGrpc.bindService(vms));
+    node.serve(OwnerServiceGrpc.bindService(new OwnerService(vms, calls, notes, config.values().get(AccessOptions.CONFINE_VMS))));
     transfers.registerMetrics(node.meters());
     return new AssetFeature(
         files, indexes, content, access, transfers, ahead, source, preparation, direct, notes);

@@ -1,5 +1,7 @@
 package dev.assetmanagerd.server;
 
+import java.util.concurrent.CompletableFuture;
+import dev.assetmanagerd.vm.HostClaims;
 import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
 import dev.assetmanagerd.agent.v1.BlobServiceGrpc;
 import dev.assetmanagerd.asset.AssetContents;
@@ -234,7 +236,9 @@ record NodeFeatures(
     NodeConfig config = in.config();
     RegistryAccess registry = node.registry();
     AssetSettings settings = in.assets();
-    AssetFeature assets = AssetFeature.start(node, in);
+    // A recovery asks the fleet, which can only be built after the assets.
+CompletableFuture<HostClaims> hostClaims = new CompletableFuture<>();
+AssetFeature assets = AssetFeature.start(node, in, () -> hostClaims.join().restore());
     node.serve(LeaseServiceGrpc.bindService(new LeaseService(registry, config.leases())));
     node.serve(BuildServiceGrpc.bindService(new BuildListing(registry)));
     node.serve(SearchServiceGrpc.bindService(node.closeAtStop(new SearchService(registry))));
@@ -255,7 +259,8 @@ record NodeFeatures(
             assets.access(),
             links,
             config.storage().cache().directory().resolve("agents"));
-    ExecutorService inspecting = Threads.unqueued("asset-inspect-%d", 16);
+    hostClaims.complete(new HostClaims(registry, prefetch.fleet(), config.values().get(AccessOptions.CONFINE_VMS)));
+ExecutorService inspecting = Threads.unqueued("asset-inspect-%d", 16);
     node.closeAtStop(inspecting::shutdownNow);
     var contents = new AssetContents(assets.files(), settings.check(), inspecting);
     node.serve(

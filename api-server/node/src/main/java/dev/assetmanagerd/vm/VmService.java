@@ -67,7 +67,7 @@ import java.util.concurrent.Executor;
 import java.util.function.Function;
 
 /**
- * Answers the calls about VMs that need no directory, and those of agents about owners.
+ * Answers the calls about VMs that need no directory.
  *
  * @param threads wait for the log, the store and releases; may refuse a call
  */
@@ -77,13 +77,13 @@ public record VmService(
     SignatureCheck signatures,
     VmNotes notes,
     VmEraser eraser,
-    boolean confinesVms,
+    
     Clock clock,
     Executor threads)
-    implements VmServiceGrpc.AsyncService, OwnerServiceGrpc.AsyncService {
+    implements VmServiceGrpc.AsyncService {
   private static final Duration RELEASE_WAIT = Duration.ofSeconds(4);
   private static final Duration POLL = Duration.ofMillis(20);
-  private static final int MAX_STATE_BYTES = 256 << 10;
+  
 
   /** Changes a VM, and returns warnings. */
   private interface Change {
@@ -331,86 +331,6 @@ public record VmService(
     response.onError(notAnAgent());
   }
 
-  @Override
-  public void syncVm(HostState state, StreamObserver<SyncVmResponse> response) {
-    Answers.answerOn(
-        threads,
-        "name",
-        response,
-        () -> {
-          if (Collections.disjoint(
-              Caller.current().roles(), Set.of(Role.SNAPSHOTTER, Role.OPERATOR))) {
-            throw ApiErrors.permissionDenied(
-                "this host's agent needs the role snapshotter to own VMs");
-          }
-          String name = Fields.id("name", state.getName());
-          Fields.id("owner.host", state.getOwner().getHost());
-          Fields.size("the request's size", state.getSerializedSize(), MAX_STATE_BYTES);
-          VmRequests.checked(state.getOptions());
-          if (hasUnknownClaim(state)) {
-            notes.refresh(name); // the store may know it
-          }
-          if (state.getStep() == HostState.Step.STEP_READ || isFromAnotherRegistry(state)) {
-            return read(vms -> vms.forHost(state));
-          }
-          SyncVm.Builder sync =
-              SyncVm.newBuilder()
-                  .setState(state)
-                  .setProvedHost(Caller.current().agentName().map(Caller::hostOf).orElse(""))
-                  .setConfined(confinesVms);
-          if (state.getStep() == HostState.Step.STEP_CLAIM
-              || state.getStep() == HostState.Step.STEP_ADOPT) {
-            awaitRelease(name);
-            notes.requireResumable(name);
-          }
-          if (state.getStep() != HostState.Step.STEP_REPORT
-              && state.getStep() != HostState.Step.STEP_RELEASE) {
-            sync.setOfHead(this.<VmOptions>read(vms -> vms.ofHead(name)));
-          }
-          if (state.getOwner().getRun() != 0
-              && !this.<Boolean>read(vms -> vms.view().has(Feature.VM_RUNS))) {
-            sync.getStateBuilder().getOwnerBuilder().clearRun(); // restored from an older backup
-          }
-          CallScope scope = CallScope.current();
-          var unused =
-              registry.proposeAndWait(
-                  scope,
-                  scope.withOrigin(Command.newBuilder().setSyncVm(sync)),
-                  registry.deadline());
-          if (state.getStep() == HostState.Step.STEP_RELEASE) {
-            var unusedWarning = notes.awaitBriefly(name);
-          }
-          return read(vms -> vms.forHost(state));
-        });
-  }
-
-  private boolean hasUnknownClaim(HostState state) {
-    long claim = state.getClaim();
-    if (claim == 0
-        || state.getStep() == HostState.Step.STEP_CLAIM
-        || state.getStep() == HostState.Step.STEP_ADOPT) {
-      return false;
-    }
-    VmRecord vm = registry.readLocal(view -> view.snapshots().vms().get(state.getName()));
-    return vm.getClaim() != claim && !vm.getEndedClaimsList().contains(claim);
-  }
-
-  /**
-   * Whether a host reports or releases a VM that has never had an owner here, as in a cluster that
-   * was started on the wrong store. Recording that would end a claim that still holds elsewhere.
-   */
-  private boolean isFromAnotherRegistry(HostState state) {
-    boolean granted =
-        state.getStep() == HostState.Step.STEP_RELEASE
-            ? !state.getLastSave().isEmpty()
-            : state.getStep() == HostState.Step.STEP_REPORT && state.getClaim() != 0;
-    Function<RegistryView, Boolean> unknown =
-        view -> !view.snapshots().vms().get(state.getName()).getManaged();
-    return granted
-        && registry.readLocal(unknown)
-        && registry.readLinearizableAndWait(registry.deadline(), unknown);
-  }
-
   private void change(
       Message request, String name, StreamObserver<VmResponse> response, Change change) {
     Answers.answerOn(
@@ -468,7 +388,7 @@ public record VmService(
   }
 
   /** Waits a short time for a VM that only an upload keeps from being free. The command decides. */
-  private void awaitRelease(String name) {
+  void awaitRelease(String name) {
     Deadline end =
         Deadlines.after(
             Comparators.min(RELEASE_WAIT, Deadlines.left(registry.deadline()).dividedBy(2)));
@@ -481,7 +401,7 @@ public record VmService(
     }
   }
 
-  private <T> T read(Function<VmViews, T> query) {
+  <T> T read(Function<VmViews, T> query) {
     return registry.readLinearizableAndWait(registry.deadline(), view -> query.apply(views(view)));
   }
 

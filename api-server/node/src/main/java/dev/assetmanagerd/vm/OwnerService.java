@@ -1,0 +1,153 @@
+package dev.assetmanagerd.vm;
+
+import com.google.common.collect.Comparators;
+import com.google.common.util.concurrent.Uninterruptibles;
+import com.google.protobuf.Message;
+import dev.assetmanagerd.access.Caller;
+import dev.assetmanagerd.access.Role;
+import dev.assetmanagerd.call.Answers;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.Deadlines;
+import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.host.files.SignatureCheck;
+import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.EditVm;
+import dev.assetmanagerd.log.v1.ForceRelease;
+import dev.assetmanagerd.log.v1.ImportVm;
+import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.RemoveVm;
+import dev.assetmanagerd.log.v1.SyncVm;
+import dev.assetmanagerd.log.v1.UndeleteVm;
+import dev.assetmanagerd.log.v1.VmRecord;
+import dev.assetmanagerd.manifest.SnapshotRequests;
+import dev.assetmanagerd.manifest.VmRequests;
+import dev.assetmanagerd.model.VmText;
+import dev.assetmanagerd.recovery.VmNotes;
+import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.table.Listing;
+import dev.assetmanagerd.registry.table.VmRows;
+import dev.assetmanagerd.set.SetService;
+import dev.assetmanagerd.set.v1.FileUses;
+import dev.assetmanagerd.set.v1.GetSetResponse;
+import dev.assetmanagerd.vm.v1.AwaitVmRequest;
+import dev.assetmanagerd.vm.v1.CreateVmRequest;
+import dev.assetmanagerd.vm.v1.DeleteVmRequest;
+import dev.assetmanagerd.vm.v1.GetVmRequest;
+import dev.assetmanagerd.vm.v1.HostState;
+import dev.assetmanagerd.vm.v1.ImportVmRequest;
+import dev.assetmanagerd.vm.v1.ListVmsRequest;
+import dev.assetmanagerd.vm.v1.ListVmsResponse;
+import dev.assetmanagerd.vm.v1.OwnerServiceGrpc;
+import dev.assetmanagerd.vm.v1.PrepareVmRequest;
+import dev.assetmanagerd.vm.v1.PrepareVmResponse;
+import dev.assetmanagerd.vm.v1.ReleaseVmRequest;
+import dev.assetmanagerd.vm.v1.RestoreVmRequest;
+import dev.assetmanagerd.vm.v1.SaveVmRequest;
+import dev.assetmanagerd.vm.v1.SaveVmResponse;
+import dev.assetmanagerd.vm.v1.SyncVmResponse;
+import dev.assetmanagerd.vm.v1.UndeleteVmRequest;
+import dev.assetmanagerd.vm.v1.UpdateVmRequest;
+import dev.assetmanagerd.vm.v1.VmOptions;
+import dev.assetmanagerd.vm.v1.VmResponse;
+import dev.assetmanagerd.vm.v1.VmServiceGrpc;
+import io.grpc.Deadline;
+import io.grpc.stub.StreamObserver;
+import java.io.IOException;
+import java.time.Clock;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.Executor;
+import java.util.function.Function;
+
+/** Answers the messages with which agents claim, report and release VMs. */
+public record OwnerService(VmService service, RegistryAccess registry, VmNotes notes, boolean confinesVms) implements OwnerServiceGrpc.AsyncService {
+private static final int MAX_STATE_BYTES = 256 << 10;
+
+  @Override
+  public void syncVm(HostState state, StreamObserver<SyncVmResponse> response) {
+    Answers.answerOn(
+        service.threads(),
+        "name",
+        response,
+        () -> {
+          if (Collections.disjoint(
+              Caller.current().roles(), Set.of(Role.SNAPSHOTTER, Role.OPERATOR))) {
+            throw ApiErrors.permissionDenied(
+                "this host's agent needs the role snapshotter to own VMs");
+          }
+          String name = Fields.id("name", state.getName());
+          Fields.id("owner.host", state.getOwner().getHost());
+          Fields.size("the request's size", state.getSerializedSize(), MAX_STATE_BYTES);
+          VmRequests.checked(state.getOptions());
+          if (hasUnknownClaim(state)) {
+            notes.refresh(name); // the store may know it
+          }
+          if (state.getStep() == HostState.Step.STEP_READ || isFromAnotherRegistry(state)) {
+            return service.read(vms -> vms.forHost(state));
+          }
+          SyncVm.Builder sync =
+              SyncVm.newBuilder()
+                  .setState(state)
+                  .setProvedHost(Caller.current().agentName().map(Caller::hostOf).orElse(""))
+                  .setConfined(confinesVms);
+          if (state.getStep() == HostState.Step.STEP_CLAIM
+              || state.getStep() == HostState.Step.STEP_ADOPT) {
+            service.awaitRelease(name);
+            notes.requireResumable(name);
+          }
+          if (state.getStep() != HostState.Step.STEP_REPORT
+              && state.getStep() != HostState.Step.STEP_RELEASE) {
+            sync.setOfHead(service.<VmOptions>read(vms -> vms.ofHead(name)));
+          }
+          if (state.getOwner().getRun() != 0
+              && !service.<Boolean>read(vms -> vms.view().has(Feature.VM_RUNS))) {
+            sync.getStateBuilder().getOwnerBuilder().clearRun(); // restored from an older backup
+          }
+          CallScope scope = CallScope.current();
+          var unused =
+              registry.proposeAndWait(
+                  scope,
+                  scope.withOrigin(Command.newBuilder().setSyncVm(sync)),
+                  registry.deadline());
+          if (state.getStep() == HostState.Step.STEP_RELEASE) {
+            var unusedWarning = notes.awaitBriefly(name);
+          }
+          return service.read(vms -> vms.forHost(state));
+        });
+  }
+
+  private boolean hasUnknownClaim(HostState state) {
+    long claim = state.getClaim();
+    if (claim == 0
+        || state.getStep() == HostState.Step.STEP_CLAIM
+        || state.getStep() == HostState.Step.STEP_ADOPT) {
+      return false;
+    }
+    VmRecord vm = registry.readLocal(view -> view.snapshots().vms().get(state.getName()));
+    return vm.getClaim() != claim && !vm.getEndedClaimsList().contains(claim);
+  }
+
+  /**
+   * Whether a host reports or releases a VM that has never had an owner here, as in a cluster that
+   * was started on the wrong store. Recording that would end a claim that still holds elsewhere.
+   */
+  private boolean isFromAnotherRegistry(HostState state) {
+    boolean granted =
+        state.getStep() == HostState.Step.STEP_RELEASE
+            ? !state.getLastSave().isEmpty()
+            : state.getStep() == HostState.Step.STEP_REPORT && state.getClaim() != 0;
+    Function<RegistryView, Boolean> unknown =
+        view -> !view.snapshots().vms().get(state.getName()).getManaged();
+    return granted
+        && registry.readLocal(unknown)
+        && registry.readLinearizableAndWait(registry.deadline(), unknown);
+  }
+
+}
