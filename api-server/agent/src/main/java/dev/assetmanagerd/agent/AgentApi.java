@@ -1,5 +1,6 @@
 package dev.assetmanagerd.agent;
 
+import dev.assetmanagerd.connect.Disconnects;
 import dev.assetmanagerd.access.Caller;
 import dev.assetmanagerd.access.MethodRule;
 import dev.assetmanagerd.access.Role;
@@ -176,7 +177,7 @@ final class AgentApi {
     if ("PrepareAssets".equals(method.getBareMethodName())) {
       handler = cast(prepareHandler());
     } else if (own.containsKey(method)) {
-      handler = cast(own.get(method));
+      handler = cast(Disconnects.cancelling(own.get(method)));
     } else if (method.getType() != MethodDescriptor.MethodType.UNARY) {
       handler = (call, headers) -> new StreamForwarding<>(call, headers, cluster).start();
     } else {
