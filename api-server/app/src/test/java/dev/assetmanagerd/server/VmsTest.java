@@ -1,5 +1,6 @@
 package dev.assetmanagerd.server;
 
+import java.time.Clock;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
@@ -268,4 +269,21 @@ class VmsTest extends VmFixture {
     node.run("quota", "set", "--label=team=late", "--max-bytes=1GiB");
     soon(() -> assertThat(outcome(a, "late2").body()).contains("aborted", "was deleted"));
   }
+
+@Test void deletingByLabelSparesSaves() throws Exception {
+TestAgent agent = agent("label"); createVm(agent, "label", ", 'labels': {'name': 'labelled'}");
+upload("labelled", 100); begin(agent, "label", "one");
+save(agent, "label", ", 'checkpoint': 'golden'"); pause(agent, "one", "1"); save(agent, "label", PAUSED);
+assertThat(node.run("asset", "delete", "--label=name=labelled", "--yes")).contains("labelled");
+assertThat(get(agent, "label").getAsJsonArray("saves")).hasSize(3);
+}
+
+@Test void creatingAVmCountsAsAUseOfItsSet() throws Exception {
+image("used"); long before = lastUse("used.set");
+soon(() -> assertThat(Clock.systemUTC().instant().getEpochSecond()).isGreaterThan(before));
+node.run("vm", "create", "used", "--from=used.set");
+assertThat(lastUse("used.set")).isGreaterThan(before);
+}
+
+private long lastUse(String set) throws Exception { return ok(sets(node, "GetSet", "{'id': '" + set + "'}")).getAsJsonObject("asset").get("lastAccessedAt").getAsLong(); }
 }

@@ -1,5 +1,7 @@
 package dev.assetmanagerd.vm;
 
+import dev.assetmanagerd.asset.AssetReads;
+import dev.assetmanagerd.log.v1.TouchAssets;
 import com.google.common.collect.Comparators;
 import com.google.common.util.concurrent.Uninterruptibles;
 import com.google.protobuf.Message;
@@ -105,7 +107,7 @@ public record VmService(
           if (original.isPresent() && request.getCheckpoint().isEmpty()) {
             notes.requireResumable(Fields.id("from", original.get()));
           }
-          return addHead(scope, plans -> plans.create(request));
+          return addHead(scope, request.getFrom(), plans -> plans.create(request));
         });
   }
 
@@ -117,7 +119,7 @@ public record VmService(
         response,
         (scope, name) -> {
           awaitRelease(name);
-          return addHead(scope, plans -> plans.restore(request));
+          return addHead(scope, "", plans -> plans.restore(request));
         });
   }
 
@@ -140,7 +142,7 @@ public record VmService(
                   ? FileUses.getDefaultInstance()
                   : new SavedDisks(sets.files(), head).uses();
           return addHead(
-              scope, plans -> plans.update(request, edit, head.getAsset().getId(), disks));
+              scope, request.getImage(), plans -> plans.update(request, edit, head.getAsset().getId(), disks));
         });
   }
 
@@ -380,14 +382,22 @@ public record VmService(
         .getWarningsList();
   }
 
-  private List<String> addHead(CallScope scope, Function<HeadPlans, HeadPlans.Plan> planner)
+  /** @param source the set or channel that the head is made from; may be empty */
+private List<String> addHead(CallScope scope, String source, Function<HeadPlans, HeadPlans.Plan> planner)
       throws IOException {
     HeadPlans.Plan plan = read(vms -> planner.apply(new HeadPlans(vms, signatures.policy())));
-    sets.addHead(scope, plan.set(), plan.head());
+    if (!source.isEmpty() && Fields.vmOf(source).isEmpty()) { recordUse(source); }
+sets.addHead(scope, plan.set(), plan.head());
     return plan.warnings();
   }
 
-  /** Waits a short time for a VM that only an upload keeps from being free. The command decides. */
+  /** A VM prepares its own head, so garbage collection would never see that its set is used. */
+private void recordUse(String source) {
+String id = read(vms -> AssetReads.resolved(vms.view(), "from", source));
+var unused = registry.proposeAndWait(CallScope.ofThisNode(), Command.newBuilder().setTouchAssets(TouchAssets.newBuilder().addAssetIds(id)), registry.deadline());
+}
+
+/** Waits a short time for a VM that only an upload keeps from being free. The command decides. */
   void awaitRelease(String name) {
     Deadline end =
         Deadlines.after(

@@ -1,5 +1,10 @@
 package dev.assetmanagerd.cli.asset;
 
+import java.util.Set;
+import java.util.TreeSet;
+import dev.assetmanagerd.manifest.SetContent;
+import dev.assetmanagerd.set.v1.SetServiceGrpc;
+import dev.assetmanagerd.set.v1.GetSetRequest;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.DeleteAssetRequest;
@@ -37,7 +42,7 @@ final class DeleteCommand extends BulkCommand {
       names = "--label",
       paramLabel = "KEY=VALUE",
       description =
-          "In place of ids: all assets with this label. May be given several times; all must match.")
+          "In place of ids: all assets with this label, except the saves of VMs. May be given several times; all must match.")
   private List<Values.Label> labels = new ArrayList<>();
 
   @Mixin private Consent consent = new Consent();
@@ -109,8 +114,28 @@ final class DeleteCommand extends BulkCommand {
       all.addAll(page.getAssetsList());
       request.setPageToken(page.getNextPageToken());
     } while (!request.getPageToken().isEmpty());
-    return all;
-  }
+return withoutSaves(client, all); }
+
+/** Saves carry their VM's labels for the sake of quotas, but are deleted only by id. */
+private List<Asset> withoutSaves(NodeClient client, List<Asset> labelled) {
+Set<String> vms = new TreeSet<>();
+List<Asset> others = new ArrayList<>();
+for (Asset asset : labelled) {
+ String vm = SetContent.isSet(asset) ? vmOf(client, asset) : "";
+ if (vm.isEmpty()) { others.add(asset); } else { vms.add(vm); }
+}
+vms.forEach(vm -> err().println("warning: the saves of the VM %1$s will stay; delete them by id, or with \"vm delete %1$s\"".formatted(vm)));
+return others;
+}
+
+private static String vmOf(NodeClient client, Asset set) {
+try {
+ return client.read(SetServiceGrpc.getGetSetMethod(), GetSetRequest.newBuilder().setId(set.getId()).build()).getSnapshot().getVm().getName();
+} catch (CallFailedException e) {
+ if (e.code() != Status.Code.NOT_FOUND) { throw e; }
+ return ""; // it was deleted meanwhile
+}
+}
 
   /** GetAsset would count as a use. */
   private List<Asset> named(NodeClient client) {
