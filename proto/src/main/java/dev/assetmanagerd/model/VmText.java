@@ -1,5 +1,7 @@
 package dev.assetmanagerd.model;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.assetmanagerd.prefetch.v1.Agent;
 import dev.assetmanagerd.prefetch.v1.ListHostsResponse;
 import dev.assetmanagerd.prefetch.v1.PendingVm;
@@ -12,6 +14,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.UUID;
 import java.util.stream.Collectors;
 
 /** How the registry, nodes and agents say where a VM is. */
@@ -29,6 +32,12 @@ public final class VmText {
 
   public static String unknown(String name) {
     return "no VM has the name \"" + name + '"';
+  }
+
+  /** A hash in the form of a UUID. The state machine compares it, so it must not change. */
+  public static String uid(String name, long firstNumber, long createdAt) {
+    return UUID.nameUUIDFromBytes((name + " " + firstNumber + " " + createdAt).getBytes(UTF_8))
+        .toString();
   }
 
   public static String owner(Owner owner) {

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.agent;
 
-import dev.assetmanagerd.connect.Disconnects;
 import dev.assetmanagerd.access.Caller;
 import dev.assetmanagerd.access.MethodRule;
 import dev.assetmanagerd.access.Role;
@@ -38,6 +37,7 @@ import dev.assetmanagerd.call.CallInterceptor;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.connect.Disconnects;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.host.prepare.Preparation;
 import dev.assetmanagerd.lease.v1.AcquireLeasesRequest;

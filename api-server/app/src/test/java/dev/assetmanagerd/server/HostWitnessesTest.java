@@ -1,70 +1,88 @@
 package dev.assetmanagerd.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
-import java.nio.file.Path;
-import java.util.Map;
+
+import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
-import dev.assetmanagerd.call.ApiErrors;
+import java.nio.file.Path;
+import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 
 /** What only a host knows survives the loss of the nodes. */
 @Tag("slow")
 class HostWitnessesTest extends DrillFixture {
-@Test void vmThatWasPreparedJustBeforeTheLossStaysWithItsHost() throws Exception {
-createVms("web");
-Path store = copyOf(STORE);
-begin(host, "web", "one");
-restartWith(Map.of(REGISTRY, nothing(), STORE, store));
-reconnect();
-recover("");
-assertThat(state("web").getOwner().getDirectory()).isEqualTo(vm(host, "one").toString());
-pause(host, "one", "1"); save(host, "web", PAUSED + RELEASE);
-assertThat(resumed("web")).isEqualTo("resume 1");
-}
+  @Test
+  void vmThatWasPreparedJustBeforeTheLossStaysWithItsHost() throws Exception {
+    createVms("web");
+    Path store = copyOf(STORE);
+    begin(host, "web", "one");
+    restartWith(Map.of(REGISTRY, nothing(), STORE, store));
+    reconnect();
+    recover("");
+    assertThat(state("web").getOwner().getDirectory()).isEqualTo(vm(host, "one").toString());
+    pause(host, "one", "1");
+    save(host, "web", PAUSED + RELEASE);
+    assertThat(resumed("web")).isEqualTo("resume 1");
+  }
 
-@Test void clusterOnTheWrongStoreCostsNeitherClaimsNorSaves() throws Exception {
-createVms("web", "ended");
-begin(host, "web", "one"); begin(host, "ended", "two");
-Path store = copyOf(STORE);
-restartWith(Map.of(REGISTRY, nothing(), STORE, nothing()));
-reconnect();
-pause(host, "one", "1");
-ok(call(host, "Save", "web", PAUSED + RELEASE));
-assertThat(ok(call(host, "Release", "ended", "")).toString()).contains("does not know of the release");
-assertThat(call(host, "Await", "web", "").body()).contains("right store");
-host.close();
-restartWith(Map.of(REGISTRY, nothing(), STORE, store));
+  @Test
+  void clusterOnTheWrongStoreCostsNeitherClaimsNorSaves() throws Exception {
+    createVms("web", "ended");
+    begin(host, "web", "one");
+    begin(host, "ended", "two");
+    Path store = copyOf(STORE);
+    restartWith(Map.of(REGISTRY, nothing(), STORE, nothing()));
+    reconnect();
+    pause(host, "one", "1");
+    ok(call(host, "Save", "web", PAUSED + RELEASE));
+    assertThat(ok(call(host, "Release", "ended", "")).toString())
+        .contains("does not know of the release");
+    assertThat(call(host, "Await", "web", "").body()).contains("right store");
+    host.close();
+    restartWith(Map.of(REGISTRY, nothing(), STORE, store));
 
-recover("");
-reconnect();
-ok(call(host, "Await", "web", ""));
-soon(() -> assertThat(state("ended").getState()).isEqualTo("free"));
-assertThat(resumed("web")).isEqualTo("resume 1");
-}
+    recover("");
+    reconnect();
+    ok(call(host, "Await", "web", ""));
+    soon(() -> assertThat(state("ended").getState()).isEqualTo("free"));
+    assertThat(resumed("web")).isEqualTo("resume 1");
+  }
 
-@Test void saveThatWasStoredWithoutItsHostKnowingBecomesDurable() throws Exception {
-createVms("web"); run("web", "1");
-host.failPoints = point -> { if (point == FailPoint.PUBLISH_AFTER_UPLOAD) { throw ApiErrors.unavailable("the answer is lost"); } };
-begin(host.start(), "web", "one"); pause(host, "one", "2");
-String id = ok(call(host, "Save", "web", PAUSED)).get("saveId").getAsString();
-soon(() -> assertThat(state("web").getHead().getId()).isEqualTo(id));
-restartWith(Map.of(REGISTRY, nothing(), STORE, copyOf(STORE)));
-host.failPoints = FailPoints.off();
-reconnect();
-assertThat(call(host, "Await", "web", "").body()).contains("vm recover");
-recover("");
-soon(() -> ok(call(host, "Await", "web", "")));
-pause(host, "one", "3"); save(host, "web", PAUSED + RELEASE);
-assertThat(resumed("web")).isEqualTo("resume 3");
-}
+  @Test
+  void saveThatWasStoredWithoutItsHostKnowingBecomesDurable() throws Exception {
+    createVms("web");
+    run("web", "1");
+    host.failPoints =
+        point -> {
+          if (point == FailPoint.PUBLISH_AFTER_UPLOAD) {
+            throw ApiErrors.unavailable("the answer is lost");
+          }
+        };
+    begin(host.start(), "web", "one");
+    pause(host, "one", "2");
+    String id = ok(call(host, "Save", "web", PAUSED)).get("saveId").getAsString();
+    soon(() -> assertThat(state("web").getHead().getId()).isEqualTo(id));
+    restartWith(Map.of(REGISTRY, nothing(), STORE, copyOf(STORE)));
+    host.failPoints = FailPoints.off();
+    reconnect();
+    assertThat(call(host, "Await", "web", "").body()).contains("vm recover");
+    recover("");
+    soon(() -> ok(call(host, "Await", "web", "")));
+    pause(host, "one", "3");
+    save(host, "web", PAUSED + RELEASE);
+    assertThat(resumed("web")).isEqualTo("resume 3");
+  }
 
-@AfterEach void stopHost() { host.close(); }
+  @AfterEach
+  void stopHost() {
+    host.close();
+  }
 
-private void reconnect() throws Exception {
-host.start();
-soon(() -> assertThat(hosts()).contains(String.valueOf(host.directory.getFileName())));
-}
+  private void reconnect() throws Exception {
+    host.start();
+    soon(() -> assertThat(hosts()).contains(String.valueOf(host.directory.getFileName())));
+  }
 }

@@ -29,8 +29,8 @@ final class TestAgent implements AutoCloseable {
   private @Nullable AgentServer server;
   private int vms;
 
-/** Takes effect at the next start. */
-FailPoints failPoints = FailPoints.off();
+  /** Takes effect at the next start. */
+  FailPoints failPoints = FailPoints.off();
 
   TestAgent(Path parent, String id, TestNode node) {
     this.directory = parent.resolve(id);

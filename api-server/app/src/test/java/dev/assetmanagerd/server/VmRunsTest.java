@@ -1,66 +1,102 @@
 package dev.assetmanagerd.server;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.gson.JsonObject;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.process.FailPoint;
+import java.net.InetAddress;
+import java.net.Socket;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import java.util.concurrent.CompletableFuture;
-import dev.assetmanagerd.process.FailPoint;
-import java.net.Socket;
-import java.net.InetAddress;
-import java.util.concurrent.atomic.AtomicBoolean;
-import dev.assetmanagerd.call.ApiErrors;
-import com.google.gson.JsonObject;
 
 /** Calls that are late, repeated or abandoned do not affect another run of a VM. */
 @Tag("slow")
 class VmRunsTest extends VmFixture {
-@Test void saveWhoseClientHasDisconnectedIsNotAccepted() throws Exception {
-TestAgent agent = agent("abandoned"); createVm(agent, "abandoned", "");
-CompletableFuture<Boolean> copied = new CompletableFuture<>();
-CompletableFuture<Boolean> disconnected = new CompletableFuture<>();
-agent.failPoints = point -> { if (point == FailPoint.PUBLISH_AFTER_COPY) { copied.complete(true); disconnected.join(); } };
-begin(agent.start(), "abandoned", "one"); pause(agent, "one", "1");
-String body = ("{'name': 'abandoned'" + PAUSED + RELEASE + "}").replace('\'', '"');
-try (Socket client = new Socket(InetAddress.getLoopbackAddress(), agent.api.port)) {
-client.getOutputStream().write(("POST /assetmanagerd.vm.v1.VmService/SaveVm HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: " + body.length() + "\r\n\r\n" + body).getBytes(UTF_8));
-soon(() -> assertThat(copied).isDone());
-client.shutdownOutput();
-assertThat(client.getInputStream().read()).isNegative();
-assertThat(get(agent, "abandoned").get("state").getAsString()).isEqualTo("owned");
-} finally { disconnected.complete(true); }
-assertThat(ok(call(agent, "Await", "abandoned", "")).toString()).contains("owned").doesNotContain("resume");
-}
+  @Test
+  void saveWhoseClientHasDisconnectedIsNotAccepted() throws Exception {
+    TestAgent agent = agent("abandoned");
+    createVm(agent, "abandoned", "");
+    CompletableFuture<Boolean> copied = new CompletableFuture<>();
+    CompletableFuture<Boolean> disconnected = new CompletableFuture<>();
+    agent.failPoints =
+        point -> {
+          if (point == FailPoint.PUBLISH_AFTER_COPY) {
+            copied.complete(true);
+            disconnected.join();
+          }
+        };
+    begin(agent.start(), "abandoned", "one");
+    pause(agent, "one", "1");
+    String body = ("{'name': 'abandoned'" + PAUSED + RELEASE + "}").replace('\'', '"');
+    try (Socket client = new Socket(InetAddress.getLoopbackAddress(), agent.api.port)) {
+      client
+          .getOutputStream()
+          .write(
+              ("POST /assetmanagerd.vm.v1.VmService/SaveVm HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: "
+                      + body.length()
+                      + "\r\n\r\n"
+                      + body)
+                  .getBytes(UTF_8));
+      soon(() -> assertThat(copied).isDone());
+      client.shutdownOutput();
+      assertThat(client.getInputStream().read()).isNegative();
+      assertThat(get(agent, "abandoned").get("state").getAsString()).isEqualTo("owned");
+    } finally {
+      disconnected.complete(true);
+    }
+    assertThat(ok(call(agent, "Await", "abandoned", "")).toString())
+        .contains("owned")
+        .doesNotContain("resume");
+  }
 
-@Test void idleOwnerLearnsOfAForcedReleaseAndItsTokenSparesTheNextRun() throws Exception {
-TestAgent agent = agent("idle"); createVm(agent, "idle", "");
-String token = ok(prepareVm(agent, "idle", "one", "")).get("ownershipToken").getAsString();
-assertThat(node.run("vm", "get", "idle")).contains(token);
-String[] force = {"vm", "release", "idle", "--force", "--ownership-token=" + token};
-node.run(force);
-soon(() -> assertThat(agent.directory.resolve("claims")).isEmptyDirectory());
-String next = ok(prepareVm(agent, "idle", "two", "")).get("ownershipToken").getAsString();
-assertThat(prepareVm(agent, "idle", "two", "").body()).contains(next);
-assertThatThrownBy(() -> node.run(force)).hasMessageContaining("has ended");
-assertThat(call(agent, "Save", "idle", ", 'ownershipToken': '" + token + "'").body()).contains("failed_precondition");
-assertThat(call(agent, "Save", "idle", ", 'ownershipToken': 'x'").body()).contains("invalid_argument");
-save(agent, "idle", ", 'ownershipToken': '" + next + "'");
-}
+  @Test
+  void idleOwnerLearnsOfAForcedReleaseAndItsTokenSparesTheNextRun() throws Exception {
+    TestAgent agent = agent("idle");
+    createVm(agent, "idle", "");
+    String token = ok(prepareVm(agent, "idle", "one", "")).get("ownershipToken").getAsString();
+    assertThat(node.run("vm", "get", "idle")).contains(token);
+    String[] force = {"vm", "release", "idle", "--force", "--ownership-token=" + token};
+    node.run(force);
+    soon(() -> assertThat(agent.directory.resolve("claims")).isEmptyDirectory());
+    String next = ok(prepareVm(agent, "idle", "two", "")).get("ownershipToken").getAsString();
+    assertThat(prepareVm(agent, "idle", "two", "").body()).contains(next);
+    assertThatThrownBy(() -> node.run(force)).hasMessageContaining("has ended");
+    assertThat(call(agent, "Save", "idle", ", 'ownershipToken': '" + token + "'").body())
+        .contains("failed_precondition");
+    assertThat(call(agent, "Save", "idle", ", 'ownershipToken': 'x'").body())
+        .contains("invalid_argument");
+    save(agent, "idle", ", 'ownershipToken': '" + next + "'");
+  }
 
-@Test void saveOfADeletedVmIsNamedAndDoesNotFailTheNextOfItsName() throws Exception {
-TestAgent agent = agent("reused"); createVm(agent, "reused", "");
-AtomicBoolean stalled = new AtomicBoolean(true);
-agent.failPoints = point -> { if (point == FailPoint.PUBLISH_AFTER_PLAN && stalled.get()) { throw ApiErrors.unavailable("stalled"); } };
-begin(agent.start(), "reused", "one"); pause(agent, "one", "1");
-JsonObject saved = ok(call(agent, "Save", "reused", PAUSED));
-String id = saved.get("saveId").getAsString();
-assertThat(ok(call(agent, "Delete", "reused", ", 'force': true")).toString()).contains(id);
-stalled.set(false);
-ok(call(agent, "Create", "reused", ", 'from': 'reused.set'"));
-begin(agent, "reused", "two"); ok(call(agent, "Release", "reused", ""));
-assertThat(ok(call(agent, "Await", "reused", "")).toString()).contains("vm discard " + id);
-assertThat(call(agent, "Await", "reused", ", 'ownershipToken': " + saved.get("ownershipToken")).body()).contains("aborted");
-}
-
+  @Test
+  void saveOfADeletedVmIsNamedAndDoesNotFailTheNextOfItsName() throws Exception {
+    TestAgent agent = agent("reused");
+    createVm(agent, "reused", "");
+    AtomicBoolean stalled = new AtomicBoolean(true);
+    agent.failPoints =
+        point -> {
+          if (point == FailPoint.PUBLISH_AFTER_PLAN && stalled.get()) {
+            throw ApiErrors.unavailable("stalled");
+          }
+        };
+    begin(agent.start(), "reused", "one");
+    pause(agent, "one", "1");
+    JsonObject saved = ok(call(agent, "Save", "reused", PAUSED));
+    String id = saved.get("saveId").getAsString();
+    assertThat(ok(call(agent, "Delete", "reused", ", 'force': true")).toString()).contains(id);
+    stalled.set(false);
+    ok(call(agent, "Create", "reused", ", 'from': 'reused.set'"));
+    begin(agent, "reused", "two");
+    ok(call(agent, "Release", "reused", ""));
+    assertThat(ok(call(agent, "Await", "reused", "")).toString()).contains("vm discard " + id);
+    assertThat(
+            call(agent, "Await", "reused", ", 'ownershipToken': " + saved.get("ownershipToken"))
+                .body())
+        .contains("aborted");
+  }
 }

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.server;
 
-import java.time.Clock;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
@@ -9,6 +8,7 @@ import com.google.gson.JsonObject;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.rootfs.Ext4Writer;
 import java.nio.file.Files;
+import java.time.Clock;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
@@ -270,20 +270,32 @@ class VmsTest extends VmFixture {
     soon(() -> assertThat(outcome(a, "late2").body()).contains("aborted", "was deleted"));
   }
 
-@Test void deletingByLabelSparesSaves() throws Exception {
-TestAgent agent = agent("label"); createVm(agent, "label", ", 'labels': {'name': 'labelled'}");
-upload("labelled", 100); begin(agent, "label", "one");
-save(agent, "label", ", 'checkpoint': 'golden'"); pause(agent, "one", "1"); save(agent, "label", PAUSED);
-assertThat(node.run("asset", "delete", "--label=name=labelled", "--yes")).contains("labelled");
-assertThat(get(agent, "label").getAsJsonArray("saves")).hasSize(3);
-}
+  @Test
+  void deletingByLabelSparesSaves() throws Exception {
+    TestAgent agent = agent("label");
+    createVm(agent, "label", ", 'labels': {'name': 'labelled'}");
+    upload("labelled", 100);
+    begin(agent, "label", "one");
+    save(agent, "label", ", 'checkpoint': 'golden'");
+    pause(agent, "one", "1");
+    save(agent, "label", PAUSED);
+    assertThat(node.run("asset", "delete", "--label=name=labelled", "--yes")).contains("labelled");
+    assertThat(get(agent, "label").getAsJsonArray("saves")).hasSize(3);
+  }
 
-@Test void creatingAVmCountsAsAUseOfItsSet() throws Exception {
-image("used"); long before = lastUse("used.set");
-soon(() -> assertThat(Clock.systemUTC().instant().getEpochSecond()).isGreaterThan(before));
-node.run("vm", "create", "used", "--from=used.set");
-assertThat(lastUse("used.set")).isGreaterThan(before);
-}
+  @Test
+  void creatingAVmCountsAsAUseOfItsSet() throws Exception {
+    image("used");
+    long before = lastUse("used.set");
+    soon(() -> assertThat(Clock.systemUTC().instant().getEpochSecond()).isGreaterThan(before));
+    node.run("vm", "create", "used", "--from=used.set");
+    assertThat(lastUse("used.set")).isGreaterThan(before);
+  }
 
-private long lastUse(String set) throws Exception { return ok(sets(node, "GetSet", "{'id': '" + set + "'}")).getAsJsonObject("asset").get("lastAccessedAt").getAsLong(); }
+  private long lastUse(String set) throws Exception {
+    return ok(sets(node, "GetSet", "{'id': '" + set + "'}"))
+        .getAsJsonObject("asset")
+        .get("lastAccessedAt")
+        .getAsLong();
+  }
 }

@@ -45,7 +45,8 @@ public final class GarbageFeature {
       BlobStore blobs,
       BlobParts parts,
       StoredContent content,
-      VmNotes notes, Supplier<List<String>> hostClaims) {
+      VmNotes notes,
+      Supplier<List<String>> hostClaims) {
 
     Executor threads = node.threads(Threads.pool("blob-delete-%d", Reaper.S3_AT_ONCE));
     RegistryAccess registry = node.registry();

@@ -1,8 +1,5 @@
 package dev.assetmanagerd.server;
 
-import dev.assetmanagerd.vm.OwnerService;
-import java.util.function.Supplier;
-import java.util.List;
 import dev.assetmanagerd.asset.AccessTracker;
 import dev.assetmanagerd.asset.AssetIndexes;
 import dev.assetmanagerd.asset.AssetQueries;
@@ -47,15 +44,18 @@ import dev.assetmanagerd.transfer.DirectPacks;
 import dev.assetmanagerd.transfer.SetBlobs;
 import dev.assetmanagerd.transfer.TransferModule;
 import dev.assetmanagerd.transfer.TransferSettings;
+import dev.assetmanagerd.vm.OwnerService;
 import dev.assetmanagerd.vm.VmEraser;
 import dev.assetmanagerd.vm.VmService;
 import dev.assetmanagerd.vm.v1.OwnerServiceGrpc;
 import dev.assetmanagerd.vm.v1.VmServiceGrpc;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ThreadPoolExecutor;
+import java.util.function.Supplier;
 
 /** The asset API, with the uploads, garbage collection and VM directories behind its calls. */
 record AssetFeature(
@@ -150,7 +150,14 @@ record AssetFeature(
     notes.start();
     var garbage =
         new GarbageFeature(
-            node, config.garbage(), assets::backend, blobs, in.transfers().parts(), content, notes, hostClaims);
+            node,
+            config.garbage(),
+            assets::backend,
+            blobs,
+            in.transfers().parts(),
+            content,
+            notes,
+            hostClaims);
     AccessTracker access =
         node.closeAtStop(new AccessTracker(in.registry(), timer, ACCESS_FLUSH_INTERVAL));
     var leases =
@@ -217,11 +224,12 @@ record AssetFeature(
             in.signatures(),
             notes,
             new VmEraser(calls, erasures, garbage::reap),
-            
             node.clock(),
             node.threads(Threads.unqueued("vm-%d", WAITING_THREADS)));
     node.serve(VmServiceGrpc.bindService(vms));
-    node.serve(OwnerServiceGrpc.bindService(new OwnerService(vms, calls, notes, config.values().get(AccessOptions.CONFINE_VMS))));
+    node.serve(
+        OwnerServiceGrpc.bindService(
+            new OwnerService(vms, calls, notes, config.values().get(AccessOptions.CONFINE_VMS))));
     transfers.registerMetrics(node.meters());
     return new AssetFeature(
         files, indexes, content, access, transfers, ahead, source, preparation, direct, notes);

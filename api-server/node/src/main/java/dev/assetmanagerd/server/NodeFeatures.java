@@ -1,7 +1,5 @@
 package dev.assetmanagerd.server;
 
-import java.util.concurrent.CompletableFuture;
-import dev.assetmanagerd.vm.HostClaims;
 import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
 import dev.assetmanagerd.agent.v1.BlobServiceGrpc;
 import dev.assetmanagerd.asset.AssetContents;
@@ -84,12 +82,14 @@ import dev.assetmanagerd.store.v1.StoreServiceGrpc;
 import dev.assetmanagerd.transfer.TransferSettings;
 import dev.assetmanagerd.transfer.UploadLimits;
 import dev.assetmanagerd.vm.ErasureService;
+import dev.assetmanagerd.vm.HostClaims;
 import dev.assetmanagerd.vm.v1.ErasureServiceGrpc;
 import dev.assetmanagerd.watch.Watches;
 import dev.assetmanagerd.watch.v1.WatchServiceGrpc;
 import java.io.IOException;
 import java.time.Clock;
 import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 
 /**
@@ -237,8 +237,8 @@ record NodeFeatures(
     RegistryAccess registry = node.registry();
     AssetSettings settings = in.assets();
     // A recovery asks the fleet, which can only be built after the assets.
-CompletableFuture<HostClaims> hostClaims = new CompletableFuture<>();
-AssetFeature assets = AssetFeature.start(node, in, () -> hostClaims.join().restore());
+    CompletableFuture<HostClaims> hostClaims = new CompletableFuture<>();
+    AssetFeature assets = AssetFeature.start(node, in, () -> hostClaims.join().restore());
     node.serve(LeaseServiceGrpc.bindService(new LeaseService(registry, config.leases())));
     node.serve(BuildServiceGrpc.bindService(new BuildListing(registry)));
     node.serve(SearchServiceGrpc.bindService(node.closeAtStop(new SearchService(registry))));
@@ -259,8 +259,9 @@ AssetFeature assets = AssetFeature.start(node, in, () -> hostClaims.join().resto
             assets.access(),
             links,
             config.storage().cache().directory().resolve("agents"));
-    hostClaims.complete(new HostClaims(registry, prefetch.fleet(), config.values().get(AccessOptions.CONFINE_VMS)));
-ExecutorService inspecting = Threads.unqueued("asset-inspect-%d", 16);
+    hostClaims.complete(
+        new HostClaims(registry, prefetch.fleet(), config.values().get(AccessOptions.CONFINE_VMS)));
+    ExecutorService inspecting = Threads.unqueued("asset-inspect-%d", 16);
     node.closeAtStop(inspecting::shutdownNow);
     var contents = new AssetContents(assets.files(), settings.check(), inspecting);
     node.serve(

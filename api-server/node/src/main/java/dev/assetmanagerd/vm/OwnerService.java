@@ -1,74 +1,33 @@
 package dev.assetmanagerd.vm;
 
-import com.google.common.collect.Comparators;
-import com.google.common.util.concurrent.Uninterruptibles;
-import com.google.protobuf.Message;
 import dev.assetmanagerd.access.Caller;
 import dev.assetmanagerd.access.Role;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
-import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.log.v1.Command;
-import dev.assetmanagerd.log.v1.EditVm;
-import dev.assetmanagerd.log.v1.ForceRelease;
-import dev.assetmanagerd.log.v1.ImportVm;
-import dev.assetmanagerd.log.v1.Outcome;
-import dev.assetmanagerd.log.v1.RemoveVm;
 import dev.assetmanagerd.log.v1.SyncVm;
-import dev.assetmanagerd.log.v1.UndeleteVm;
 import dev.assetmanagerd.log.v1.VmRecord;
-import dev.assetmanagerd.manifest.SnapshotRequests;
 import dev.assetmanagerd.manifest.VmRequests;
-import dev.assetmanagerd.model.VmText;
 import dev.assetmanagerd.recovery.VmNotes;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.table.Listing;
-import dev.assetmanagerd.registry.table.VmRows;
-import dev.assetmanagerd.set.SetService;
-import dev.assetmanagerd.set.v1.FileUses;
-import dev.assetmanagerd.set.v1.GetSetResponse;
-import dev.assetmanagerd.vm.v1.AwaitVmRequest;
-import dev.assetmanagerd.vm.v1.CreateVmRequest;
-import dev.assetmanagerd.vm.v1.DeleteVmRequest;
-import dev.assetmanagerd.vm.v1.GetVmRequest;
 import dev.assetmanagerd.vm.v1.HostState;
-import dev.assetmanagerd.vm.v1.ImportVmRequest;
-import dev.assetmanagerd.vm.v1.ListVmsRequest;
-import dev.assetmanagerd.vm.v1.ListVmsResponse;
 import dev.assetmanagerd.vm.v1.OwnerServiceGrpc;
-import dev.assetmanagerd.vm.v1.PrepareVmRequest;
-import dev.assetmanagerd.vm.v1.PrepareVmResponse;
-import dev.assetmanagerd.vm.v1.ReleaseVmRequest;
-import dev.assetmanagerd.vm.v1.RestoreVmRequest;
-import dev.assetmanagerd.vm.v1.SaveVmRequest;
-import dev.assetmanagerd.vm.v1.SaveVmResponse;
 import dev.assetmanagerd.vm.v1.SyncVmResponse;
-import dev.assetmanagerd.vm.v1.UndeleteVmRequest;
-import dev.assetmanagerd.vm.v1.UpdateVmRequest;
 import dev.assetmanagerd.vm.v1.VmOptions;
-import dev.assetmanagerd.vm.v1.VmResponse;
-import dev.assetmanagerd.vm.v1.VmServiceGrpc;
-import io.grpc.Deadline;
 import io.grpc.stub.StreamObserver;
-import java.io.IOException;
-import java.time.Clock;
-import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Collections;
-import java.util.List;
-import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.Executor;
 import java.util.function.Function;
 
 /** Answers the messages with which agents claim, report and release VMs. */
-public record OwnerService(VmService service, RegistryAccess registry, VmNotes notes, boolean confinesVms) implements OwnerServiceGrpc.AsyncService {
-private static final int MAX_STATE_BYTES = 256 << 10;
+public record OwnerService(
+    VmService service, RegistryAccess registry, VmNotes notes, boolean confinesVms)
+    implements OwnerServiceGrpc.AsyncService {
+  private static final int MAX_STATE_BYTES = 256 << 10;
 
   @Override
   public void syncVm(HostState state, StreamObserver<SyncVmResponse> response) {
@@ -149,5 +108,4 @@ private static final int MAX_STATE_BYTES = 256 << 10;
         && registry.readLocal(unknown)
         && registry.readLinearizableAndWait(registry.deadline(), unknown);
   }
-
 }

@@ -1,12 +1,9 @@
 package dev.assetmanagerd.vm;
 
-import dev.assetmanagerd.asset.AssetReads;
-import dev.assetmanagerd.log.v1.TouchAssets;
 import com.google.common.collect.Comparators;
 import com.google.common.util.concurrent.Uninterruptibles;
 import com.google.protobuf.Message;
-import dev.assetmanagerd.access.Caller;
-import dev.assetmanagerd.access.Role;
+import dev.assetmanagerd.asset.AssetReads;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
@@ -20,7 +17,7 @@ import dev.assetmanagerd.log.v1.ForceRelease;
 import dev.assetmanagerd.log.v1.ImportVm;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.RemoveVm;
-import dev.assetmanagerd.log.v1.SyncVm;
+import dev.assetmanagerd.log.v1.TouchAssets;
 import dev.assetmanagerd.log.v1.UndeleteVm;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.manifest.SnapshotRequests;
@@ -38,21 +35,17 @@ import dev.assetmanagerd.vm.v1.AwaitVmRequest;
 import dev.assetmanagerd.vm.v1.CreateVmRequest;
 import dev.assetmanagerd.vm.v1.DeleteVmRequest;
 import dev.assetmanagerd.vm.v1.GetVmRequest;
-import dev.assetmanagerd.vm.v1.HostState;
 import dev.assetmanagerd.vm.v1.ImportVmRequest;
 import dev.assetmanagerd.vm.v1.ListVmsRequest;
 import dev.assetmanagerd.vm.v1.ListVmsResponse;
-import dev.assetmanagerd.vm.v1.OwnerServiceGrpc;
 import dev.assetmanagerd.vm.v1.PrepareVmRequest;
 import dev.assetmanagerd.vm.v1.PrepareVmResponse;
 import dev.assetmanagerd.vm.v1.ReleaseVmRequest;
 import dev.assetmanagerd.vm.v1.RestoreVmRequest;
 import dev.assetmanagerd.vm.v1.SaveVmRequest;
 import dev.assetmanagerd.vm.v1.SaveVmResponse;
-import dev.assetmanagerd.vm.v1.SyncVmResponse;
 import dev.assetmanagerd.vm.v1.UndeleteVmRequest;
 import dev.assetmanagerd.vm.v1.UpdateVmRequest;
-import dev.assetmanagerd.vm.v1.VmOptions;
 import dev.assetmanagerd.vm.v1.VmResponse;
 import dev.assetmanagerd.vm.v1.VmServiceGrpc;
 import io.grpc.Deadline;
@@ -61,7 +54,6 @@ import java.io.IOException;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -79,13 +71,11 @@ public record VmService(
     SignatureCheck signatures,
     VmNotes notes,
     VmEraser eraser,
-    
     Clock clock,
     Executor threads)
     implements VmServiceGrpc.AsyncService {
   private static final Duration RELEASE_WAIT = Duration.ofSeconds(4);
   private static final Duration POLL = Duration.ofMillis(20);
-  
 
   /** Changes a VM, and returns warnings. */
   private interface Change {
@@ -142,7 +132,9 @@ public record VmService(
                   ? FileUses.getDefaultInstance()
                   : new SavedDisks(sets.files(), head).uses();
           return addHead(
-              scope, request.getImage(), plans -> plans.update(request, edit, head.getAsset().getId(), disks));
+              scope,
+              request.getImage(),
+              plans -> plans.update(request, edit, head.getAsset().getId(), disks));
         });
   }
 
@@ -382,22 +374,31 @@ public record VmService(
         .getWarningsList();
   }
 
-  /** @param source the set or channel that the head is made from; may be empty */
-private List<String> addHead(CallScope scope, String source, Function<HeadPlans, HeadPlans.Plan> planner)
+  /**
+   * @param source the set or channel that the head is made from; may be empty
+   */
+  private List<String> addHead(
+      CallScope scope, String source, Function<HeadPlans, HeadPlans.Plan> planner)
       throws IOException {
     HeadPlans.Plan plan = read(vms -> planner.apply(new HeadPlans(vms, signatures.policy())));
-    if (!source.isEmpty() && Fields.vmOf(source).isEmpty()) { recordUse(source); }
-sets.addHead(scope, plan.set(), plan.head());
+    if (!source.isEmpty() && Fields.vmOf(source).isEmpty()) {
+      recordUse(source);
+    }
+    sets.addHead(scope, plan.set(), plan.head());
     return plan.warnings();
   }
 
   /** A VM prepares its own head, so garbage collection would never see that its set is used. */
-private void recordUse(String source) {
-String id = read(vms -> AssetReads.resolved(vms.view(), "from", source));
-var unused = registry.proposeAndWait(CallScope.ofThisNode(), Command.newBuilder().setTouchAssets(TouchAssets.newBuilder().addAssetIds(id)), registry.deadline());
-}
+  private void recordUse(String source) {
+    String id = read(vms -> AssetReads.resolved(vms.view(), "from", source));
+    var unused =
+        registry.proposeAndWait(
+            CallScope.ofThisNode(),
+            Command.newBuilder().setTouchAssets(TouchAssets.newBuilder().addAssetIds(id)),
+            registry.deadline());
+  }
 
-/** Waits a short time for a VM that only an upload keeps from being free. The command decides. */
+  /** Waits a short time for a VM that only an upload keeps from being free. The command decides. */
   void awaitRelease(String name) {
     Deadline end =
         Deadlines.after(

@@ -212,7 +212,8 @@ final class CallStarter {
   private static Attributes attributes(ServiceRequestContext ctx, WireFormat format) {
     Attributes.Builder attributes =
         Attributes.newBuilder()
-            .set(Grpc.TRANSPORT_ATTR_REMOTE_ADDR, ctx.remoteAddress()).set(Disconnects.CONNECTION, ctx.log().partial().channel())
+            .set(Grpc.TRANSPORT_ATTR_REMOTE_ADDR, ctx.remoteAddress())
+            .set(Disconnects.CONNECTION, ctx.log().partial().channel())
             .set(Grpc.TRANSPORT_ATTR_LOCAL_ADDR, ctx.localAddress())
             .set(RpcHttpService.PROTOCOL, format.protocol());
     SSLSession tls = ctx.sslSession();

@@ -1,7 +1,5 @@
 package dev.assetmanagerd.registry.table;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import com.google.common.base.Splitter;
 import com.google.common.collect.Lists;
 import com.google.common.math.LongMath;
@@ -28,7 +26,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
-import java.util.UUID;
 
 /** The records of VMs, also of deleted ones. Below their format level, there are none. */
 public record VmRows(Sql sql, int formatLevel, long clockMillis) {
@@ -259,9 +256,7 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
 
   /** Distinguishes a VM from earlier and later ones of the same name. */
   public static String uid(String name, VmRecordOrBuilder vm) {
-    return UUID.nameUUIDFromBytes(
-            (name + " " + vm.getFirstNumber() + " " + vm.getCreatedAt()).getBytes(UTF_8))
-        .toString();
+    return VmText.uid(name, vm.getFirstNumber(), vm.getCreatedAt());
   }
 
   /** What this registry remembers of a claim. */

@@ -1,10 +1,5 @@
 package dev.assetmanagerd.cli.asset;
 
-import java.util.Set;
-import java.util.TreeSet;
-import dev.assetmanagerd.manifest.SetContent;
-import dev.assetmanagerd.set.v1.SetServiceGrpc;
-import dev.assetmanagerd.set.v1.GetSetRequest;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.DeleteAssetRequest;
@@ -16,12 +11,17 @@ import dev.assetmanagerd.cli.base.BulkCommand;
 import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.manifest.SetContent;
 import dev.assetmanagerd.search.v1.FindAssetsRequest;
+import dev.assetmanagerd.set.v1.GetSetRequest;
+import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import io.grpc.Status;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -114,28 +114,46 @@ final class DeleteCommand extends BulkCommand {
       all.addAll(page.getAssetsList());
       request.setPageToken(page.getNextPageToken());
     } while (!request.getPageToken().isEmpty());
-return withoutSaves(client, all); }
+    return withoutSaves(client, all);
+  }
 
-/** Saves carry their VM's labels for the sake of quotas, but are deleted only by id. */
-private List<Asset> withoutSaves(NodeClient client, List<Asset> labelled) {
-Set<String> vms = new TreeSet<>();
-List<Asset> others = new ArrayList<>();
-for (Asset asset : labelled) {
- String vm = SetContent.isSet(asset) ? vmOf(client, asset) : "";
- if (vm.isEmpty()) { others.add(asset); } else { vms.add(vm); }
-}
-vms.forEach(vm -> err().println("warning: the saves of the VM %1$s will stay; delete them by id, or with \"vm delete %1$s\"".formatted(vm)));
-return others;
-}
+  /** Saves carry their VM's labels for the sake of quotas, but are deleted only by id. */
+  private List<Asset> withoutSaves(NodeClient client, List<Asset> labelled) {
+    Set<String> vms = new TreeSet<>();
+    List<Asset> others = new ArrayList<>();
+    for (Asset asset : labelled) {
+      String vm = SetContent.isSet(asset) ? vmOf(client, asset) : "";
+      if (vm.isEmpty()) {
+        others.add(asset);
+      } else {
+        vms.add(vm);
+      }
+    }
+    vms.forEach(
+        vm ->
+            err()
+                .println(
+                    "warning: the saves of the VM %1$s will stay; delete them by id, or with \"vm delete %1$s\""
+                        .formatted(vm)));
+    return others;
+  }
 
-private static String vmOf(NodeClient client, Asset set) {
-try {
- return client.read(SetServiceGrpc.getGetSetMethod(), GetSetRequest.newBuilder().setId(set.getId()).build()).getSnapshot().getVm().getName();
-} catch (CallFailedException e) {
- if (e.code() != Status.Code.NOT_FOUND) { throw e; }
- return ""; // it was deleted meanwhile
-}
-}
+  private static String vmOf(NodeClient client, Asset set) {
+    try {
+      return client
+          .read(
+              SetServiceGrpc.getGetSetMethod(),
+              GetSetRequest.newBuilder().setId(set.getId()).build())
+          .getSnapshot()
+          .getVm()
+          .getName();
+    } catch (CallFailedException e) {
+      if (e.code() != Status.Code.NOT_FOUND) {
+        throw e;
+      }
+      return ""; // it was deleted meanwhile
+    }
+  }
 
   /** GetAsset would count as a use. */
   private List<Asset> named(NodeClient client) {
