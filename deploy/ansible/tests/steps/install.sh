@@ -9,13 +9,13 @@ rename_jars() {
 }
 
 step_hosts() {
-  step "six hosts"
+  step "${HOSTS:=6} hosts"
   clean
-  "$here/hosts" up 6
+  "$here/hosts" up "$HOSTS"
   inventory ../inventories/three.yml three
   inventory inventory.yml inventory
   echo '    assetmanagerd_allow_snapshots: true' >>"$WORK/three.yml"
-  for host in 1 2 3 4 5 6; do await_ssh "$host"; done
+  for host in $(seq "$HOSTS"); do await_ssh "$host"; done
 }
 
 step_packages() {

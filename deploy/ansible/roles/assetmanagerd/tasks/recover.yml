@@ -15,4 +15,24 @@
   run_once: true
   changed_when: "'the cluster owns the store:' in assetmanagerd__recovery.stdout | default('')"
   # 8: some VMs are damaged. Hosts may have their bytes, so the agents are installed first.
-  failed_when: assetmanagerd__recovery.rc | default(0) not in [0, 8]
+  failed_when:
+    - assetmanagerd__recovery.rc | default(0) not in [0, 8]
+    - "'which is still running' not in assetmanagerd__recovery.stdout | default('')"
+
+# The inventory cannot show a cluster on other hosts, but that cluster answers "vm recover" through the store.
+- name: Leave the store to the cluster that still uses it
+  when:
+    - assetmanagerd__recovery.rc | default(0) not in [0, 8]
+  block:
+    - name: Stop the restored node
+      ansible.builtin.systemd:
+        name: assetmanagerd.service
+        state: stopped
+        enabled: false
+
+    - name: Report the live cluster
+      ansible.builtin.fail:
+        msg:
+          - "{{ assetmanagerd__recovery.stdout }}"
+          - Another cluster still uses this store, so the restored nodes were stopped.
+          - To rehearse, give them a copy of the store. To replace that cluster, stop it and run this playbook again.

@@ -5,7 +5,7 @@
   register: assetmanagerd__cluster
   changed_when: false
   # 3: nobody leads. 7: no answer in time.
-  failed_when: assetmanagerd__cluster.rc not in [3, 7] and not assetmanagerd_restore_over_living
+  failed_when: assetmanagerd__cluster.rc not in [3, 7] and not assetmanagerd_restore_over_living | bool
 
 - name: Stop the node
   ansible.builtin.systemd:
