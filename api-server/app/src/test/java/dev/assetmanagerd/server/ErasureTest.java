@@ -246,10 +246,12 @@ class ErasureTest extends VmFixture {
   void erasuresBeforeAndAfterARestoreLeaveNothing() throws Exception {
     TestAgent absent = agent("absent");
     createAndSave(absent, "erased", "");
-    Path backup = directory.resolve("before.tar.gz");
+    createAndSave(absent, "reused", "");
+Path backup = directory.resolve("before.tar.gz");
     node.run("backup", "create", "--to=" + backup);
     absent.close();
-    node.run("vm", "delete", "erased", "--erase");
+    node.run("vm", "delete", "erased", "reused", "--erase");
+node.run("vm", "create", "reused", "--from=reused.set");
     TestAgent host = agent("survivor");
     createAndSave(host, "replaced", "");
     replaceSave(host, "replaced");
@@ -264,7 +266,7 @@ class ErasureTest extends VmFixture {
       restore.finish(cluster.clusterId(), cluster.nodeId());
     }
     startNode();
-    node.run("vm", "recover");
+    node.run("vm", "recover", "--force");
     absent.start();
     node.run("vm", "delete", "replaced", "deleted", "--erase");
     node.run("store", "repair");
@@ -272,5 +274,6 @@ class ErasureTest extends VmFixture {
     soon(() -> assertThat(filesWithSecrets()).isEmpty());
     assertThatThrownBy(() -> node.run("vm", "undelete", "erased"))
         .hasMessageContaining("was erased");
+assertThat(begin(host, "reused", "new")).isEqualTo("boot kernel of reused");
   }
 }

@@ -74,12 +74,8 @@ public record ErasureRecords(
   public void reconcile(Instant now) throws IOException {
     // In this order, an erasure that happens meanwhile is not mistaken for a lost one.
     Set<String> stored = new TreeSet<>(store.files().list(DIRECTORY));
-    registry.awaitLinearizable();
-    Map<String, Erasure> known = new TreeMap<>();
-    registry.readLocal(view -> view.erasures().within(NoteRows.TOMBSTONE_MILLIS)).stream()
-        .flatMap(erasure -> parts(erasure).stream())
-        .forEach(part -> known.put(fileOf(part), part));
-    for (Erasure part : Maps.filterKeys(known, file -> !stored.contains(file)).values()) {
+    Map<String, Erasure> known = known();
+for (Erasure part : Maps.filterKeys(known, file -> !stored.contains(file)).values()) {
       condemn(part.getLocationsList()); // a store from before the erasure has these blobs again
       write(part);
     }
@@ -88,6 +84,40 @@ public record ErasureRecords(
         recover(file, known.keySet(), now);
       }
     }
+  }
+
+  /**
+   * Quarantines the erasures of a cluster that took the store by mistake. Repeating them would
+   * destroy VMs that still run here, and the copies from which hosts can repair the store.
+   */
+  public void quarantineForeign() throws IOException {
+    List<String> stored = store.files().list(DIRECTORY);
+    Set<String> known = known().keySet();
+    for (String file : stored) {
+      Matcher name = FILE.matcher(file);
+      if (name.matches() && !known.contains(file) && wouldDeleteVm(file)) {
+        log.warn("another cluster has erased the VM {}; this cluster keeps it", name.group(1));
+        store.files().put(file + ".foreign", store.files().read(file));
+        store.files().delete(file);
+      }
+    }
+  }
+
+  private boolean wouldDeleteVm(String file) throws IOException {
+    return read(file)
+        .flatMap(erasure -> registry.readLocal(view ->
+            view.snapshots().vms().live(erasure.getName()).filter(vm -> vm.getFirstNumber() < erasure.getRevision())))
+        .isPresent();
+  }
+
+  /** The registry's erasures, by the names of their files. */
+  private Map<String, Erasure> known() {
+    registry.awaitLinearizable();
+    Map<String, Erasure> known = new TreeMap<>();
+    registry.readLocal(view -> view.erasures().within(NoteRows.TOMBSTONE_MILLIS)).stream()
+        .flatMap(erasure -> parts(erasure).stream())
+        .forEach(part -> known.put(fileOf(part), part));
+    return known;
   }
 
   private void recover(String file, Set<String> known, Instant now) throws IOException {

@@ -26,7 +26,7 @@ public final class ErasureWatch implements LeaderJob {
 
   private static final Logger log = LoggerFactory.getLogger(ErasureWatch.class);
   private static final Duration INTERVAL = Duration.ofSeconds(2);
-  private static final Duration RECONCILE_INTERVAL = Duration.ofHours(1);
+  
 
   private final NodeContext node;
   private final ErasureRecords records;
@@ -35,9 +35,6 @@ public final class ErasureWatch implements LeaderJob {
 
   /** When to check an erasure next, in Unix seconds, by its number. */
   private final Map<Long, Long> nextChecks = new HashMap<>();
-
-  private Deadline nextReconcile = Deadlines.after(Duration.ZERO);
-  private String reconciledStore = "";
 
   private ErasureWatch(
       NodeContext node, ErasureRecords records, BooleanSupplier ownsStore, Runnable wakeReaper) {
@@ -55,28 +52,12 @@ public final class ErasureWatch implements LeaderJob {
 
   @Override
   public void run(long term) {
-    if (!node.registry().<Boolean>readLocal(view -> view.notes().owner().isPresent())
-        || !ownsStore.getAsBoolean()) {
-      termEnded();
-      return;
-    }
     try {
-      reconcileIfDue();
-      deleteLateUploads(term);
-    } catch (IOException e) {
+if (ownsStore.getAsBoolean()) {
+deleteLateUploads(term);
+}
+} catch (IOException e) {
       log.debug("cannot look for erased blobs in the store; trying again", e);
-    }
-  }
-
-  private void reconcileIfDue() throws IOException {
-    String store =
-        node.registry()
-            .readLocal(
-                view -> view.store().state().getStoreId() + " at level " + view.formatLevel());
-    if (nextReconcile.isExpired() || !store.equals(reconciledStore)) {
-      records.reconcile(node.clock().instant());
-      reconciledStore = store;
-      nextReconcile = Deadlines.after(RECONCILE_INTERVAL);
     }
   }
 
@@ -103,8 +84,4 @@ public final class ErasureWatch implements LeaderJob {
     }
   }
 
-  @Override
-  public void termEnded() {
-    nextReconcile = Deadlines.after(Duration.ZERO);
   }
-}

@@ -224,7 +224,10 @@ public final class Reconciler implements LeaderJob {
     }
     if (!run.options.dryRun()) {
       mergeRevocations(run.files);
-      erasures.reconcile(clock.instant());
+      if (ownership.isTakingBack()) {
+erasures.quarantineForeign();
+}
+erasures.reconcile(clock.instant());
     }
   }
 

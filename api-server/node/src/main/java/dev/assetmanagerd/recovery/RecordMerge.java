@@ -84,8 +84,8 @@ final class RecordMerge {
           (weContinued && !our.getDeleted()) || our.getRevision() >= their.getRevision(), false);
     }
     if (ours.getSavesCount() == 0) {
-      // Whoever deleted the VM did not know of a later save.
-      boolean deleted = our.getDeleted() && our.getCreatedAt() != 0;
+      // Whoever deleted the VM did not know of a later save. A new VM of its name is no conflict.
+      boolean deleted = our.getDeleted() && our.getCreatedAt() != 0 && their.getFirstNumber() <= our.getRevision();
       return theySaved
           ? new Choice(false, deleted)
           : new Choice(takingBack || our.getRevision() > their.getRevision(), false);

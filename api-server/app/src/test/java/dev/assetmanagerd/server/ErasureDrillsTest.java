@@ -1,0 +1,40 @@
+package dev.assetmanagerd.server;
+
+import java.util.Map;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import static org.assertj.core.api.Assertions.assertThat;
+
+/** Erasures that only the registry or only the store knows of. */
+@Tag("slow")
+class ErasureDrillsTest extends DrillFixture {
+  @Test
+  void storeFromBeforeAnErasureLosesTheBlobsAgain() throws Exception {
+    createVms("web");
+    Path blob = blob(asset(run("web", "secret")));
+    Path before = copyOf(STORE);
+    node.run("vm", "delete", "web", "--erase");
+
+    restartWith(Map.of(STORE, before));
+
+    soon(() -> assertThat(blob).doesNotExist());
+    assertThat(recover("")).containsEntry("web", "deleted");
+  }
+
+  @Test
+  void erasureInAMistakenRehearsalSparesTheVmInProduction() throws Exception {
+    createVms("web");
+    String head = run("web", "needed");
+    Path production = copyOf(REGISTRY);
+    restartWith(Map.of(REGISTRY, nothing()));
+    recover("");
+    ok(node.call("assetmanagerd.vm.v1.VmService/DeleteVm", "{\"name\": \"web\", \"erase\": true}"));
+
+    restartWith(Map.of(REGISTRY, production));
+    recover("");
+    recover("");
+
+    assertThat(state("web").getHead().getId()).isEqualTo(head);
+  }
+}
