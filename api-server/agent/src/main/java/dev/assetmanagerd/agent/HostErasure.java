@@ -65,10 +65,22 @@ record HostErasure(
     if (!cache.erase(blobs)) {
       throw new IOException("a call still uses a file of an erased VM");
     }
+    for (Erasure erasure : erasures) {
+      // Its upload will show whether such a save is lost, or belongs to a later VM.
+      if (snapshots.journal().pendingOf(erasure.getName()).stream()
+          .anyMatch(entry -> descends(entry, erasure))) {
+        throw new IOException("a pending save may belong to the erased VM " + erasure.getName());
+      }
+    }
+  }
+
+  private static boolean descends(Publication entry, Erasure erasure) {
+    long seen = entry.getSet().getSeenRevision(); // 0 and 1 stand for none
+    return seen > 1 && seen < erasure.getRevision();
   }
 
   /** Whether a pending save belongs to the erased VM, and not to a later one of the same name. */
-  static boolean isErased(Publication entry, Erasure erasure) {
+  private static boolean isErased(Publication entry, Erasure erasure) {
     long seen = entry.getSet().getSeenRevision();
     long claim = entry.getSet().getClaim();
     if (seen >= erasure.getRevision()) {
@@ -81,7 +93,7 @@ record HostErasure(
     // remembers only the last claims, so the time and the cluster's rejection count too.
     return erasure.getEndedClaimsList().contains(claim)
         || entry.getAcceptedAt() < erasure.getErasedAt()
-        || (seen > 1 && !entry.getLost().isEmpty());
+        || (descends(entry, erasure) && !entry.getLost().isEmpty());
   }
 
   /** The names in the cache that images and other VMs need. */

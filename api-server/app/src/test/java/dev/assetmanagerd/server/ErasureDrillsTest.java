@@ -1,10 +1,11 @@
 package dev.assetmanagerd.server;
 
-import java.util.Map;
+import static org.assertj.core.api.Assertions.assertThat;
+
 import java.nio.file.Path;
+import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import static org.assertj.core.api.Assertions.assertThat;
 
 /** Erasures that only the registry or only the store knows of. */
 @Tag("slow")

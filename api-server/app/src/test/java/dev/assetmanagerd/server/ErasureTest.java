@@ -247,11 +247,11 @@ class ErasureTest extends VmFixture {
     TestAgent absent = agent("absent");
     createAndSave(absent, "erased", "");
     createAndSave(absent, "reused", "");
-Path backup = directory.resolve("before.tar.gz");
+    Path backup = directory.resolve("before.tar.gz");
     node.run("backup", "create", "--to=" + backup);
     absent.close();
     node.run("vm", "delete", "erased", "reused", "--erase");
-node.run("vm", "create", "reused", "--from=reused.set");
+    node.run("vm", "create", "reused", "--from=reused.set");
     TestAgent host = agent("survivor");
     createAndSave(host, "replaced", "");
     replaceSave(host, "replaced");
@@ -274,6 +274,6 @@ node.run("vm", "create", "reused", "--from=reused.set");
     soon(() -> assertThat(filesWithSecrets()).isEmpty());
     assertThatThrownBy(() -> node.run("vm", "undelete", "erased"))
         .hasMessageContaining("was erased");
-assertThat(begin(host, "reused", "new")).isEqualTo("boot kernel of reused");
+    assertThat(begin(host, "reused", "new")).isEqualTo("boot kernel of reused");
   }
 }

@@ -75,7 +75,7 @@ public record ErasureRecords(
     // In this order, an erasure that happens meanwhile is not mistaken for a lost one.
     Set<String> stored = new TreeSet<>(store.files().list(DIRECTORY));
     Map<String, Erasure> known = known();
-for (Erasure part : Maps.filterKeys(known, file -> !stored.contains(file)).values()) {
+    for (Erasure part : Maps.filterKeys(known, file -> !stored.contains(file)).values()) {
       condemn(part.getLocationsList()); // a store from before the erasure has these blobs again
       write(part);
     }
@@ -105,8 +105,14 @@ for (Erasure part : Maps.filterKeys(known, file -> !stored.contains(file)).value
 
   private boolean wouldDeleteVm(String file) throws IOException {
     return read(file)
-        .flatMap(erasure -> registry.readLocal(view ->
-            view.snapshots().vms().live(erasure.getName()).filter(vm -> vm.getFirstNumber() < erasure.getRevision())))
+        .flatMap(
+            erasure ->
+                registry.readLocal(
+                    view ->
+                        view.snapshots()
+                            .vms()
+                            .live(erasure.getName())
+                            .filter(vm -> vm.getFirstNumber() < erasure.getRevision())))
         .isPresent();
   }
 

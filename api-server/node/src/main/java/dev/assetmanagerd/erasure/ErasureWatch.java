@@ -1,11 +1,9 @@
 package dev.assetmanagerd.erasure;
 
-import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.leader.LeaderJob;
 import dev.assetmanagerd.leader.Schedule;
 import dev.assetmanagerd.vm.v1.Erasure;
-import io.grpc.Deadline;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.HashMap;
@@ -26,7 +24,6 @@ public final class ErasureWatch implements LeaderJob {
 
   private static final Logger log = LoggerFactory.getLogger(ErasureWatch.class);
   private static final Duration INTERVAL = Duration.ofSeconds(2);
-  
 
   private final NodeContext node;
   private final ErasureRecords records;
@@ -53,10 +50,10 @@ public final class ErasureWatch implements LeaderJob {
   @Override
   public void run(long term) {
     try {
-if (ownsStore.getAsBoolean()) {
-deleteLateUploads(term);
-}
-} catch (IOException e) {
+      if (ownsStore.getAsBoolean()) {
+        deleteLateUploads(term);
+      }
+    } catch (IOException e) {
       log.debug("cannot look for erased blobs in the store; trying again", e);
     }
   }
@@ -83,5 +80,4 @@ deleteLateUploads(term);
       }
     }
   }
-
-  }
+}

@@ -225,9 +225,9 @@ public final class Reconciler implements LeaderJob {
     if (!run.options.dryRun()) {
       mergeRevocations(run.files);
       if (ownership.isTakingBack()) {
-erasures.quarantineForeign();
-}
-erasures.reconcile(clock.instant());
+        erasures.quarantineForeign();
+      }
+      erasures.reconcile(clock.instant());
     }
   }
 

@@ -85,7 +85,10 @@ final class RecordMerge {
     }
     if (ours.getSavesCount() == 0) {
       // Whoever deleted the VM did not know of a later save. A new VM of its name is no conflict.
-      boolean deleted = our.getDeleted() && our.getCreatedAt() != 0 && their.getFirstNumber() <= our.getRevision();
+      boolean deleted =
+          our.getDeleted()
+              && our.getCreatedAt() != 0
+              && their.getFirstNumber() <= our.getRevision();
       return theySaved
           ? new Choice(false, deleted)
           : new Choice(takingBack || our.getRevision() > their.getRevision(), false);
