@@ -38,9 +38,10 @@ services:
     ports: ["127.0.0.1:8283:8083"]
     volumes: [n3:/var/lib/assetmanagerd]
   s3:
-    image: ${S3_IMAGE:-minio/minio:RELEASE.2025-01-20T14-49-07Z}
-    entrypoint: [sh, -c, "mkdir -p /data/assets && exec minio server --quiet /data"]
-    environment: {MINIO_ROOT_USER: assetmanagerd, MINIO_ROOT_PASSWORD: only-for-trials}
+    image: ${S3_IMAGE:-ghcr.io/versity/versitygw:v1.8.0}
+    # Each directory in /data is a bucket.
+    entrypoint: [sh, -c, "mkdir -p /data/assets && exec versitygw --quiet --port :9000 posix /data"]
+    environment: {ROOT_ACCESS_KEY: assetmanagerd, ROOT_SECRET_KEY: only-for-trials}
     restart: unless-stopped
     volumes: [s3:/data]
 
