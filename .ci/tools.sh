@@ -16,7 +16,7 @@ stage_tools() {
   done
   mkdir -p "$tools/bin"
   apt-get update -qq
-  apt_install e2fsprogs xfsprogs mount curl wget procps faketime iproute2 nftables strace jq python3 python3-venv openssl systemd \
+  apt_install e2fsprogs fdisk xfsprogs mount curl wget procps faketime iproute2 nftables strace jq python3 python3-venv openssl systemd \
     prometheus chromium chromium-driver ansible-core ansible-lint docker-registry skopeo umoci busybox-static \
     qemu-system-x86 qemu-utils qemu-block-extra mmdebstrap kmod cpio lz4 xz-utils zstd tinyproxy-bin shellcheck flake8 \
     protobuf-compiler libprotobuf-dev

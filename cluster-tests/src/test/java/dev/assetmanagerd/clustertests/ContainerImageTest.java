@@ -425,13 +425,29 @@ final class ContainerImageTest {
 
   @Test
   @Order(8)
-  void firecrackerBootsTheImageAndResumesTwoClonesOfADiff() throws Exception {
-    assumeThat(run("command -v firecracker || true"))
-        .as("does not apply without firecracker on the PATH")
-        .isNotEmpty();
+  @Tag("images")
+  void firecrackerTourMovesAVmAndResumesTwoForks() throws Exception {
+    assertThat(withFirecracker("AGENT=$agent OTHER_AGENT=127.0.0.1:7193 OTHER_JAILS=.dev/a2/jails docs/examples/firecracker-tour .dev/a1/jails"))
+        .contains("first answers 200", "moved answers 200", "one answers 200", "two answers 200");
+    assertThat(run("ip netns; ls home/.dev/a?/jails/firecracker; assetmanagerd vm list")).doesNotContain("tour-");
+  }
 
-    assertThat(run("AGENT=$agent $project/docs/examples/firecracker-tour home/.dev/a1/jails"))
-        .contains("first answers 200", "one answers 200", "two answers 200");
+  @Test
+  @Order(8)
+  @Tag("images")
+  void pageOnFirecrackerPrintsWhatItShowsAndAUsedJailIsRejected() throws Exception {
+    Guide page = Guide.of("docs/operations/firecracker.md");
+    String secondStart = "! bash docs/examples/firecracker-vm resume $there\n";
+
+    String output = withFirecracker(page.script().replace("sudo rm ", secondStart + "sudo rm "));
+
+    page.steps().forEach(step -> step.check(output));
+    assertThat(output).contains("has been used").doesNotContain("killed");
+  }
+
+  /** A real Firecracker on the PATH comes before the stand-in. */
+  private String withFirecracker(String commands) throws Exception {
+    return run("PATH=$PATH:$project/cluster-tests/pull/firecracker-stand-in\n" + here(commands));
   }
 
   @Test
