@@ -427,9 +427,12 @@ final class ContainerImageTest {
   @Order(8)
   @Tag("images")
   void firecrackerTourMovesAVmAndResumesTwoForks() throws Exception {
-    assertThat(withFirecracker("AGENT=$agent OTHER_AGENT=127.0.0.1:7193 OTHER_JAILS=.dev/a2/jails docs/examples/firecracker-tour .dev/a1/jails"))
+    assertThat(
+            withFirecracker(
+                "AGENT=$agent OTHER_AGENT=127.0.0.1:7193 OTHER_JAILS=.dev/a2/jails docs/examples/firecracker-tour .dev/a1/jails"))
         .contains("first answers 200", "moved answers 200", "one answers 200", "two answers 200");
-    assertThat(run("ip netns; ls home/.dev/a?/jails/firecracker; assetmanagerd vm list")).doesNotContain("tour-");
+    assertThat(run("ip netns; ls home/.dev/a?/jails/firecracker; assetmanagerd vm list"))
+        .doesNotContain("tour-");
   }
 
   @Test
