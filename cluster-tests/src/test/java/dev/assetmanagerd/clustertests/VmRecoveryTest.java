@@ -7,8 +7,6 @@ import com.google.common.collect.Iterables;
 import com.google.common.hash.Hashing;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.clustertests.chaos.agent.AgentProcess;
-import dev.assetmanagerd.s3server.RealServer;
-import dev.assetmanagerd.s3server.S3Server;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -27,22 +25,20 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
-import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
-import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
-import software.amazon.awssdk.regions.Region;
-import software.amazon.awssdk.services.s3.S3AsyncClient;
 
 /** All nodes and hosts are killed and wiped while VMs change. The store alone brings them back. */
 @Tag("slow")
-@Tag("recovery")
 @Timeout(600)
 final class VmRecoveryTest {
+  static final String FAST_POLLS = "-Dassetmanagerd.store-poll-millis=2000";
+
   private static final String ABSENT = "absent";
   private static final String NEW = "new";
   private static final int WORKERS = 4;
@@ -65,51 +61,90 @@ final class VmRecoveryTest {
   }
 
   @Test
+  @Tag("recovery")
   void bucketIsEnough() throws Exception {
-    S3Server minio = RealServer.MINIO.shared();
-    String bucket = minio.newBucket();
-    cluster =
-        clusters.start(
-            3,
-            options ->
-                options
-                    .with("STORAGE_BACKEND", "s3")
-                    .with("S3_BUCKET", bucket)
-                    .with("S3_ENDPOINT", minio.endpoint().toString())
-                    .with("S3_ACCESS_KEY_ID", S3Server.KEY)
-                    .with("S3_SECRET_ACCESS_KEY", S3Server.SECRET)
-                    .with("REPLACED_WINDOW", "0s"));
+    Bucket bucket = Bucket.create();
+    cluster = clusters.start(3, options -> bucket.asStore(options).with("REPLACED_WINDOW", "0s"));
     Path backup = workUntilTheDisaster();
-    String copy = minio.newBucket();
-    try (S3AsyncClient s3 =
-        S3AsyncClient.builder()
-            .endpointOverride(minio.endpoint())
-            .forcePathStyle(true)
-            .region(Region.US_EAST_1)
-            .credentialsProvider(
-                StaticCredentialsProvider.create(
-                    AwsBasicCredentials.create(S3Server.KEY, S3Server.SECRET)))
-            .build()) {
-      List<String> keys = new ArrayList<>();
-      s3.listObjectsV2Paginator(list -> list.bucket(bucket))
-          .contents()
-          .subscribe(object -> keys.add(object.key()))
-          .join();
-      keys.forEach(
-          key ->
-              s3.copyObject(
-                      object ->
-                          object
-                              .sourceBucket(bucket)
-                              .sourceKey(key)
-                              .destinationBucket(copy)
-                              .destinationKey(key))
-                  .join());
-    }
+    Bucket copy = Bucket.create();
+    bucket.copyTo(copy, key -> true);
 
     recover(Optional.of(backup));
-    cluster.nodes().forEach(node -> cluster.set(node, "S3_BUCKET", copy));
+    cluster.nodes().forEach(node -> cluster.set(node, "S3_BUCKET", copy.name()));
     recover(Optional.empty());
+  }
+
+  @Test
+  @Tag("recovery")
+  void savesSurviveAMistakenRehearsalAndALaggingReplica() throws Exception {
+    Bucket bucket = Bucket.create();
+    UnaryOperator<ClusterOptions> onBucket =
+        options -> bucket.asStore(options).withJvm(List.of(FAST_POLLS)).withLastingLeaders();
+    cluster = clusters.start(3, onBucket);
+    uploadImage();
+    String host = startAgent();
+    List.of("running", "tried", "tidied")
+        .forEach(vm -> Cli.ok(host, "vm create --from image " + vm));
+    Path disk = prepareDisk(host, "running");
+
+    rehearseOnTheLiveBucket(clusters.start(1, onBucket));
+
+    assertThat(prepareDisk(host, "tidied")).hasContent("a disk");
+    Bucket replica = Bucket.create();
+    await()
+        .atMost(Duration.ofMinutes(1))
+        .ignoreExceptions()
+        .untilAsserted(() -> bucket.copyTo(replica, key -> true));
+    Files.writeString(disk, "latest");
+    Cli.ok(host, "vm save running --release");
+    Cli.ok(host, "vm create young --from vm:running");
+    killAndWipe();
+
+    recoverWhileTheReplicaCatchesUp(bucket, replica);
+  }
+
+  private void rehearseOnTheLiveBucket(TestCluster drill) {
+    assertThat(Cli.run(drill.nodes(), "vm", "recover", "--release").output())
+        .contains("which is still running");
+    assertThat(Cli.ok(cluster.nodes(), "vm recover")).contains("nothing to recover");
+
+    Cli.ok(drill.nodes(), "vm recover --release --force");
+    Cli.ok(drill.nodes(), "vm delete tidied tried");
+    Cli.ok(drill.nodes(), "vm create tried --from vm:running");
+    await()
+        .atMost(Duration.ofMinutes(1))
+        .untilAsserted(
+            () -> assertThat(Cli.ok(cluster.nodes(), "vm list")).contains("the store belongs to"));
+    drill.running().forEach(drill::kill);
+
+    assertThat(Cli.run(cluster.nodes(), "vm", "recover").output())
+        .containsPattern("tried +diverged");
+  }
+
+  private void recoverWhileTheReplicaCatchesUp(Bucket bucket, Bucket replica) throws IOException {
+    cluster.nodes().forEach(node -> cluster.set(node, "S3_BUCKET", replica.name()));
+    cluster.nodes().forEach(cluster::start);
+    cluster.awaitReady();
+    String host = startAgent();
+    assertThat(Cli.run(cluster.nodes(), "vm", "recover", "--release").output())
+        .containsPattern("running +recovered")
+        .doesNotContain("young");
+
+    bucket.copyTo(replica, key -> key.contains(".notes/"));
+    assertThat(Cli.run(cluster.nodes(), "vm", "recover", "--release").output())
+        .containsPattern("running +damaged");
+    bucket.copyTo(replica, key -> true);
+    Cli.ok(cluster.nodes(), "gc sweep --min-age 1s");
+
+    assertThat(prepareDisk(host, "running")).hasContent("latest");
+    assertThat(prepareDisk(host, "young")).hasContent("latest");
+    cluster.assertReplicasEqual();
+  }
+
+  private Path prepareDisk(String host, String vm) {
+    Path directory = newDirectory();
+    Cli.ok(host, "vm prepare " + vm + " --target " + directory);
+    return directory.resolve("disk");
   }
 
   @Test
@@ -128,19 +163,23 @@ final class VmRecoveryTest {
     recover(Optional.empty());
   }
 
-  /** Returns a backup from the middle of the work. */
-  private Path workUntilTheDisaster() throws Exception {
+  private void uploadImage() throws IOException {
     Path image = Files.createDirectories(cluster.blobDirectory().resolveSibling("image"));
     Files.writeString(image.resolve("vmlinux"), "a kernel");
     Files.writeString(image.resolve("disk"), "a disk");
     Cli.ok(cluster.nodes(), "set upload --shared vmlinux --id image " + image);
+  }
+
+  /** Returns a backup from the middle of the work. */
+  private Path workUntilTheDisaster() throws Exception {
+    uploadImage();
     List<String> hosts = List.of(startAgent(), startAgent());
     ExecutorService threads = Executors.newFixedThreadPool(WORKERS);
     List<Future<?>> workers =
         IntStream.range(0, WORKERS)
             .<Future<?>>mapToObj(number -> threads.submit(() -> new Worker(number, hosts).work()))
             .toList();
-    Path backup = image.resolveSibling("backup.tar.gz");
+    Path backup = cluster.blobDirectory().resolveSibling("backup.tar.gz");
     awaitChanges(20, workers);
     Ran made =
         cluster.run(
@@ -197,7 +236,7 @@ final class VmRecoveryTest {
         .contains("vm recover");
     assertThat(Cli.ok(cluster.nodes(), "vm recover --dry-run")).contains("nothing was changed");
 
-    Cli.ok(cluster.nodes(), "vm recover --release");
+    Cli.ok(cluster.nodes(), "vm recover --release --force");
 
     Cli.ok(cluster.nodes(), "gc sweep --min-age 1s");
     for (var vm : possible.entrySet()) {

@@ -1,0 +1,141 @@
+package dev.assetmanagerd.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.s3server.Fault;
+import dev.assetmanagerd.s3server.FaultProxy;
+import dev.assetmanagerd.s3server.RealServer;
+import dev.assetmanagerd.s3server.S3Server;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** Counts and disturbs the requests for recovery records and markers, on a real S3 server. */
+@Tag("slow")
+class RecoveryCostsTest extends VmFixture {
+  @AutoClose private static FaultProxy store;
+  private String bucket = "";
+
+  @Override
+  Map<String, String> nodeOptions() throws IOException {
+    if (bucket.isEmpty()) {
+      store = FaultProxy.start(RealServer.MINIO.shared().endpoint());
+      bucket = RealServer.MINIO.shared().newBucket();
+    }
+    return Map.of(
+        "STORAGE_BACKEND",
+        "s3",
+        "S3_ENDPOINT",
+        store.endpoint().toString(),
+        "S3_BUCKET",
+        bucket,
+        "S3_ACCESS_KEY_ID",
+        S3Server.KEY,
+        "S3_SECRET_ACCESS_KEY",
+        S3Server.SECRET,
+        "SCRUB_RATE",
+        "0");
+  }
+
+  private void awaitRecords() {
+    soon(
+        () ->
+            assertThat(node.get(node.metricsPort, "/metrics").body())
+                .contains("\nassetmanager_vms_unnoted 0"));
+  }
+
+  @Test
+  void saveWritesOneRecordAndReadsNone() throws Exception {
+    TestAgent host = agent("host");
+    createVm(host, "counted", "");
+    begin(host, "counted", "vm");
+    awaitRecords();
+    List<List<String>> costs = new ArrayList<>();
+
+    for (int i = 0; i < 5; i++) {
+      int before = store.requests().size();
+      pause(host, "vm", "moment " + i);
+      save(host, "counted", PAUSED);
+      awaitRecords();
+      costs.add(
+          store.requests().stream()
+              .skip(before)
+              .filter(request -> request.toString().contains("counted"))
+              .map(request -> request.query().contains("list-type") ? "LIST" : request.method())
+              .toList());
+    }
+
+    // The leader's periodic run can overlap a save, and then looks twice.
+    assertThat(costs).filteredOn(List.of("PUT", "LIST", "DELETE")::equals).hasSizeGreaterThan(2);
+    node.run("vm", "delete", "counted", "--force");
+  }
+
+  @Test
+  void nodeThatCannotSeeATakeoverStopsConfirming() throws Exception {
+    image("blind");
+    stopNode();
+    System.setProperty("assetmanagerd.store-poll-millis", "200");
+    try {
+      startNode();
+      store.inject(request -> request.query().contains("owner"), 1, new Fault.Status(403));
+      AtomicInteger count = new AtomicInteger();
+
+      soon(
+          () ->
+              assertThat(
+                      node.call(
+                              "assetmanagerd.vm.v1.VmService/CreateVm",
+                              "{\"name\": \"blind-"
+                                  + count.incrementAndGet()
+                                  + "\", \"from\": \"blind.set\"}")
+                          .body())
+                  .contains("the store does not know that yet"));
+    } finally {
+      System.clearProperty("assetmanagerd.store-poll-millis");
+      store.heal();
+      stopNode();
+      DurableFiles.deleteRecursively(directory.resolve("node/data"));
+      bucket = RealServer.MINIO.shared().newBucket();
+      startNode();
+    }
+  }
+
+  @Test
+  void recoveryCostsTwoRequestsForEachVm() throws Exception {
+    image("base");
+    node.run("vm", "create", "vm-0", "--from=base.set");
+    int vms = 1;
+    for (int count : List.of(15, 60)) {
+      while (vms < count) {
+        ok(
+            node.call(
+                "assetmanagerd.vm.v1.VmService/CreateVm",
+                "{\"name\": \"vm-" + vms++ + "\", \"from\": \"vm:vm-0\"}"));
+      }
+      awaitRecords();
+      stopNode();
+      DurableFiles.deleteRecursively(directory.resolve("node/data"));
+      startNode();
+      int before = store.requests().size();
+
+      assertThat(
+              node.run("vm", "recover", "--force")
+                  .lines()
+                  .filter(line -> line.matches("vm-\\d+ +recovered.*")))
+          .hasSize(count);
+
+      // It reads each record, and looks for each manifest. Markers are polled by time.
+      assertThat(
+              store.requests().stream()
+                  .skip(before)
+                  .filter(request -> !request.toString().contains("owner")))
+          .hasSizeBetween(count, 2 * count + 20);
+    }
+  }
+}

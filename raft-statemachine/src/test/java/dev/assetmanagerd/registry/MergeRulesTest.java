@@ -1,0 +1,82 @@
+package dev.assetmanagerd.registry;
+
+import static dev.assetmanagerd.registry.VmTestCommands.pause;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.common.hash.Hashing;
+import com.google.protobuf.ByteString;
+import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.MergeVm;
+import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.log.v1.VmNote;
+import dev.assetmanagerd.registry.command.AssetRecords;
+import dev.assetmanagerd.registry.model.Ancestry;
+import dev.assetmanagerd.registry.model.Feature;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A registry with the save "a" is given a later state of its VM, in two pieces. */
+class MergeRulesTest {
+  @AutoClose private TestRegistry registry;
+  private VmNote later;
+  private Command first;
+  private Command last;
+
+  @BeforeEach
+  void prepareTheCommands(@TempDir Path directory) throws Exception {
+    registry = new TestRegistry(directory.resolve("behind"));
+    try (TestRegistry ahead = new TestRegistry(directory.resolve("ahead"))) {
+      for (TestRegistry one : List.of(registry, ahead)) {
+        accept(one, Commands.raiseFormatLevel(Feature.RECONCILIATION.level()));
+        accept(one, pause("a", "", set -> {}));
+      }
+      accept(ahead, pause("b", "a", set -> {}));
+      later = stateIn(ahead);
+    }
+    ByteString bytes = later.toByteString();
+    MergeVm.Builder merge =
+        MergeVm.newBuilder().setName("vm").setExpectedSequence(stateIn(registry).getSequence());
+    first = Command.newBuilder().setMergeVm(merge.setPiece(bytes.substring(0, 50))).build();
+    merge.setNumber(1).setSha256(Hashing.sha256().hashBytes(bytes.toByteArray()).toString());
+    last = Command.newBuilder().setMergeVm(merge.setPiece(bytes.substring(50))).build();
+  }
+
+  @Test
+  void onlyTheLastPieceChangesTheVm() {
+    VmNote before = stateIn(registry);
+    accept(registry, first);
+    assertThat(stateIn(registry)).isEqualTo(before);
+
+    accept(registry, last);
+    assertThat(stateIn(registry).getSavesList())
+        .map(save -> save.getAsset().getId())
+        .containsExactly("b");
+    assertThat(Ancestry.of(stateIn(registry))).isEqualTo(Ancestry.of(later));
+  }
+
+  @Test
+  void missingPieceIsNoticed() {
+    assertThat(registry.rejection(last).getField()).isEqualTo("sha256");
+  }
+
+  @Test
+  void saveThatArrivesMeanwhileIsNotOverwritten() {
+    accept(registry, first);
+    accept(registry, pause("c", "a", set -> {}));
+    assertThat(registry.rejection(last).getRule()).isEqualTo(Rule.RULE_CHANGED);
+  }
+
+  private static VmNote stateIn(TestRegistry registry) {
+    return registry.database.read(
+        view -> new AssetRecords(view.context()).noteOf("vm").orElseThrow());
+  }
+
+  private static void accept(TestRegistry registry, Command command) {
+    assertThat(registry.apply(command)).noneMatch(Outcome::hasRejection);
+  }
+}
